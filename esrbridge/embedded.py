@@ -29,10 +29,10 @@ from services.ingest import store as ingest_store
 from services.ingest.arrival.unread import build_unapplied_condition
 from services.ingest.splitting import leases
 from services.outbound import main as outbound
-from services.outbound.learning.first_read import HAS_AWAITING, list_awaiting_history
-from services.outbound.lms import connection_state
 from services.outbound.lms.drivers import DriverFactory, create_drivers
-from services.outbound.reconcile import JOB as RECONCILE
+from services.outbound.modes.all_trusts import JOB as RECONCILE
+from services.outbound.store import delivery_store, site_store
+from services.outbound.store.delivery_store import HAS_AWAITING
 from services.people import main as people
 from shared.common.clock import Clock
 from shared.config import BridgeConfig
@@ -111,7 +111,7 @@ class Bridge:
                 self.database,
                 self.clock,
                 [*jobs, *clean_ups],
-                [self._has_unapplied_files, leases.HAS_STARTED, connection_state.HAS_OPEN_RUN, HAS_AWAITING],
+                [self._has_unapplied_files, leases.HAS_STARTED, site_store.HAS_OPEN_RUN, HAS_AWAITING],
             )
             deadlines = [job for job in jobs if job.checks_deadlines]
             on_demand = self.components["outbound"].on_demand if at_once else ()
@@ -138,7 +138,7 @@ class Bridge:
         work, awaiting = self.components["outbound"].work, frozenset[tuple[str, str]]()
         if await runner.holds(HAS_AWAITING):
             async with work.reading() as connection:
-                awaiting = await list_awaiting_history(connection, work.clock.now())
+                awaiting = await delivery_store.list_awaiting_history(connection, work.clock.now())
         is_new, self._last_awaiting = not awaiting <= self._last_awaiting, awaiting
         if is_new:
             for reset in self.components["ingest"].feed_resets:
@@ -173,7 +173,7 @@ class Bridge:
     async def recover(self) -> None:
         """Recover a killed run's messages and clear every LMS's backoff. No other process uses this folder."""
         async with self.components["outbound"].work.engine.begin() as connection:
-            await connection_state.reset_all(connection)
+            await site_store.reset_all(connection)
         tasks = [_list_outbox_tasks(part.work.outbox).reopen for part in self.components.values()]
         await TaskRunner(self.database, self.clock).run([*tasks, *self.components["ingest"].on_demand])
 

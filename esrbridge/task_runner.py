@@ -6,7 +6,7 @@ from typing import Final
 
 from sqlalchemy.ext.asyncio import AsyncEngine
 
-from services.outbound.reconcile import JOB as RECONCILE
+from services.outbound.modes.all_trusts import JOB as RECONCILE
 from shared.common.backoff import compute_backoff
 from shared.common.clock import Clock
 from shared.db.conditions import ALWAYS, NEVER, check_conditions

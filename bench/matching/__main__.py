@@ -10,7 +10,7 @@ from typing import Final, TypeVar
 
 from bench.matching.population import SETTINGS, Population, invent_population
 from bench.matching.scoring import Score, score_matches
-from services.outbound.accounts.matching import match_people
+from services.outbound.matching.matcher import match_people
 
 MAX_SHARE_OF_QUESTIONS: Final = 0.03
 _THRESHOLDS: Final = (0.01, 0.1, 0.5, 0.9, 0.99, 0.999, 0.9999)

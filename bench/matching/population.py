@@ -9,8 +9,9 @@ from typing import Final
 import msgspec
 
 from bench.matching.names import SHORT_FORMS, NameSource
-from services.outbound.accounts.matching import Claimant, normalise_name
+from services.outbound.matching.matcher import Claimant
 from shared.events import Person
+from shared.formats.names import normalise_name
 from shared.lms.account_settings import LinkSettings
 from shared.lms.writer_port import Candidate
 

@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 
 from bench.matching.population import Population
-from services.outbound.accounts.matching import Match
+from services.outbound.model.matches import Match
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,7 +12,7 @@ from services.confirmations.stats import HAS_UNSETTLED
 from services.console import attention as console
 from services.console.erasure import attention as erasures
 from services.ingest import attention as ingest
-from services.outbound import attention as outbound
+from services.outbound.store import report_store
 from services.people import attention as people
 from shared.config import TrustConfig
 from shared.contracts.issues import Issue
@@ -22,7 +22,7 @@ CHECKS: Final = {
     ingest.find_issues: ALWAYS,
     people.find_issues: ALWAYS,
     competency.find_issues: ALWAYS,
-    outbound.find_issues: ALWAYS,
+    report_store.find_issues: ALWAYS,
     confirmations.find_issues: HAS_UNSETTLED,
     console.list_issues: ALWAYS,
     erasures.find_issues: erasures.CONDITION,

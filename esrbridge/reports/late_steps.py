@@ -9,7 +9,7 @@ from services.competency import schema as competency
 from services.confirmations import schema as confirmations
 from services.console import schema as console
 from services.ingest import schema as ingest
-from services.outbound import schema as outbound
+from services.outbound.store import schema as outbound
 from services.people import schema as people
 from shared.common.clock import Clock
 from shared.config import TrustConfig

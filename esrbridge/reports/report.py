@@ -20,10 +20,8 @@ from services.ingest.arrival import calendar_monitor
 from services.ingest.checking import roster
 from services.ingest.lms import finding_store
 from services.ingest.to_esr import full_file_requests
-from services.outbound import store as outbound
-from services.outbound.accounts import questions
-from services.outbound.lms import connection_state
-from services.outbound.reconciliation import status as reconciliation
+from services.outbound.store import reconciliation_report as reconciliation
+from services.outbound.store import report_store, site_store
 from services.people import store as people
 from shared.common.clock import Clock
 from shared.config import BridgeConfig, TrustConfig
@@ -53,8 +51,8 @@ _CONDITIONS: Final = (
     full_file_requests.HAS_REQUESTS,
     finding_store.HAS_FINDINGS,
     competency.HAS_PARKED,
-    outbound.HAS_ACCOUNT_WARNINGS,
-    questions.HAS_QUESTIONS,
+    report_store.HAS_ACCOUNT_WARNINGS,
+    report_store.HAS_QUESTIONS,
     stats.HAS_REFUSED,
     stats.HAS_UNSETTLED,
     console.HAS_OPEN_LETTERS,
@@ -118,14 +116,16 @@ async def _read_lms(
     connection: AsyncConnection, trust: TrustConfig, issues: list[Issue], holds: Mapping[str, bool]
 ) -> dict[str, Any]:
     vpd = trust.vpd
-    counts = await outbound.count_by_state(connection, vpd)
-    findings = list((await connection_state.load(connection, [vpd]))[vpd].findings)
+    counts = await report_store.count_by_state(connection, vpd)
+    findings = list((await site_store.load_states(connection, [vpd]))[vpd].findings)
     if holds[finding_store.HAS_FINDINGS]:
         findings += [finding for _, finding in await finding_store.list_findings(connection, [trust])]
-    warnings = await outbound.count_account_warnings(connection, vpd) if holds[outbound.HAS_ACCOUNT_WARNINGS] else {}
+    warnings = (
+        await report_store.count_account_warnings(connection, vpd) if holds[report_store.HAS_ACCOUNT_WARNINGS] else {}
+    )
     pending = {"matches": 0, "suspensions": 0}
-    if holds[questions.HAS_QUESTIONS]:
-        pending = await questions.count_pending_decisions(connection, vpd)
+    if holds[report_store.HAS_QUESTIONS]:
+        pending = await report_store.count_pending_decisions(connection, vpd)
     differences = sum(issue.number for issue in issues if issue.what is IssueKind.DIFFERENCES)
     return {
         "accounts": counts["accounts"],

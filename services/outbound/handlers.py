@@ -1,16 +1,17 @@
 """Folds events into desired state. Events carry state and a revision, so the highest revision wins."""
 
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections import Counter
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from typing import Final, TypeVar
 
-from services.outbound import desired_state_store
-from services.outbound.barriers import BarrierOpener
-from services.outbound.groups.store import regroup_people
-from services.outbound.learning import store as delivery_store
-from services.outbound.learning.copies import DeliveryEvent
-from services.outbound.to_esr import event_store
+from services.outbound.model.copies import DeliveryEvent
+from services.outbound.store import confirmation_store, delivery_store, desired_store
+from services.outbound.store.confirmation_store import COMPLETION_EVENTS
+from services.outbound.store.schema import SCHEMA
 from shared import events
 from shared.config.accounts import AccountPolicy
+from shared.db.sequencing.barrier import BarrierStore
+from shared.db.sequencing.sequencer import SEQUENCED_SERVICES
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.message import Message
 
@@ -19,12 +20,12 @@ QUEUE: Final = "outbound.events"
 EventT = TypeVar("EventT", bound=events.Event)
 
 _SEPARATE_WRITERS: Final[tuple[tuple[Callable[..., Awaitable[None]], tuple[type[events.Event], ...]], ...]] = (
-    (event_store.upsert_completions, event_store.COMPLETION_EVENTS),
-    (event_store.save_confirmations, (events.CompletionAnswer,)),
-    (event_store.mark_overdue, (events.ConfirmationOverdue,)),
-    (event_store.save_file_confirmations, (events.CompletionFileAnswered,)),
-    (event_store.save_files_read, (events.FilesRead,)),  # after the confirmations that it vouches for
-    (desired_state_store.upsert_mirrors, (events.CompetenceMirrored,)),
+    (confirmation_store.upsert_completions, COMPLETION_EVENTS),
+    (confirmation_store.save_confirmations, (events.CompletionAnswer,)),
+    (confirmation_store.mark_overdue, (events.ConfirmationOverdue,)),
+    (confirmation_store.save_file_confirmations, (events.CompletionFileAnswered,)),
+    (confirmation_store.save_files_read, (events.FilesRead,)),  # after the confirmations that it vouches for
+    (desired_store.upsert_mirrors, (events.CompetenceMirrored,)),
 )
 """Writers that run first, each in its own transaction.
 
@@ -50,17 +51,15 @@ class OutboundHandlers:
                 async with self._work.engine.begin() as connection:
                     await write(connection, matching)
         async with self._work.engine.begin() as connection:
-            await desired_state_store.upsert_people(connection, _of_type(received, events.PersonEvent), self._policies)
-            await regroup_people(connection, _of_type(received, events.PersonEvent), self._policies)
-            await desired_state_store.upsert_hierarchies(connection, _of_type(received, events.HierarchyChanged))
+            await desired_store.upsert_people(connection, _of_type(received, events.PersonEvent), self._policies)
+            await desired_store.regroup_people(connection, _of_type(received, events.PersonEvent), self._policies)
+            await desired_store.upsert_hierarchies(connection, _of_type(received, events.HierarchyChanged))
             await delivery_store.upsert_achievements(
                 connection, [event for event in received if isinstance(event, DeliveryEvent)]
             )
             # In the same transaction, because a new history releases deliveries that these events may cancel.
-            await desired_state_store.upsert_training_history(
-                connection, _of_type(received, events.TrainingHistoryChanged)
-            )
-            await event_store.requeue_for_people(connection, _of_type(received, events.PersonEvent))
+            await desired_store.upsert_training_history(connection, _of_type(received, events.TrainingHistoryChanged))
+            await confirmation_store.requeue_for_people(connection, _of_type(received, events.PersonEvent))
             await self.barrier_opener.barrier.record_received(connection, messages, completed)
         if completed:
             await self.barrier_opener.open()
@@ -72,3 +71,25 @@ class OutboundHandlers:
 
 def _of_type(received: Sequence[events.Event], *kinds: type[EventT]) -> list[EventT]:
     return [event for event in received if isinstance(event, kinds)]
+
+
+BARRIER_JOB: Final = "gates"
+
+
+class BarrierOpener:
+    """Opens a file's barrier when any replica has received the last of its events."""
+
+    def __init__(self, work: UnitOfWorkFactory, vpds: Iterable[str]) -> None:
+        """Create the barrier. Waiting files are counted for the trusts in ``vpds``."""
+        self.barrier = BarrierStore(SCHEMA, SEQUENCED_SERVICES)
+        self._work = work
+        self._vpds = tuple(vpds)
+
+    async def open(self) -> int:
+        """Open the barriers that are ready, and return their number."""
+        async with self._work.engine.begin() as connection:
+            opened, closed = await self.barrier.open_ready(connection, self._work.metrics)
+        waiting = Counter(file.vpd for file in closed)
+        for vpd in self._vpds:
+            self._work.metrics.gates_waiting.labels(vpd).set(waiting[vpd])
+        return len(opened)

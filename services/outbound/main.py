@@ -5,20 +5,21 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
-from services.outbound import attention, barriers, erasure, handlers, reconcile, scheduled_tasks
-from services.outbound.accounts.directory import make_directory
+from services.outbound import handlers, scheduled_tasks
 from services.outbound.delivery.deliverer import JOB, FileDeliverer
-from services.outbound.handlers import OutboundHandlers
-from services.outbound.lms.connection_state import HAS_OPEN_RUN
-from services.outbound.lms.driver_store import DriverStore
+from services.outbound.handlers import BARRIER_JOB, OutboundHandlers
+from services.outbound.lms.directory import make_directory
 from services.outbound.lms.drivers import DriverFactory, create_drivers
-from services.outbound.mergers.partners import find_partners
-from services.outbound.reconcile import Reconciler
-from services.outbound.schema import METADATA
-from services.outbound.subject_access import PERSONAL_DATA
+from services.outbound.model.mergers import find_partners
+from services.outbound.modes.all_trusts import JOB as SYNC_JOB
+from services.outbound.modes.all_trusts import SyncScheduler
+from services.outbound.modes.night import TrustSync
+from services.outbound.store import report_store
+from services.outbound.store.personal_data import PERSONAL_DATA, erase_people
+from services.outbound.store.schema import METADATA
+from services.outbound.store.site_store import HAS_OPEN_RUN, DriverStore
 from services.outbound.to_esr.completions import CompletionFileService
 from services.outbound.to_esr.republish import PUBLISHERS
-from services.outbound.trust_reconciler import TrustReconciler
 from shared.config import TrustConfig
 from shared.config.trust_profiles import load_profiles
 from shared.messaging.consumer import Consumer
@@ -41,16 +42,16 @@ def build(context: Context, site: DriverFactory = create_drivers) -> Component:
     """Build the service. ``site`` lets the embedded mode reach an LMS without a socket."""
     trusts = context.config.trusts
 
-    def build_trust_reconciler(trust: TrustConfig) -> TrustReconciler:
+    def build_trust_sync(trust: TrustConfig) -> TrustSync:
         records = DriverStore(context.work.engine, trust.vpd)
         create_drivers = partial(site, trust, context.files, context.clock, records)
         partners = find_partners(context.config, trust.vpd)
-        return TrustReconciler(context.work, trust, create_drivers, partial(make_directory, trust), partners)
+        return TrustSync(context.work, trust, create_drivers, partial(make_directory, trust), partners)
 
     outbound = OutboundHandlers(context.work, {trust.vpd: trust.accounts for trust in context.config.known})
-    reconciler = Reconciler(
+    syncs = SyncScheduler(
         context.work,
-        [*map(build_trust_reconciler, trusts)],
+        [*map(build_trust_sync, trusts)],
         claim_seconds=context.claim_seconds,
         checks_on_demand=context.embedded,
     )
@@ -65,36 +66,40 @@ def build(context: Context, site: DriverFactory = create_drivers) -> Component:
     scheduler = Scheduler(context.work, trusts, tasks, METADATA)
 
     def build_router() -> APIRouter:
-        from services.outbound.accounts.api import make_people_router
-        from services.outbound.api import make_router
+        from services.outbound.api.accounts import make_people_router
+        from services.outbound.api.completions import make_router
+        from services.outbound.api.counted_holds import make_counted_router
+        from services.outbound.api.holds import make_holds_router
+        from services.outbound.api.mergers import make_merger_router
+        from services.outbound.api.plans import make_plan_router
+        from services.outbound.api.reconciliation import make_reconciliation_router
+        from services.outbound.api.routing import make_trust_lookup
         from services.outbound.connection_checks import check_connections
-        from services.outbound.learner_api import make_learner_router
-        from services.outbound.mergers.api import make_merger_router
-        from services.outbound.plan.api import make_plan_router
-        from services.outbound.reconciliation.api import make_reconciliation_router
         from shared.platform.connection_checks import make_connections_router
         from shared.platform.erasure.api import add_erasure_route
         from shared.platform.service.routing import join_routers
         from shared.platform.subject_access_api import add_export_route
 
         check = partial(check_connections, site, context.files, context.clock)
+        get_trust = make_trust_lookup(context.config)
         router = join_routers(
+            make_holds_router(context.work, get_trust),
+            make_counted_router(context.work, context.reader, get_trust),
             make_router(context.reader, context.config, completions, context.work),
-            make_people_router(context.work, context.reader, reconciler),
-            make_reconciliation_router(context.work, context.reader, reconciler),
-            make_learner_router(context.reader, context.config),
-            make_plan_router(context.work, context.reader, trusts),
+            make_people_router(context.work, context.reader, context.config, get_trust),
+            make_reconciliation_router(context.work, context.reader, get_trust, syncs),
+            make_plan_router(context.work, context.reader, get_trust),
             make_connections_router(context.config, check),
             make_merger_router(context.work, context.reader, context.config),
         )
-        add_erasure_route(router, context.reader, PERSONAL_DATA, erasure.inspect)
+        add_erasure_route(router, context.reader, PERSONAL_DATA, report_store.inspect_erasure)
         return add_export_route(router, NAME, context.reader, PERSONAL_DATA)
 
     async def write_now() -> int:
         written = sum([await completions.write(trust.vpd) for trust in trusts])
         return written + await completions.deliver()
 
-    eraser = Eraser(context.work, PERSONAL_DATA, erasure.erase_people)
+    eraser = Eraser(context.work, PERSONAL_DATA, erase_people)
     screen = MessageScreen(context.work, eraser)
     republisher = StateRepublisher(context.work, context.broker, context.config.trusts, PUBLISHERS, METADATA)
     return Component(
@@ -111,11 +116,9 @@ def build(context: Context, site: DriverFactory = create_drivers) -> Component:
         ),
         jobs=(
             BackgroundTask(
-                barriers.JOB, outbound.barrier_opener.open, prompt=True, when=outbound.barrier_opener.barrier.has_closed
+                BARRIER_JOB, outbound.barrier_opener.open, prompt=True, when=outbound.barrier_opener.barrier.has_closed
             ),
-            BackgroundTask(
-                reconcile.JOB, reconciler.run, lambda: reconciler.waiting, prompt=True, when=reconciler.get_condition
-            ),
+            BackgroundTask(SYNC_JOB, syncs.run, lambda: syncs.waiting, prompt=True, when=syncs.get_condition),
             BackgroundTask(
                 "completion-files",
                 completions.deliver,
@@ -134,11 +137,11 @@ def build(context: Context, site: DriverFactory = create_drivers) -> Component:
             BackgroundTask(ERASE_JOB, eraser.run, when=eraser.has_tasks),
         ),
         nights=scheduler,
-        attention=attention.find_issues,
+        attention=report_store.find_issues,
         retelling=republisher,
         on_demand=(BackgroundTask("write-completion-files", write_now, when=completions.get_write_condition),),
-        when_idle=(BackgroundTask("check-lms", partial(reconciler.run_checks, is_idle=True), when=HAS_OPEN_RUN),),
-        leave=reconciler.stop,
+        when_idle=(BackgroundTask("check-lms", partial(syncs.run_checks, is_idle=True), when=HAS_OPEN_RUN),),
+        leave=syncs.stop,
         build_router=build_router,
     )
 

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Final
 
 from services.outbound.delivery.purge import purge_outgoing
-from services.outbound.reconciliation import runs
+from services.outbound.store import run_store
 from services.outbound.to_esr.completions import CompletionFileService
 from services.outbound.to_esr.file_builder import COMPLETION_FILE_KIND
 from shared.config import TrustConfig
@@ -60,9 +60,9 @@ def build_reconciliation_task(work: UnitOfWorkFactory, trusts: Sequence[TrustCon
             return {"requested": 0}
         async with work.engine.begin() as connection:
             due_at = compute_due_at(night.day, times[night.vpd])
-            if not night.is_manual and await runs.was_requested_since(connection, night.vpd, due_at):
+            if not night.is_manual and await run_store.was_requested_since(connection, night.vpd, due_at):
                 return {"requested": 0}
-            await runs.request(connection, night.vpd, work.clock.now())
+            await run_store.request(connection, night.vpd, work.clock.now())
         return {"requested": 1}
 
     return ScheduledTask(reconciliation_step, run)

@@ -95,6 +95,12 @@ class IssueKind(StrEnum):
         "Check why the LMS did not create the account.",
         "runbook.md#accountsmissing",
     )
+    CHANGES_OVERDUE = (
+        "changes-overdue",
+        "work on the LMS has been pending for more than a day",
+        "Check why the LMS is not taking the changes. It may be busy, slow or not collecting its files.",
+        "runbook.md#changesoverdue",
+    )
     ACCOUNTS_REFUSED = (
         "accounts-refused",
         "the LMS rejected an account",

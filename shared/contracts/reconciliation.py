@@ -1,5 +1,6 @@
 """HTTP contract of ``outbound`` for reconciliation: runs, held repairs and differences."""
 
+from datetime import date
 from typing import Annotated, Final, Literal, Self
 
 from pydantic import Field, model_validator
@@ -16,6 +17,7 @@ from shared.contracts.base import (
     NoParameters,
     RequestModel,
     ResponseModel,
+    RevealQuery,
     StrictReason,
     Timestamp,
 )
@@ -46,6 +48,29 @@ class DifferenceQuery(RequestModel):
     code: Identifier = ""
     after: Cursor = ""
     limit: Limit = MAX_ROWS
+
+
+class OverwriteQuery(RevealQuery):
+    """Query parameters for a page of overwritten values. ``only`` is a person ID or a key."""
+
+    only: Identifier = ""
+    day: date | None = None
+    after: Cursor = ""
+    limit: Limit = MAX_ROWS
+
+
+class RepairUndo(StrictReason):
+    """A request to undo the repairs of one person or key, of one day, or both."""
+
+    only: Identifier = ""
+    day: date | None = None
+    expected: int = Field(default=1, ge=1)
+
+    @model_validator(mode="after")
+    def _require_selector(self) -> Self:
+        if not (self.only or self.day):
+            raise ValueError("give a person ID, a key or a day")
+        return self
 
 
 class DifferenceDecision(StrictReason):
@@ -143,6 +168,26 @@ class DifferenceEntry(ResponseModel):
     cursor: str
 
 
+class OverwrittenValue(ResponseModel):
+    """What a repair replaced on ``day``. An account's values are masked unless they were asked for."""
+
+    key: str
+    person_id: str
+    day: date
+    subject: str
+    before: str
+    after: str
+    can_undo: bool
+    cursor: str
+
+
+class UndoneRepairs(ResponseModel):
+    """The number of repairs to undo, and the run that does it."""
+
+    undone: int
+    run: int
+
+
 class DecidedDifferences(ResponseModel):
     """The number of differences decided, and the run that repairs them, if any."""
 
@@ -182,4 +227,20 @@ DECIDE_DIFFERENCES: Final = Operation(
     DifferenceDecision,
     DecidedDifferences,
     Audit("reconciliation: {decision}", "{id}{code}"),
+)
+LIST_OVERWRITTEN: Final = Operation(
+    "outbound",
+    "GET",
+    f"{_BASE}/overwritten",
+    OverwriteQuery,
+    list[OverwrittenValue],
+    Audit("reconciliation: reveal", people=("only",), default="repairs", only_if="reveal"),
+)
+UNDO_REPAIRS: Final = Operation(
+    "outbound",
+    "POST",
+    f"{_BASE}/overwritten/undo",
+    RepairUndo,
+    UndoneRepairs,
+    Audit("reconciliation: undo", people=("only",), default="repairs"),
 )

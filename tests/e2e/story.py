@@ -13,7 +13,7 @@ from services.competency import summary
 from services.confirmations import store as confirmations
 from services.console import store as console
 from services.ingest import store as ingest
-from services.outbound import store as outbound
+from services.outbound.store import report_store
 from services.people import store as people
 from shared.accounting import Fate
 from shared.db.engine import TrustReader
@@ -159,7 +159,7 @@ async def observe(readers: Mapping[str, TrustReader], lms: SandboxLms, vpd: str)
             for outcome in block.lines()
         }
     async with readers["outbound"].trust(vpd) as connection:
-        counts = await outbound.count_by_state(connection, vpd)
+        counts = await report_store.count_by_state(connection, vpd)
     async with readers["confirmations"].trust(vpd) as connection:
         items = {
             item["sent"]["reference"]: (item["state"], item["code"])

@@ -9,12 +9,14 @@ from esrbridge.once import log_file
 from sandbox.moodle import http as moodle_http
 from sandbox.moodle.schema import TOKEN
 from sandbox.products import KNOWN_USER_IDNUMBER, create_moodle_site
-from services.outbound.accounts import commands, logins
-from services.outbound.accounts.ldap_directory import LdapDirectory
-from services.outbound.reconciliation import runs
+from services.outbound.api.match_views import list_open_matches
+from services.outbound.lms.ldap_directory import LdapDirectory
+from services.outbound.rules import account_values
+from services.outbound.store import report_store, run_store
 from tests.e2e import feed
 from tests.e2e.test_lms_products import FIRST, VPD, applicant, employee, serve_app
 from tests.e2e.trusts import advance_clock, open_trust
+from tests.service.outbound.bench import AccountCommands
 from tests.support.embedded import keep_database_running
 
 LDAP = {
@@ -31,7 +33,7 @@ class Hospital:
     def __init__(self, trust, moodle):
         self.trust, self.moodle, self._nights = trust, moodle, 0
         self._work = trust.bridge.components["outbound"].work
-        self.commands = commands.AccountCommands(self._work, "a.nother")
+        self.commands = AccountCommands(self._work, "a.nother")
 
     async def run_night(self, *records):
         day, seq, is_full = FIRST + timedelta(days=self._nights), self._nights + 1, not self._nights
@@ -42,7 +44,7 @@ class Hospital:
 
     async def reconcile(self):
         async with self._work.engine.begin() as connection:
-            await runs.request(connection, VPD, self._work.clock.now())
+            await run_store.request(connection, VPD, self._work.clock.now())
         await self.trust.run_night()
 
     def account(self, person_id):
@@ -57,7 +59,7 @@ class Hospital:
 
     async def questions(self):
         async with self._work.reading() as connection:
-            matches = await commands.list_open_matches(connection, VPD, reveal=False)
+            matches = await list_open_matches(connection, VPD, reveal=False)
         return {
             match["person_id"]: (match["reason"], [int(account["lms_id"]) for account in match["candidates"]])
             for match in matches
@@ -65,7 +67,7 @@ class Hospital:
 
     async def warnings(self):
         async with self._work.reading() as connection:
-            listed = await commands.list_pending_accounts(connection, VPD, warnings=True)
+            listed = await report_store.list_pending_accounts(connection, VPD, warnings=True)
         return {account["person_id"]: account["warnings"] for account in listed}
 
 
@@ -117,7 +119,7 @@ async def test_login_stays_until_the_directory_knows_the_person(open_hospital, d
 async def test_account_that_an_earlier_release_switched_gets_its_login_back(open_hospital, directory, monkeypatch):
     async with open_hospital(LDAP) as hospital:
         with monkeypatch.context() as earlier_release:
-            earlier_release.setattr(logins, "keep_working_login", lambda trust, row, desired, *_, **__: desired)
+            earlier_release.setattr(account_values, "keep_working_login", lambda trust, row, desired, *_, **__: desired)
             await hospital.run_night(*employee(1))
         assert hospital.login(1) == ("ldap", "999-1")
 

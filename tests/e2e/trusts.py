@@ -26,7 +26,7 @@ from services.console import store as console
 from services.console.dead_letters.actions import DeadLetterCommands
 from services.ingest.actions import FileAction, FileCommands
 from services.ingest.arrival.archive import Archive
-from services.outbound import store as outbound
+from services.outbound.store import schema as outbound
 from services.people import store as people
 from shared.accounting import Fate
 from shared.common.clock import FixedClock

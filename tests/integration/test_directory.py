@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from cryptography import x509
 
-from services.outbound.accounts.ldap_directory import SEARCH_BATCH_SIZE, LdapDirectory
+from services.outbound.lms.ldap_directory import SEARCH_BATCH_SIZE, LdapDirectory
 from shared.config.accounts import DirectorySettings
 from shared.errors import ConfigurationError, DirectoryUnavailableError
 from tests.integration.directory_server import (

@@ -16,7 +16,7 @@ from services.confirmations import store as confirmations
 from services.console import store as console
 from services.console.dead_letters import intake
 from services.ingest import schema as ingest
-from services.outbound import schema as outbound
+from services.outbound.store.schema import ACCOUNTS, COMPLETIONS, DELIVERIES
 from services.people import store as people
 from shared.accounting import Fate
 from shared.db.engine import make_engine
@@ -281,15 +281,15 @@ async def test_outbound_counts_a_trusts_accounts_deliveries_and_completions(
             account("992", "1"),
         ]
         for account_row in accounts:
-            await insert_rows(connection, outbound.ACCOUNTS, [account_row])
+            await insert_rows(connection, ACCOUNTS, [account_row])
         deliveries = [
             delivery("991", "certification", "delivered"),
             delivery("991", "evidence", "refused"),
             delivery("992", "evidence", "withdrawn"),
         ]
-        await insert_rows(connection, outbound.DELIVERIES, deliveries)
+        await insert_rows(connection, DELIVERIES, deliveries)
         sent = {"person_id": "7", "key": "k", "revision": 1, "file_no": 1, "content": {}, "state": "sent"}
-        await insert_rows(connection, outbound.COMPLETIONS, [{"vpd": "991"} | sent])
+        await insert_rows(connection, COMPLETIONS, [{"vpd": "991"} | sent])
     async with serve("outbound") as running:
         assert await get_json(running, f"{OWN_TRUST}/outbound/summary") == {
             "accounts": {"temporary": 1, "suspended": 1, "refused": 1},

@@ -13,8 +13,8 @@ from esrbridge.reports.issues import CHECKS, list_issues
 from services.competency.renewal.renewal_warnings import NOT_SHOWN_WARNING
 from services.competency.translation.decision import Verdict
 from services.console.issues.acknowledgements import acknowledge, load_all, split_acknowledged
-from services.outbound.to_esr.commands import list_open_cases
-from services.outbound.to_esr.decision_types import CompletionState
+from services.outbound.model.completions import CompletionState
+from services.outbound.store import case_store
 from shared.accounting import GROUPS
 from shared.config import TrustConfig
 from shared.contracts.choices import DeadLetterState, FileStatus
@@ -256,7 +256,7 @@ async def test_state_needs_attention_as_documented_until_acknowledged(store: Sto
         assert await store.list_kinds(*rows) == ([] if result in ("retried", "policy") else [result]), rows
         if result == IssueKind.COMPLETIONS:
             async with store.readers["outbound"].trust(VPD) as connection:
-                assert len(await list_open_cases(connection, VPD)) == 1
+                assert len(await case_store.list_open_cases(connection, VPD)) == 1
         for issue in await store.list_issues():
             async with store.admin.begin() as connection:
                 await acknowledge(connection, [issue], issue.what, None, "a.nother", "accepted", NOW)

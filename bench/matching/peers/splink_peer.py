@@ -14,8 +14,8 @@ import splink.comparison_library as comparisons
 from splink import DuckDBAPI, Linker, SettingsCreator, block_on
 
 from bench.matching.population import SETTINGS, Population
-from services.outbound.accounts.match_evidence import describe_accounts
-from services.outbound.accounts.matching import Match
+from services.outbound.matching.evidence import describe_accounts
+from services.outbound.model.matches import Match
 from shared.identity import Details, describe_person
 
 Predictions = dict[str, list[tuple[float, str]]]

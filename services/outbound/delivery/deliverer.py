@@ -15,9 +15,9 @@ from typing import Final
 
 import structlog
 
-from services.outbound.delivery import store as delivered
 from services.outbound.delivery.outgoing import DeliveryTarget, OutgoingFile
-from services.outbound.locks import trust_lock
+from services.outbound.store import outfile_store
+from services.outbound.store.locks import trust_lock
 from shared.config import BridgeConfig
 from shared.config.remote_connections import list_remote_connections
 from shared.db.unit_of_work import UnitOfWorkFactory
@@ -90,7 +90,7 @@ class FileDeliverer:
     async def _filter_undelivered(self, target: DeliveryTarget, files: list[OutgoingFile]) -> list[OutgoingFile]:
         async with self._work.reading() as connection:
             keys = [(file.name, file.sha256) for file in files]
-            already_delivered = await delivered.find_delivered(connection, target.line.vpd, target.key, keys)
+            already_delivered = await outfile_store.find_delivered(connection, target.line.vpd, target.key, keys)
         target.mark_delivered(file for file in files if (file.name, file.sha256) in already_delivered)
         return [file for file in files if (file.name, file.sha256) not in already_delivered]
 
@@ -108,7 +108,7 @@ class FileDeliverer:
                 continue
             async with self._work.engine.begin() as connection:
                 now = self._work.clock.now()
-                await delivered.record_delivery(
+                await outfile_store.record_delivery(
                     connection, target.line.vpd, target.key, file.name, file.sha256, file.size, now
                 )
             target.mark_delivered([file])

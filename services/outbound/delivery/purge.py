@@ -9,7 +9,7 @@ from datetime import date, datetime, timedelta
 from pathlib import Path
 from typing import Final
 
-from services.outbound.delivery import store
+from services.outbound.store import outfile_store
 from shared.common.clock import LONDON
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWorkFactory
@@ -30,7 +30,7 @@ async def purge_outgoing(work: UnitOfWorkFactory, files: Path, trust: TrustConfi
         delivered = None
         if connection.remote and connection.deliver_to:
             async with work.reading() as database:
-                delivered = await store.list_delivered(database, trust.vpd, [path.name for path in paths])
+                delivered = await outfile_store.list_delivered(database, trust.vpd, [path.name for path in paths])
         deleted += await asyncio.to_thread(_delete_old_files, paths, before, delivered)
     patterns = IMPORT_FILES + OTHER_OWN_FILES + (IMPORT_LOGS if trust.retention.purge_delivered_files else ())
     return deleted + await asyncio.to_thread(_purge_drop_folders, files / trust.vpd, patterns, before)

@@ -12,7 +12,7 @@ from shared.config.secret_file import create_secret_reader
 from shared.lms.contexts import WriterContext, WriterRecords
 from shared.lms.registry import get_driver
 from shared.lms.throttle import RateLimitedTransport
-from shared.lms.writer_port import Accounts, Channel, Jobs, Learning
+from shared.lms.writer_port import Accounts, Channel, Jobs, Learning, PluginDescriber, PluginDescription
 from shared.network.http_client import create_external_transport
 
 
@@ -69,3 +69,8 @@ def _open_checked_secret(vpd: str, path: Path | None) -> Callable[[], str]:
     read = create_secret_reader(vpd, path)
     read()
     return read
+
+
+async def describe_plugins(channels: Sequence[Channel]) -> list[PluginDescription]:
+    """Return each plugin's description."""
+    return [await channel.describe_plugin() for channel in channels if isinstance(channel, PluginDescriber)]

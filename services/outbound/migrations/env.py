@@ -1,4 +1,4 @@
-from services.outbound.store import METADATA
+from services.outbound.store.schema import METADATA
 from shared.db.migrate import run_environment
 
 run_environment(METADATA)

@@ -9,11 +9,14 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Final
 
-from services.outbound.locks import trust_lock
-from services.outbound.to_esr import history, stage_store, store, withdrawal_guard
+from services.outbound.holds.trust_holds import TrustHolds
+from services.outbound.model.holds import HoldKind
+from services.outbound.store import completion_store, counter_store, history_store
+from services.outbound.store.history_store import WITHHELD_CODE
+from services.outbound.store.locks import WRITE_LOCK, trust_lock
 from services.outbound.to_esr.delivery import CompletionFileDelivery
 from services.outbound.to_esr.file_builder import COMPLETION_FILE_KIND, CompletionFileBuilder
-from services.outbound.to_esr.sequence_guard import WRITE_LOCK, SequenceGuard
+from services.outbound.to_esr.sequence_guard import SequenceGuard
 from shared.common.clock import Clock
 from shared.config import TrustConfig
 from shared.db.conditions import ALWAYS, NEVER, any_of, check_condition, has_rows
@@ -83,17 +86,17 @@ class CompletionFileService:
             has_work = await self._prepare(self._trusts[vpd])
             while True:
                 async with self._work.unit() as uow:
-                    if once_on and await store.get_counter(uow.connection, vpd, "cut_off") >= once_on:
+                    if once_on and await counter_store.get_counter(uow.connection, vpd, "cut_off") >= once_on:
                         return written
                     await self.numbers.catch_up(uow.connection, vpd)
                     left_over = False
                     if has_work:
                         await self._apply_policy_change(uow, vpd)
                         file = await builder.build_next(uow, self._clock.now(), once_on)
-                        await stage_store.close_finished_rollback(uow.connection, vpd)
+                        await completion_store.close_finished_rollback(uow.connection, vpd)
                         written, left_over = written + file.written, file.left_over
                     if once_on and not left_over:
-                        await store.set_counter(uow.connection, vpd, "cut_off", once_on)
+                        await counter_store.set_counter(uow.connection, vpd, "cut_off", once_on)
                 if not left_over:
                     break
         return written
@@ -109,7 +112,7 @@ class CompletionFileService:
     async def is_cut_off_done(self, vpd: str, day: int) -> bool:
         """Whether the last file of a day's (yyyymmdd) cut-off has been written."""
         async with self._work.reading() as connection:
-            return await store.get_counter(connection, vpd, "cut_off") >= day
+            return await counter_store.get_counter(connection, vpd, "cut_off") >= day
 
     async def _prepare(self, trust: TrustConfig) -> bool:
         """Settle which completions are pending, and return whether there may be anything to do.
@@ -121,18 +124,17 @@ class CompletionFileService:
             if not await check_condition(connection, condition, self._clock.now()):
                 return False
         async with self._work.engine.begin() as connection:
-            await history.fix_go_live_day(connection, trust, today)
-            await history.requeue_no_longer_outdated(connection, trust, today)
-        async with self._work.engine.begin() as connection:
-            await withdrawal_guard.admit_or_hold(connection, trust, today)
+            await history_store.fix_go_live_day(connection, trust, today)
+            await history_store.requeue_no_longer_outdated(connection, trust, today)
+        await TrustHolds(self._work, trust).admit(HoldKind.ESR_WITHDRAWALS)
         return True
 
     async def _apply_policy_change(self, uow: UnitOfWork, vpd: str) -> None:
         """Requeue policy-dependent completions if the trust's policy has changed."""
         fingerprint = _hash_policy(self._trusts[vpd])
-        if await store.get_counter(uow.connection, vpd, "completion_policy") != fingerprint:
-            await store.requeue_by_state(uow.connection, vpd, _POLICY_DEPENDENT_STATES)
-            await store.set_counter(uow.connection, vpd, "completion_policy", fingerprint)
+        if await counter_store.get_counter(uow.connection, vpd, "completion_policy") != fingerprint:
+            await completion_store.requeue_by_state(uow.connection, vpd, _POLICY_DEPENDENT_STATES)
+            await counter_store.set_counter(uow.connection, vpd, "completion_policy", fingerprint)
 
 
 def _hash_policy(trust: TrustConfig) -> int:
@@ -143,7 +145,7 @@ def _build_work_condition(trust: TrustConfig) -> str:
     """Return the SQL condition that a trust has completions to decide, or settings that are not applied yet."""
     own = f"vpd = '{trust.vpd}'"
     return any_of(
-        has_rows("outbound.completions", f"{own} AND (look_on <= :today OR code = '{history.WITHHELD_CODE}')"),
+        has_rows("outbound.completions", f"{own} AND (look_on <= :today OR code = '{WITHHELD_CODE}')"),
         has_rows("outbound.stages", f"{own} AND state = 'rolling-back'"),
         "NOT " + has_rows("outbound.counters", f"{own} AND name = 'go_live'"),
         "NOT "

@@ -12,10 +12,10 @@ from typing import Final
 
 import structlog
 
-from services.outbound.locks import trust_lock
-from services.outbound.to_esr import outfiles
+from services.outbound.store import outfile_store
+from services.outbound.store.locks import trust_lock
+from services.outbound.store.outfile_store import OutFile, SentRecord
 from services.outbound.to_esr.file_builder import COMPLETION_FILE_KIND
-from services.outbound.to_esr.outfiles import OutFile, SentRecord
 from shared import events
 from shared.common.atomic_files import write_atomically
 from shared.config import TrustConfig
@@ -56,7 +56,7 @@ class CompletionFileDelivery:
         """Deliver the pending files of one trust or all. Return the number of steps taken."""
         done = 0
         async with self._work.reading() as connection:
-            unfinished = await outfiles.trusts_with_pending_files(connection)
+            unfinished = await outfile_store.trusts_with_pending_files(connection)
         for trust in self._trusts.values() if not only else [self._trusts[only]]:
             if trust.vpd in unfinished:
                 done += await self._deliver_trust(trust)
@@ -65,7 +65,7 @@ class CompletionFileDelivery:
 
     async def _pending_files(self, trust: TrustConfig) -> Sequence[OutFile]:
         async with self._work.reading() as connection:
-            return await outfiles.list_pending(connection, trust.vpd)
+            return await outfile_store.list_pending(connection, trust.vpd)
 
     async def _deliver_trust(self, trust: TrustConfig) -> int:
         done = 0
@@ -93,7 +93,7 @@ class CompletionFileDelivery:
             if delivered_at is None:
                 return steps, False
             async with self._work.engine.begin() as connection:
-                await outfiles.mark_delivered(connection, file, delivered_at)
+                await outfile_store.mark_delivered(connection, file, delivered_at)
             log.info("completion file delivered", vpd=file.vpd, file=file.name)
         while await self._publish_batch(file, delivered_at):
             steps += 1
@@ -104,10 +104,12 @@ class CompletionFileDelivery:
         remote = trust.esr.remote and bool(trust.esr.deliver_to)
         async with self._work.reading() as connection:
             if remote and (
-                delivered_at := await outfiles.remote_delivery_time(connection, file, f"esr:{trust.esr.deliver_to}")
+                delivered_at := await outfile_store.remote_delivery_time(
+                    connection, file, f"esr:{trust.esr.deliver_to}"
+                )
             ):
                 return delivered_at, 0
-            content = await outfiles.load_content(connection, file)
+            content = await outfile_store.load_content(connection, file)
         put = await asyncio.to_thread(self._put, file, content)
         return None if remote else self._work.clock.now(), int(put)
 
@@ -120,11 +122,11 @@ class CompletionFileDelivery:
     async def _publish_batch(self, file: OutFile, delivered_at: datetime) -> bool:
         """Publish the next records of a delivered file. Return whether there may be more."""
         async with self._work.unit() as uow:
-            sent = await outfiles.mark_next_sent(uow.connection, file, delivered_at, PUBLISH_BATCH_SIZE)
+            sent = await outfile_store.mark_next_sent(uow.connection, file, delivered_at, PUBLISH_BATCH_SIZE)
             for record in sent:
                 publish_sent(uow, file.vpd, file.name, record, delivered_at)
             if len(sent) < PUBLISH_BATCH_SIZE:
-                await outfiles.mark_published(uow.connection, file)
+                await outfile_store.mark_published(uow.connection, file)
         return len(sent) == PUBLISH_BATCH_SIZE
 
     async def _purge_expired(self, trust: TrustConfig) -> None:
@@ -133,7 +135,7 @@ class CompletionFileDelivery:
         if self._purged_on.get(trust.vpd) == now.toordinal():
             return
         async with self._work.engine.begin() as connection:
-            await outfiles.purge_content(connection, trust.vpd, now - timedelta(days=trust.archive_days))
+            await outfile_store.purge_content(connection, trust.vpd, now - timedelta(days=trust.archive_days))
         self._purged_on[trust.vpd] = now.toordinal()
 
 

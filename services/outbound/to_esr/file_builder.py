@@ -11,8 +11,8 @@ from typing import Any, Final
 
 import msgspec
 
-from services.outbound.to_esr import outfiles, stage_store, store, withdrawal_guard
-from services.outbound.to_esr.content import (
+from services.outbound.model.completions import CompletionCase, NextStep
+from services.outbound.model.esr_records import (
     FREE_TEXT_COLUMNS,
     LOAD,
     WITHDRAW,
@@ -21,10 +21,10 @@ from services.outbound.to_esr.content import (
     make_reference,
     person_columns,
 )
-from services.outbound.to_esr.decision_types import NextStep
-from services.outbound.to_esr.outfiles import NewRecord, OutFile
-from services.outbound.to_esr.rules import decide_next_step, is_awaiting_confirmation
-from services.outbound.to_esr.store import CompletionCase
+from services.outbound.rules.completions import decide_next_step, is_awaiting_confirmation, needs_approval
+from services.outbound.store import completion_store, counter_store, outfile_store
+from services.outbound.store.counter_store import FILES_READ_COUNTER
+from services.outbound.store.outfile_store import NewRecord, OutFile
 from shared import events
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWork
@@ -39,6 +39,7 @@ from shared.events.terms import NO_CAUSE
 
 COMPLETION_FILE_KIND: Final = "CMP"
 PAGE_SIZE: Final = 1_000
+HELD_CODE: Final = "O105"
 
 WITHHELD_STATES: Final = ("withheld", "held_by_esr", "unsendable")
 """States that are published as withheld when a completion enters them."""
@@ -70,12 +71,12 @@ class CompletionFileBuilder:
 
     async def build_next(self, uow: UnitOfWork, now: datetime, day: int) -> FileDraft:
         """Write the next file if there is anything to send. ``day`` (yyyymmdd) is its cut-off, or 0 on demand."""
-        last = await outfiles.latest_file(uow.connection, self._trust.vpd)
+        last = await outfile_store.latest_file(uow.connection, self._trust.vpd)
         number = last.number + 1 if last else self._trust.completions.first_sequence
         run = next_window_end(last.current_run if last else None, now)
         name = self._profile.file_name(self._trust.vpd, COMPLETION_FILE_KIND, run.date(), number)
         file = OutFile(self._trust.vpd, number, name, run)
-        draft = FileDraft(reference=await store.get_counter(uow.connection, self._trust.vpd, "reference"))
+        draft = FileDraft(reference=await counter_store.get_counter(uow.connection, self._trust.vpd, "reference"))
         await self._collect(uow, file, draft, now)
         if draft.written:
             content = write_file(
@@ -90,24 +91,26 @@ class CompletionFileBuilder:
                 records=draft.records(),
             )
             prove_file(self._profile, name, content, vpd=self._trust.vpd)
-            await outfiles.add_file(uow.connection, file, content, records=draft.written, day=day)
-            await store.set_counter(uow.connection, self._trust.vpd, "reference", draft.reference)
+            await outfile_store.add_file(uow.connection, file, content, records=draft.written, day=day)
+            await counter_store.set_counter(uow.connection, self._trust.vpd, "reference", draft.reference)
         return draft
 
     async def _collect(self, uow: UnitOfWork, file: OutFile, draft: FileDraft, now: datetime) -> None:
-        read_at = await store.get_counter(uow.connection, self._trust.vpd, store.FILES_READ_COUNTER)
+        read_at = await counter_store.get_counter(uow.connection, self._trust.vpd, FILES_READ_COUNTER)
         may_resend = are_files_read(datetime.fromtimestamp(read_at, UTC) if read_at else None, now)
         after = ("", "")
         while draft.written < self._trust.completions.rows_per_file:
-            keys = await store.lock_pending(uow.connection, self._trust, now.date(), after, PAGE_SIZE)
+            keys = await completion_store.lock_pending(uow.connection, self._trust, now.date(), after, PAGE_SIZE)
             if not keys:
                 return
-            cases = await store.load_cases(uow.connection, self._trust, now.date(), keys)
+            cases = await completion_store.load_cases(uow.connection, self._trust, now.date(), keys)
             first = draft.written + 1
             decided = self._decide_all(uow, cases, draft, now, may_resend=may_resend)
-            await store.save_decisions(uow.connection, self._trust.vpd, [(case, step) for case, step, _ in decided])
+            await completion_store.save_decisions(
+                uow.connection, self._trust.vpd, [(case, step) for case, step, _ in decided]
+            )
             records = [record for _, _, record in decided if record is not None]
-            await outfiles.add_records(uow.connection, file, first, records, now)
+            await outfile_store.add_records(uow.connection, file, first, records, now)
             if self._trust.is_planning:
                 await self._track_stage(uow, decided)
             after = keys[-1]
@@ -118,16 +121,16 @@ class CompletionFileBuilder:
     ) -> None:
         """Record what the completions stage has added to ESR, and what its rollback has removed again."""
         added = [(case.person_id, case.key) for case, step, _ in decided if step.change == "new"]
-        await stage_store.record_sent(uow.connection, self._trust.vpd, added)
+        await completion_store.record_sent(uow.connection, self._trust.vpd, added)
         removed = [
             (case.person_id, case.key)
             for case, step, _ in decided
             if case.is_rolling_back and not (step.change or step.waits_for)
         ]
-        await stage_store.finish_rollback_of(uow.connection, self._trust.vpd, removed)
+        await completion_store.finish_rollback_of(uow.connection, self._trust.vpd, removed)
 
     def preview(self, case: CompletionCase, today: date) -> NextStep:
-        """Return the step that a file would take for a completion, if it had room and no guard held it."""
+        """Return the step that a file would take for a completion, if it had room and were admitted."""
         next_step = self._decide(case, today)
         return (
             self._add_record(case, next_step, next_step.change, FileDraft(), today)[1]
@@ -147,10 +150,10 @@ class CompletionFileBuilder:
             record = None
             if next_step.change and not may_resend and is_awaiting_confirmation(case.desired, case.items):
                 continue  # its confirmation may be in an unread file, so it waits for the next file
-            if withdrawal_guard.needs_approval(case, next_step):
-                if case.code != withdrawal_guard.HELD_CODE:
-                    continue  # it arrived after the guard ran, so it waits for the next file
-                next_step = withdrawal_guard.HOLD
+            if needs_approval(case, next_step):
+                if case.code != HELD_CODE:
+                    continue  # it arrived after the admission, so it waits for the next file
+                next_step = NextStep("waiting", code=HELD_CODE, waits_for="approval")
             if next_step.change:
                 if not self._has_room(case, next_step, draft):
                     continue

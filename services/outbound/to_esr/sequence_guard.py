@@ -14,9 +14,9 @@ from typing import Any, Final
 import structlog
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.decision_log import AuditedDecision, record_decision
-from services.outbound.locks import trust_lock
-from services.outbound.to_esr import outfiles, store
+from services.outbound.store import counter_store, decision_store, outfile_store
+from services.outbound.store.decision_store import AuditedDecision
+from services.outbound.store.locks import WRITE_LOCK, trust_lock
 from services.outbound.to_esr.file_builder import COMPLETION_FILE_KIND
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWorkFactory
@@ -28,9 +28,6 @@ REFERENCES_SKIPPED_PER_FILE: Final = 1_000_000
 """More than a file can hold (``completions.rows_per_file``), so more than any lost file used."""
 
 RULE_ACTOR: Final = "rule"
-
-WRITE_LOCK: Final = "completions"
-"""The lock for writing a trust's files and advancing its counters."""
 
 log = structlog.get_logger(__name__)
 
@@ -108,15 +105,15 @@ class SequenceGuard:
         self, connection: AsyncConnection, vpd: str, sent_file: SentFileMarker, who: str, why: str
     ) -> None:
         decision = AuditedDecision(sent_file.name, "raise-numbers", who, why, {"file": sent_file.name})
-        await record_decision(connection, vpd, decision, self._work.clock.now())
+        await decision_store.record_decision(connection, vpd, decision, self._work.clock.now())
 
 
 async def _advance_past(connection: AsyncConnection, vpd: str, sent_file: SentFileMarker, now: datetime) -> bool:
     """Record a file that the database lacks. Return False if it already has this file or a later one."""
-    last = await outfiles.latest_file(connection, vpd)
+    last = await outfile_store.latest_file(connection, vpd)
     missing_files = sent_file.number - (last.number if last else 0)
-    if missing_files <= 0 or not await outfiles.add_recovered(connection, vpd, sent_file, now):
+    if missing_files <= 0 or not await outfile_store.add_recovered(connection, vpd, sent_file, now):
         return False
-    used = await store.get_counter(connection, vpd, "reference")
-    await store.set_counter(connection, vpd, "reference", used + missing_files * REFERENCES_SKIPPED_PER_FILE)
+    used = await counter_store.get_counter(connection, vpd, "reference")
+    await counter_store.set_counter(connection, vpd, "reference", used + missing_files * REFERENCES_SKIPPED_PER_FILE)
     return True

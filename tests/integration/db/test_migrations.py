@@ -41,7 +41,8 @@ from shared.db.migrate import build_alembic_config, migrate
 from shared.db.releases import SERVICES
 
 METADATA: Final[dict[str, MetaData]] = {
-    service: importlib.import_module(f"services.{service}.store").METADATA for service in SERVICES
+    service: importlib.import_module(f"services.{service}.store{'.schema' * (service == 'outbound')}").METADATA
+    for service in SERVICES
 }
 TABLES: Final[list[tuple[str, Table]]] = [
     (service, table) for service in SERVICES for table in METADATA[service].sorted_tables

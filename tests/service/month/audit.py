@@ -8,14 +8,14 @@ from sqlalchemy import text
 
 from esrbridge.embedded import Bridge
 from sandbox.esr.format import NEVER, parse_fields, parse_name, split_lines, split_record
-from services.outbound.to_esr import store as towards_esr
-from services.outbound.to_esr.esr_state import (
+from services.outbound.model.esr_state import (
     CompletionItem,
     has_own_record,
     loaded_references,
     possibly_loaded,
     possibly_removed,
 )
+from services.outbound.store import completion_store
 from tests.service.month.world import SimulatedTrust
 
 FINAL_STATES: Final = {"confirmed", "withdrawn", "held_by_esr", "withheld", "settled", "rejected", "unsendable"}
@@ -80,7 +80,7 @@ async def check_consistency(bridge: Bridge, trust: SimulatedTrust) -> list[str]:
     ]
     histories = defaultdict[tuple[str, str], list[CompletionItem]](list)
     for row in sent:
-        histories[row["person_id"], row["key"]].append(towards_esr.row_to_item(row["item"]))
+        histories[row["person_id"], row["key"]].append(completion_store.row_to_item(row["item"]))
     for key, items in histories.items():
         errors += _compare_with_esr(trust, key, items)
     completions = await _rows(bridge, "outbound", _COMPLETIONS, trust.vpd)

@@ -26,7 +26,8 @@ from esrbridge.lms import embedded_site
 from sandbox.esr.system import SandboxEsr
 from sandbox.esr.unreliable_transport import FREQUENT_FAULTS, NO_FAULTS, UnreliableTransport
 from sandbox.simulate import default_mappings
-from services.outbound.to_esr.commands import CompletionCommands, list_open_cases
+from services.outbound.store import case_store
+from services.outbound.store.case_store import CompletionCommands
 from shared.common.clock import LONDON, FixedClock
 from shared.config import load_config
 from shared.lms.files import FIELDS, WITHDRAWN
@@ -261,7 +262,7 @@ class Simulation:
 
     async def _operate_for(self, bridge: Bridge, trust: SimulatedTrust) -> None:
         async with bridge.readers["outbound"].trust(trust.vpd) as connection:
-            cases = await list_open_cases(connection, trust.vpd)
+            cases = await case_store.list_open_cases(connection, trust.vpd)
         commands = CompletionCommands(bridge.components["outbound"].work, "an operator")
         for case in cases:
             reference = case["reference"]

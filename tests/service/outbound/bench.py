@@ -4,6 +4,7 @@ from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -15,15 +16,17 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 
 from sandbox.lms.http import create_app
 from sandbox.lms.site import SandboxLms
-from services.outbound.accounts.commands import AccountCommands
-from services.outbound.accounts.directory import Directory
+from services.outbound.decisions.matches import MatchDecision, decide_matches
 from services.outbound.handlers import OutboundHandlers
+from services.outbound.holds.trust_holds import TrustHolds
+from services.outbound.lms.directory import Directory
 from services.outbound.lms.drivers import LmsDrivers
-from services.outbound.reconcile import Reconciler
-from services.outbound.trust_reconciler import TrustReconciler
+from services.outbound.modes.all_trusts import SyncScheduler
+from services.outbound.modes.night import TrustSync
 from shared import events
 from shared.common.clock import FixedClock
 from shared.config import TrustConfig
+from shared.contracts.base import Reason
 from shared.db.engine import make_engine
 from shared.db.migrate import login
 from shared.db.unit_of_work import UnitOfWorkFactory
@@ -70,6 +73,19 @@ async def advance_site_time(engine: AsyncEngine, seconds: float) -> None:
         await connection.execute(text(f"UPDATE outbound.sites SET {earlier}"))
 
 
+class AccountCommands:
+    """An operator's decisions about matches."""
+
+    def __init__(self, work, who, policies=None):
+        self._decide = partial(decide_matches, work, who=who, policies=policies or {})
+
+    async def decide_match(self, vpd, person_id, verdict, why, lms_id="", *, is_confirmed=False):
+        return (await self._decide(vpd, [MatchDecision(person_id, verdict, lms_id, is_confirmed)], why=why))[0]
+
+    async def decide_matches(self, vpd, decisions, why):
+        return await self._decide(vpd, decisions, why=why, is_bulk=True)
+
+
 @dataclass
 class OutboundBench:
     """One trust's ``outbound``."""
@@ -79,7 +95,7 @@ class OutboundBench:
     lms: SandboxLms
     site: LmsDrivers
     handlers: OutboundHandlers
-    reconciler: Reconciler
+    reconciler: SyncScheduler
     published: list[Event] = field(default_factory=list)
     """Every event that ``outbound`` published."""
 
@@ -137,6 +153,18 @@ class OutboundBench:
         return [event for event in self.published if type(event) is kind]
 
     @property
+    def trust(self) -> TrustConfig:
+        return self.reconciler.trusts[VPD].trust
+
+    @property
+    def holds(self) -> TrustHolds:
+        return TrustHolds(self.work, self.trust)
+
+    async def decide_hold(self, hold: str, verdict: str, expected: int = 0, why: str = "agreed", **choice: Any) -> int:
+        """Decide a hold by its count or by ``checksum``, and return the number of changes decided."""
+        return (await self.holds.decide(hold, verdict, Reason(who="a.nother", why=why), expected=expected, **choice))[0]
+
+    @property
     def commands(self) -> AccountCommands:
         """The account commands, run as an operator."""
         return AccountCommands(self.work, "a.nother", {VPD: self.reconciler.trusts[VPD].trust.accounts})
@@ -175,7 +203,7 @@ async def outbound_bench(
     async def get_drivers() -> LmsDrivers:
         return site
 
-    reconciler = Reconciler(work, [TrustReconciler(work, trust, get_drivers, lambda: directory)])
+    reconciler = SyncScheduler(work, [TrustSync(work, trust, get_drivers, lambda: directory)])
     try:
         yield OutboundBench(
             work, clock, sandbox, site, OutboundHandlers(work, {VPD: trust.accounts}), reconciler, published

@@ -14,8 +14,8 @@ from sandbox.lms.http import create_app
 from sandbox.lms.site import SandboxLms
 from services.outbound.handlers import OutboundHandlers
 from services.outbound.lms.drivers import LmsDrivers
-from services.outbound.reconcile import Reconciler
-from services.outbound.trust_reconciler import TrustReconciler
+from services.outbound.modes.all_trusts import SyncScheduler
+from services.outbound.modes.night import TrustSync
 from shared import events
 from shared.common.clock import FixedClock
 from shared.config import TrustConfig
@@ -43,7 +43,7 @@ class Replica:
 
     work: UnitOfWorkFactory
     handlers: OutboundHandlers
-    reconciler: Reconciler
+    reconciler: SyncScheduler
 
     async def send_people(self, vpd: str, *people: Person, file_no: int = 7) -> None:
         """Handle an event for each person, then the completion of their source file."""
@@ -101,8 +101,8 @@ async def replicas(
         broker = MemoryBroker()
         await broker.start()
         work = UnitOfWorkFactory("outbound", engine, broker, FixedClock(NOON))
-        reconcilers = [TrustReconciler(work, trust, lambda trust=trust: make(trust)) for trust in trusts]  # type: ignore[misc]
-        reconciler = Reconciler(work, reconcilers, claim_seconds=LEASE_SECONDS)
+        reconcilers = [TrustSync(work, trust, lambda trust=trust: make(trust)) for trust in trusts]  # type: ignore[misc]
+        reconciler = SyncScheduler(work, reconcilers, claim_seconds=LEASE_SECONDS)
         started.append(
             Replica(work, OutboundHandlers(work, {served.vpd: served.accounts for served in trusts}), reconciler)
         )

@@ -6,8 +6,8 @@ import pytest
 from sqlalchemy import text
 
 from sandbox.lms.operations import Adopt, Reactivate, UpdateAccount
-from services.outbound.lms import refusals
-from services.outbound.lms.deferred_results import DeferredResultHandler
+from services.outbound.store import retry_store
+from services.outbound.sync.deferred_results import DeferredResultHandler
 from shared import events
 from shared.lms.writer_port import DeferredResult, OperationResult
 from tests.service.outbound.bench import FEED, VPD, OutboundBench, make_person
@@ -81,7 +81,7 @@ async def test_account_with_a_refused_update_is_resent_and_suspended(bench: Benc
 
 
 async def test_refused_suspension_is_retried_the_next_day(bench: BenchFactory, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(refusals, "DAILY_SAMPLE_SIZE", 0)  # as when refusals are always deferred
+    monkeypatch.setattr(retry_store, "DAILY_SAMPLE_SIZE", 0)  # as when refusals are always deferred
     async with bench() as outbound:
         await outbound.sync_people(make_person())
         await outbound.sync_people(make_person(state="leaver", revision=2, termination_date="2026-03-02"))

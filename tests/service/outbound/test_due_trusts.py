@@ -5,11 +5,12 @@ from datetime import UTC, date, datetime
 from typing import Any, Final
 
 import pytest
+from services.outbound.accounts.pending import WorkQuery
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.accounts import pending
-from services.outbound.accounts.pending import WorkQuery
+from services.outbound.store import people_store
+from services.outbound.store.people_store import _TRUSTS
 from shared.db.engine import make_engine
 from tests.service.query_plans import disable_autovacuum, max_rows_read
 
@@ -49,7 +50,7 @@ async def open_barrier(connection: AsyncConnection, upto: int, vpd: str = "991",
 
 
 async def trusts_with_work(connection: AsyncConnection, *vpds: str, jobs: bool = True, held: bool = False) -> set[str]:
-    return await pending.find_trusts_with_work(
+    return await people_store.find_trusts_with_work(
         connection, dict.fromkeys(vpds or ("991", "992"), WorkQuery(jobs, held)), DAY, NOW
     )
 
@@ -154,4 +155,4 @@ async def test_rows_behind_a_barrier_are_not_read_even_with_stale_stats(outbound
         "day": DAY,
         "now": NOW,
     }
-    assert await max_rows_read(outbound, pending._TRUSTS, params) < 100
+    assert await max_rows_read(outbound, _TRUSTS, params) < 100

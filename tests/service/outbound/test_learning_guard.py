@@ -1,9 +1,9 @@
 """Withdrawals from the LMS of what ESR deleted wait for approval above the daily limit."""
 
 import pytest
-
-from services.outbound.attention import find_issues
 from services.outbound.withdrawals_api import decide_withdrawals
+
+from services.outbound.store import report_store
 from shared import events
 from shared.contracts.withdrawals import WithdrawalDecision
 from shared.errors import DecisionError
@@ -41,7 +41,9 @@ def delete(keys: range) -> list[events.Event]:
 
 async def count_held(outbound: OutboundBench) -> int:
     async with outbound.work.reading() as connection:
-        issues = await find_issues(connection, [outbound.reconciler.trusts[VPD].trust], outbound.clock.now())
+        issues = await report_store.find_issues(
+            connection, [outbound.reconciler.trusts[VPD].trust], outbound.clock.now()
+        )
     return sum(issue.number for issue in issues if issue.what == "lms-withdrawals")
 
 

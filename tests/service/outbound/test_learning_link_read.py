@@ -5,7 +5,7 @@ from collections.abc import AsyncIterator, Sequence
 import pytest
 from sqlalchemy import text
 
-from services.outbound.plan.gaps import find_gaps
+from services.outbound.store import stage_store
 from shared.lms.products.sandbox.writer import SandboxDriver
 from shared.lms.writer_port import ListingUnsupportedError, ObservedTraining
 from tests.service.outbound.bench import VPD, OutboundBench, make_person
@@ -78,7 +78,7 @@ async def test_plan_still_counts_a_linked_account_when_waiting_has_ended(bench: 
             await connection.execute(text("UPDATE outbound.accounts SET matched = 'linked', seen = NULL"))
         for hours, expected in ((23, (1, 0)), (1, (0, 1))):
             outbound.advance_clock(hours=hours)
-            gaps = await find_gaps(outbound.work, VPD, outbound.site)
+            gaps = await stage_store.find_gaps(outbound.work, VPD, outbound.site)
             assert (gaps.awaiting_history, gaps.overdue_history) == expected
 
 

@@ -7,7 +7,8 @@ import pytest
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.learning import pending
+from services.outbound.store import delivery_store
+from services.outbound.store.delivery_store import _PENDING
 from shared.config import TrustConfig
 from shared.db.engine import make_engine
 from tests.service.query_plans import disable_autovacuum, max_rows_read
@@ -47,9 +48,9 @@ async def test_batch_does_not_read_all_pending_rows(outbound: AsyncConnection, k
     if known:
         await outbound.execute(text("ANALYZE outbound.accounts, outbound.deliveries"))
     params = {"vpd": "999", "day": "2026-03-03", "now": NOW, "rows": ROWS, "is_planning": False}
-    assert await max_rows_read(outbound, pending._PENDING, params) <= 2 * ROWS
+    assert await max_rows_read(outbound, _PENDING, params) <= 2 * ROWS
 
 
 async def test_batch_takes_people_in_turn_with_withdrawals_first(outbound: AsyncConnection) -> None:
-    rows = await pending.load_pending_deliveries(outbound, TrustConfig(vpd="999", lms={"batch": 5}), NOW)
+    rows = await delivery_store.load_pending_deliveries(outbound, TrustConfig(vpd="999", lms={"batch": 5}), NOW)
     assert [(row.person_id, row.key) for row in rows] == [("1", "2"), ("1", "3"), ("1", "1"), ("10", "2"), ("10", "3")]

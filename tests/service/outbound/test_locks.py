@@ -9,7 +9,7 @@ from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from esrbridge.embedded import as_role
-from services.outbound.locks import TrustLocks, trust_lock
+from services.outbound.store.locks import TrustLocks, trust_lock
 from shared.db.engine import make_engine
 
 Engines = tuple[AsyncEngine, AsyncEngine]

@@ -8,8 +8,8 @@ import pytest
 from fastapi import FastAPI
 
 from sandbox.lms.validation import SandboxResult
-from services.outbound.accounts.api import make_people_router
-from services.outbound.lms import refusals
+from services.outbound.api.accounts import make_people_router
+from services.outbound.store import retry_store
 from shared import events
 from shared.contracts.issues import IssueKind
 from shared.db.engine import TrustReader
@@ -80,7 +80,7 @@ async def test_refusal_is_published_again_only_when_its_code_changes(
 async def test_sample_is_retried_daily_and_the_rest_follow_on_success(
     bench: BenchFactory, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(refusals, "DAILY_SAMPLE_SIZE", 1)
+    monkeypatch.setattr(retry_store, "DAILY_SAMPLE_SIZE", 1)
     async with bench() as outbound:
         lms = RefusingLms(outbound, monkeypatch, "ensure_account")
         await outbound.sync_people(*make_people(5))
@@ -122,7 +122,7 @@ async def test_refused_suspensions_do_not_block_other_suspensions(
 
 
 async def test_refused_update_does_not_delay_a_suspension(bench: BenchFactory, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(refusals, "DAILY_SAMPLE_SIZE", 0)
+    monkeypatch.setattr(retry_store, "DAILY_SAMPLE_SIZE", 0)
     async with bench(accounts={"suspend_after_days": 30}) as outbound:
         await outbound.sync_people(make_person())
         RefusingLms(outbound, monkeypatch, "update_account")
@@ -163,7 +163,7 @@ async def test_refused_training_needs_attention_until_it_is_accepted(
         refusal = (IssueKind.LEARNING_REFUSED, 1, (await states(outbound))["12000002"][1])
         assert await current_issues(outbound) == {refusal}
         async with outbound.work.engine.begin() as connection:
-            await refusals.retry_all(connection, VPD)
+            await retry_store.retry_all(connection, VPD)
         assert await current_issues(outbound) == {refusal}
         await outbound.reconcile()
         assert await current_issues(outbound) == {refusal}

@@ -20,8 +20,8 @@ from sandbox.lms.site import SandboxLms
 from services.competency.handlers import CompetencyHandlers
 from services.outbound.handlers import OutboundHandlers
 from services.outbound.lms.drivers import LmsDrivers
-from services.outbound.reconcile import Reconciler
-from services.outbound.trust_reconciler import TrustReconciler
+from services.outbound.modes.all_trusts import SyncScheduler
+from services.outbound.modes.night import TrustSync
 from services.people.handlers import PeopleHandlers
 from shared import events, records
 from shared.common.clock import FixedClock
@@ -205,7 +205,7 @@ class Stage:
     people: PeopleHandlers
     competency: CompetencyHandlers
     outbound: OutboundHandlers
-    reconciler: Reconciler
+    reconciler: SyncScheduler
     lms: SandboxLms
     site: LmsDrivers
     clock: FixedClock
@@ -247,7 +247,7 @@ class Stage:
         async def make() -> LmsDrivers:
             return site
 
-        reconciler = Reconciler(work, [TrustReconciler(work, trust, make)])
+        reconciler = SyncScheduler(work, [TrustSync(work, trust, make)])
         await _apply_mappings(competency, vpd)
         return cls(
             vpd,

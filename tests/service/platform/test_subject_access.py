@@ -17,8 +17,8 @@ from services.console.schema import METADATA as CONSOLE
 from services.console.subject_access import flatten, list_staff_numbers
 from services.ingest import subject_access as ingest
 from services.ingest.schema import METADATA as INGEST
-from services.outbound import subject_access as outbound
-from services.outbound.schema import METADATA as OUTBOUND
+from services.outbound.store.personal_data import PERSONAL_DATA
+from services.outbound.store.schema import METADATA as OUTBOUND
 from services.people import subject_access as people
 from services.people.schema import METADATA as PEOPLE
 from shared.db.engine import TrustReader, make_engine
@@ -29,7 +29,7 @@ from tests.integration.db.test_migrations import sample_row
 SERVICES: Final = {
     "people": (PEOPLE, people.PERSONAL_DATA),
     "competency": (COMPETENCY, competency.PERSONAL_DATA),
-    "outbound": (OUTBOUND, outbound.PERSONAL_DATA),
+    "outbound": (OUTBOUND, PERSONAL_DATA),
     "confirmations": (CONFIRMATIONS, confirmations.PERSONAL_DATA),
     "ingest": (INGEST, ingest.PERSONAL_DATA),
 }
@@ -141,7 +141,7 @@ async def test_export_has_every_row_about_the_person_and_no_others(
 
 
 async def test_export_omits_candidate_accounts_of_other_people(database: str, passwords: Mapping[str, str]) -> None:
-    await insert_rows(database, outbound.PERSONAL_DATA, "seven")
+    await insert_rows(database, PERSONAL_DATA, "seven")
     export = await fetch_export(database, passwords["outbound"], "outbound", "991", "seven")
     rows = {entry["name"]: entry["rows"][0] for entry in export["sections"]}
     assert rows["matches"]["reason"] == "x"

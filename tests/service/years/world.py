@@ -22,14 +22,13 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 from sandbox.totara.certifications.upload_file import UploadSettings
 from sandbox.totara.site import SandboxTotara
 from services.competency.handlers import CompetencyHandlers
-from services.outbound.accounts import pending
 from services.outbound.handlers import OutboundHandlers
 from services.outbound.lms.circuit import BUSY_BACKOFF_SECONDS
 from services.outbound.lms.drivers import LmsDrivers
-from services.outbound.reconcile import Reconciler
-from services.outbound.to_esr import store
-from services.outbound.to_esr.rules import decide_next_step
-from services.outbound.trust_reconciler import TrustReconciler
+from services.outbound.modes.all_trusts import SyncScheduler
+from services.outbound.modes.night import TrustSync
+from services.outbound.rules.completions import decide_next_step
+from services.outbound.store import completion_store, people_store
 from shared import events, records
 from shared.common.clock import LONDON, FixedClock
 from shared.config import BridgeConfig, CompletionPolicy, TrustConfig
@@ -102,7 +101,7 @@ class Simulation:
     ready: Path
     competency: CompetencyHandlers
     outbound: OutboundHandlers
-    reconciler: Reconciler
+    reconciler: SyncScheduler
     engine: AsyncEngine
     queued_events: list[Message]
     esr: list[Element] = field(default_factory=list)
@@ -228,8 +227,8 @@ class Simulation:
     async def _send_to_esr(self, day: date) -> None:
         """Load sendable completions into ESR, which calculates the expiry if none is given."""
         async with self.engine.begin() as connection:
-            keys = await store.lock_pending(connection, TRUST, day, ("", ""), 10_000)
-            for row in await store.load_cases(connection, TRUST, day, keys):
+            keys = await completion_store.lock_pending(connection, TRUST, day, ("", ""), 10_000)
+            for row in await completion_store.load_cases(connection, TRUST, day, keys):
                 next_step = decide_next_step(row.desired, row.items, row.person_summary, POLICY, day)
                 if next_step.change is None or row.state != "waiting":
                     continue
@@ -318,7 +317,7 @@ async def make_world(
 
     async def last_accepted(idnumber: str) -> Account | None:
         async with engines["outbound"].connect() as connection:
-            return await pending.load_last_accepted(connection, VPD, idnumber)
+            return await people_store.load_last_accepted(connection, VPD, idnumber)
 
     upload = CompletionUpload(CompletionUploadSettings(), VPD, LocalDropFolder(ready, ready), clock, last_accepted)
 
@@ -337,7 +336,7 @@ async def make_world(
         ready,
         competency,
         OutboundHandlers(work, {VPD: trust.accounts}),
-        Reconciler(work, [TrustReconciler(work, trust, get_drivers)]),
+        SyncScheduler(work, [TrustSync(work, trust, get_drivers)]),
         engines["outbound"],
         queued_events,
     )

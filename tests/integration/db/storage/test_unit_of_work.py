@@ -4,7 +4,7 @@ import pytest
 from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import AsyncEngine
 
-from services.outbound.locks import trust_lock
+from services.outbound.store.locks import trust_lock
 from shared import events
 from shared.accounting import Fate
 from shared.contracts import outcomes

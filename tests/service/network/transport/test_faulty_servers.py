@@ -8,7 +8,7 @@ import pytest
 from sqlalchemy import select
 from structlog.testing import capture_logs
 
-from services.outbound.schema import DELIVERED
+from services.outbound.store.schema import DELIVERED
 from shared.common.config_types.connections import Connection
 from tests.integration.network.transport.servers import PASSWORD, Server
 from tests.service.network.transport.conftest import (

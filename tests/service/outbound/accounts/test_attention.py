@@ -6,7 +6,7 @@ import pytest
 from sqlalchemy import text
 
 from sandbox.lms.validation import SandboxResult
-from services.outbound.attention import find_issues
+from services.outbound.store import report_store
 from shared.config import TrustConfig
 from shared.contracts.issues import IssueKind
 from tests.service.outbound.accounts.conftest import make_people
@@ -16,7 +16,7 @@ from tests.service.outbound.conftest import BenchFactory
 
 async def current_issues(outbound: OutboundBench) -> set[tuple[IssueKind, int, str]]:
     async with outbound.work.engine.connect() as connection:
-        issues = await find_issues(connection, [TrustConfig(vpd=VPD)], outbound.clock.now())
+        issues = await report_store.find_issues(connection, [TrustConfig(vpd=VPD)], outbound.clock.now())
     assert {issue.vpd for issue in issues} <= {VPD}
     return {(issue.what, issue.number, issue.code) for issue in issues if issue.number}
 
@@ -24,7 +24,7 @@ async def current_issues(outbound: OutboundBench) -> set[tuple[IssueKind, int, s
 async def test_outage_is_an_issue_and_so_are_accounts_missing_for_a_day(
     bench: BenchFactory, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("services.outbound.reconcile.monotonic", lambda: 0.0)  # prevents retries during the test
+    monkeypatch.setattr("services.outbound.modes.all_trusts.monotonic", lambda: 0.0)  # prevents retries during the test
     async with bench() as outbound:
         today = 20260303 * 10**8 + 7
         outbound.lms.set_outage(True)

@@ -6,7 +6,7 @@ import pytest
 from msgspec.structs import replace
 from sqlalchemy import text
 
-from services.outbound.store import count_by_state
+from services.outbound.store import report_store
 from shared import events
 from shared.errors import DecisionError
 from shared.events import RecordLink
@@ -155,7 +155,7 @@ async def test_undo_takes_the_address_and_job_of_the_record_that_leaves_a_group(
         assert [row["account"] for row in outbound.lms.jobs()] == [f"{VPD}-{OLD}"]
         await outbound.handle_events(evidence(NEW))
         async with outbound.work.reading() as connection:
-            counts = await count_by_state(connection, VPD)
+            counts = await report_store.count_by_state(connection, VPD)
         assert (counts["accounts"], counts["evidence"]) == ({"permanent": 1, "merged": 2}, {})
 
         await outbound.sync_people(

@@ -4,11 +4,10 @@ from datetime import timedelta
 from typing import Any
 
 import pytest
+from services.outbound.accounts import guard
 from sqlalchemy import text
 
-from services.outbound.accounts import guard
-from services.outbound.accounts.commands import list_guard_days
-from services.outbound.accounts.questions import count_pending_decisions
+from services.outbound.store import report_store
 from shared import events
 from shared.config.accounts import AccountPolicy
 from shared.errors import DecisionError
@@ -52,10 +51,10 @@ async def test_terminations_reversed_in_esr_are_no_longer_held(bench: BenchFacto
 
         async def pending_counts() -> tuple[int, list[tuple[int, int]]]:
             async with outbound.work.engine.connect() as connection:
-                counts = await count_pending_decisions(connection, VPD)
+                counts = await report_store.count_pending_decisions(connection, VPD)
                 return counts["suspensions"], [
                     (guard_day["suspensions"], guard_day["waiting"])
-                    for guard_day in await list_guard_days(connection, VPD)
+                    for guard_day in await report_store.list_guard_days(connection, VPD)
                 ]
 
         await outbound.sync_people(*make_people(400))
@@ -97,7 +96,7 @@ async def test_release_survives_a_concurrent_hold(bench: BenchFactory) -> None:
             async with outbound.work.unit() as unit:
                 await guard.hold(unit, VPD, day)
         async with outbound.work.engine.connect() as connection:
-            [guard_day] = await list_guard_days(connection, VPD)
+            [guard_day] = await report_store.list_guard_days(connection, VPD)
         assert guard_day["released_at"]
 
 

@@ -11,9 +11,10 @@ from sqlalchemy import text
 
 from sandbox.lms.operations import Adopt, EnsureAccount, Reactivate, Suspend
 from sandbox.lms.site import SandboxLms
-from services.outbound.accounts import commands
-from services.outbound.accounts.directory import Directory
-from services.outbound.decision_log import AuditedDecision, list_decisions, record_decision
+from services.outbound.api.match_views import list_open_matches
+from services.outbound.lms.directory import Directory
+from services.outbound.store import decision_store
+from services.outbound.store.decision_store import AuditedDecision
 from shared import events
 from shared.config.accounts import DirectorySettings
 from shared.errors import DecisionError, DirectoryUnavailableError
@@ -58,7 +59,7 @@ def idnumbers(outbound: OutboundBench) -> set[str]:
 
 async def open_matches(outbound: OutboundBench, *, reveal: bool = False) -> list[dict[str, Any]]:
     async with outbound.work.engine.connect() as connection:
-        return await commands.list_open_matches(connection, VPD, reveal=reveal)
+        return await list_open_matches(connection, VPD, reveal=reveal)
 
 
 async def test_exact_match_is_linked_and_keeps_its_username(bench: BenchFactory) -> None:
@@ -175,7 +176,7 @@ async def test_undo_unlinks_the_account_and_reopens_the_match(bench: BenchFactor
 
 async def test_failed_unlink_is_retried_later(bench: BenchFactory, monkeypatch: pytest.MonkeyPatch) -> None:
     now = 1_000.0
-    monkeypatch.setattr("services.outbound.reverting.reverter.monotonic", lambda: now)
+    monkeypatch.setattr("services.outbound.modes.reversal.monotonic", lambda: now)
     async with bench() as outbound:
         add_existing_account(outbound.lms)
         await outbound.sync_people(FERN)
@@ -237,7 +238,7 @@ async def test_every_decision_is_kept_with_who_and_why(bench: BenchFactory) -> N
         await outbound.sync_people(FERN)
         await outbound.commands.decide_match(VPD, "9000001", "undo", "it was her twin")
         async with outbound.work.engine.connect() as connection:
-            decisions = await list_decisions(connection, VPD, "9000001")
+            decisions = await decision_store.list_decisions(connection, VPD, "9000001")
         assert [(item["decision"], item["who"], item["why"]) for item in decisions] == [
             ("undo", "a.nother", "it was her twin"),
             ("link", "rule", "all-agree"),
@@ -253,18 +254,22 @@ async def test_decisions_are_paginated_and_can_be_limited_to_accounts(bench: Ben
         async with outbound.work.engine.begin() as connection:
             for number in range(4):
                 other = AuditedDecision(f"L{number}", "resend", "a.nother", "lost", {})
-                await record_decision(connection, VPD, other, now)
-                await record_decision(connection, VPD, AuditedDecision("9000009", "link", "rule", "all-agree", {}), now)
-            all_decisions = await list_decisions(connection, VPD)
+                await decision_store.record_decision(connection, VPD, other, now)
+                await decision_store.record_decision(
+                    connection, VPD, AuditedDecision("9000009", "link", "rule", "all-agree", {}), now
+                )
+            all_decisions = await decision_store.list_decisions(connection, VPD)
             assert [item["number"] for item in all_decisions] == sorted(
                 (item["number"] for item in all_decisions), reverse=True
             )
             links = [item for item in all_decisions if item["decision"] == "link"]
-            assert await list_decisions(connection, VPD, accounts=True) == links
-            first = await list_decisions(connection, VPD, accounts=True, limit=3)
-            rest = await list_decisions(connection, VPD, accounts=True, after=first[-1]["number"])
+            assert await decision_store.list_decisions(connection, VPD, accounts=True) == links
+            first = await decision_store.list_decisions(connection, VPD, accounts=True, limit=3)
+            rest = await decision_store.list_decisions(connection, VPD, accounts=True, after=first[-1]["number"])
             assert (len(first), first + rest) == (3, links)
-            assert await list_decisions(connection, VPD, after=rest[-1]["number"] + 1, limit=1) == rest[-1:]
+            assert (
+                await decision_store.list_decisions(connection, VPD, after=rest[-1]["number"] + 1, limit=1) == rest[-1:]
+            )
         assert [(item["subject"], item["stands"]) for item in (*links[:2], links[-1])] == [
             ("9000009", True),
             ("9000009", False),

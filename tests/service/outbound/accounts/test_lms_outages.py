@@ -8,10 +8,10 @@ import pytest
 from sqlalchemy import text
 from sqlalchemy.exc import DBAPIError
 
-from services.outbound.lms import connection_state
 from services.outbound.lms.circuit import MAX_BACKOFF_SECONDS
 from services.outbound.lms.drivers import LmsDrivers
-from services.outbound.trust_reconciler import TrustReconciler
+from services.outbound.modes.night import TrustSync
+from services.outbound.store import site_store
 from shared import events
 from shared.common.transient_errors import get_error_code
 from shared.db.engine import make_engine
@@ -70,7 +70,7 @@ async def particular(bench: BenchFactory) -> AsyncIterator[tuple[OutboundBench, 
             return LmsDrivers(driver, None, None)
 
         trust = outbound.reconciler.trusts[VPD].trust
-        outbound.reconciler.trusts[VPD] = TrustReconciler(outbound.work, trust, get_drivers)
+        outbound.reconciler.trusts[VPD] = TrustSync(outbound.work, trust, get_drivers)
         yield outbound, driver
 
 
@@ -82,7 +82,7 @@ async def test_nothing_is_sent_to_a_misconfigured_site(
     await outbound.sync_people(make_person())
     assert outbound.reconciler.waiting == {VPD: "LMS_MISCONFIGURED rights-missing"}
     async with outbound.work.engine.connect() as connection:
-        assert (await connection_state.load(connection, [VPD]))[VPD].findings == tuple(driver.findings)
+        assert (await site_store.load_states(connection, [VPD]))[VPD].findings == tuple(driver.findings)
     assert outbound.lms.accounts() == []
     driver.findings = []
     await outbound.advance_backoff(600)
@@ -131,7 +131,7 @@ async def test_ending_the_backoff_retries_immediately(bench: BenchFactory) -> No
         await outbound.reconcile()
         assert outbound.lms.accounts() == []
         async with outbound.work.engine.begin() as connection:
-            await connection_state.end_backoff(connection, VPD)
+            await site_store.end_backoff(connection, VPD)
         await outbound.reconcile()
         assert len(outbound.lms.accounts()) == 1
 
@@ -163,12 +163,12 @@ async def test_an_outage_that_needs_a_person_is_shown_with_its_cause(particular)
     await outbound.sync_people(make_person())
     assert outbound.reconciler.waiting == {VPD: "LMS_UNAVAILABLE certificate-untrusted"}
     async with outbound.work.engine.connect() as connection:
-        [finding] = (await connection_state.load(connection, [VPD]))[VPD].findings
+        [finding] = (await site_store.load_states(connection, [VPD]))[VPD].findings
     assert "certificate not trusted" in finding.sentence
     await outbound.advance_backoff(600)
     await outbound.reconcile()
     async with outbound.work.engine.connect() as connection:
-        assert (await connection_state.load(connection, [VPD]))[VPD].findings == ()
+        assert (await site_store.load_states(connection, [VPD]))[VPD].findings == ()
 
 
 async def test_failed_lms_is_reported_until_it_succeeds_even_if_its_backoff_has_ended(bench, monkeypatch):
@@ -176,7 +176,7 @@ async def test_failed_lms_is_reported_until_it_succeeds_even_if_its_backoff_has_
         outbound.lms.set_outage(True)
         await outbound.sync_people(make_person())
         with monkeypatch.context() as later:
-            later.setattr("services.outbound.reconcile.monotonic", lambda: float("inf"))
+            later.setattr("services.outbound.modes.all_trusts.monotonic", lambda: float("inf"))
             assert outbound.reconciler.waiting == {"999": "LMS_UNAVAILABLE"}
         outbound.lms.set_outage(False)
         await outbound.advance_backoff(300)

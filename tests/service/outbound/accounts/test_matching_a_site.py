@@ -6,9 +6,11 @@ from functools import partial
 import pytest
 from sqlalchemy import text
 
-from services.outbound.accounts import match_views, policy_change, questions
-from services.outbound.accounts.linking import AccountLinker
-from services.outbound.accounts.match_decisions import MatchDecision
+from services.outbound.api.match_views import list_links, list_unmatched_accounts
+from services.outbound.decisions.matches import MatchDecision
+from services.outbound.store import policy_store, report_store
+from services.outbound.sync.context import SyncContext
+from services.outbound.sync.linking import AccountLinker
 from shared import events
 from shared.errors import DecisionError
 from shared.lms.products.sandbox.writer import SandboxDriver
@@ -28,7 +30,7 @@ def bench(database, passwords, tmp_path):
 
 async def list_unmatched(outbound, **options):
     async with outbound.work.engine.connect() as connection:
-        return await match_views.list_unmatched_accounts(connection, VPD, **({"reveal": False} | options))
+        return await list_unmatched_accounts(connection, VPD, **({"reveal": False} | options))
 
 
 async def list_reasons(outbound):
@@ -164,13 +166,13 @@ async def test_refresh_takes_back_a_link_that_no_longer_holds(bench):
         return {}
 
     async with bench() as outbound:
-        linker = AccountLinker(outbound.work, outbound.reconciler.trusts[VPD].trust, outbound.site.accounts)
+        linker = AccountLinker(SyncContext(outbound.work, outbound.trust, outbound.site))
         add_existing_account(outbound.lms)
         await outbound.send_people(make_person())
         await linker.refresh(find_no_names)
         await linker.refresh(find_no_names)
         async with outbound.work.engine.connect() as connection:
-            (link,) = await match_views.list_links(connection, VPD, reveal=False)
+            (link,) = await list_links(connection, VPD, reveal=False)
         assert (link["account"]["lms_id"], len(outbound.events_of(events.PersonLinked))) == ("1", 1)
         add_existing_account(outbound.lms, "old-18")
         await linker.refresh(find_no_names)
@@ -212,16 +214,16 @@ async def test_earlier_link_to_what_may_be_a_relatives_account_is_listed_once_an
             await connection.execute(text("UPDATE outbound.matches SET reason = 'all-agree'"))
             await connection.execute(text("UPDATE outbound.policies SET link_rules = 0"))
         before, trust = outbound.lms.accounts(), outbound.reconciler.trusts[VPD].trust
-        await policy_change.apply_changes(outbound.work.engine, trust, outbound.work.clock.now())
+        await policy_store.apply_policy_changes(outbound.work.engine, trust, outbound.work.clock.now())
         await outbound.reconcile()
         assert (await list_reasons(outbound), outbound.lms.accounts()) == ({"9000001": "doubtful-link"}, before)
         async with outbound.work.reading() as connection:
-            assert (await questions.count_pending_decisions(connection, VPD))["matches"] == 1
+            assert (await report_store.count_pending_decisions(connection, VPD))["matches"] == 1
 
         await outbound.commands.decide_match(
             VPD, "9000001", verdict, "asked her", "1" * (verdict == "link"), is_confirmed=True
         )
-        await policy_change.apply_changes(outbound.work.engine, trust, outbound.work.clock.now())
+        await policy_store.apply_policy_changes(outbound.work.engine, trust, outbound.work.clock.now())
         await outbound.reconcile()
         if verdict == "link":
             assert (await list_reasons(outbound), outbound.lms.accounts()) == ({}, before)

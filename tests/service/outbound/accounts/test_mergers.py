@@ -6,15 +6,14 @@ import msgspec
 import pytest
 from sqlalchemy import text
 
-from services.outbound.accounts.commands import AccountCommands
+from services.outbound.decisions.merger_table import import_table
 from services.outbound.handlers import OutboundHandlers
-from services.outbound.lms.driver_store import DriverStore
 from services.outbound.lms.drivers import create_drivers
-from services.outbound.mergers.partners import find_partners
-from services.outbound.mergers.table import import_table
-from services.outbound.reconcile import Reconciler
-from services.outbound.reconciliation import runs
-from services.outbound.trust_reconciler import TrustReconciler
+from services.outbound.model.mergers import find_partners
+from services.outbound.modes.all_trusts import SyncScheduler
+from services.outbound.modes.night import TrustSync
+from services.outbound.store import run_store
+from services.outbound.store.site_store import DriverStore
 from shared import events
 from shared.config import BridgeConfig
 from shared.contracts.mergers import NumberTable
@@ -25,7 +24,7 @@ from shared.messaging.audit import AuditEntry
 from shared.messaging.message import Message
 from shared.messaging.topology import AUDIT, EVENTS
 from tests.acceptance.simulated_totara import open_simulated_site
-from tests.service.outbound.bench import FEED, make_person, outbound_bench
+from tests.service.outbound.bench import FEED, AccountCommands, make_person, outbound_bench
 
 OLD, OTHER, NEW = "901", "902", "903"
 LEFT = {"state": "leaver", "termination_date": "2026-03-01", "revision": 2}
@@ -49,12 +48,12 @@ class Merger:
         )
         await self.outbound.reconciler.stop()
         self.outbound.handlers = OutboundHandlers(self.work, {trust.vpd: trust.accounts for trust in config.trusts})
-        self.outbound.reconciler = Reconciler(self.work, [self._build(config, trust) for trust in config.trusts])
+        self.outbound.reconciler = SyncScheduler(self.work, [self._build(config, trust) for trust in config.trusts])
 
     def _build(self, config, trust):
         records = DriverStore(self.work.engine, trust.vpd)
         drivers = partial(create_drivers, trust, self._folder, self.work.clock, records)
-        return TrustReconciler(self.work, trust, drivers, partners=find_partners(config, trust.vpd))
+        return TrustSync(self.work, trust, drivers, partners=find_partners(config, trust.vpd))
 
     async def send(self, vpd, *people):
         received = [events.EmployeeChanged(vpd=vpd, cause=FEED, person=person) for person in people]
@@ -177,7 +176,7 @@ async def test_table_is_imported_whole_or_not_at_all(merger):
         await merger.import_rows({"old_person_id": "2", "new_person_id": "6"})
     async with merger.work.engine.begin() as connection:
         for vpd in (OLD, OTHER):
-            await runs.request(connection, vpd, merger.work.clock.now())
+            await run_store.request(connection, vpd, merger.work.clock.now())
     await merger.outbound.reconcile()
     unlike_anyone = STRANGER | {"first_name": "Ivy", "last_name": "Draftley"}
     await merger.send(NEW, *(make_person(person_id, **unlike_anyone) for person_id in "789"))

@@ -7,14 +7,14 @@ from functools import partial
 import pytest
 
 from esrbridge.embedded import as_role
-from services.outbound.accounts.commands import AccountCommands, get_account_status, list_open_matches
-from services.outbound.accounts.match_decisions import MatchDecision
-from services.outbound.accounts.neighbour_store import refuse_neighbours_accounts
+from services.outbound.api.match_views import list_open_matches
+from services.outbound.decisions.matches import MatchDecision, refuse_neighbours_accounts
 from services.outbound.handlers import OutboundHandlers
-from services.outbound.lms.driver_store import DriverStore
 from services.outbound.lms.drivers import create_drivers
-from services.outbound.reconcile import Reconciler
-from services.outbound.trust_reconciler import TrustReconciler
+from services.outbound.modes.all_trusts import SyncScheduler
+from services.outbound.modes.night import TrustSync
+from services.outbound.store import report_store
+from services.outbound.store.site_store import DriverStore
 from shared import events
 from shared.common.clock import FixedClock
 from shared.config import BridgeConfig
@@ -26,7 +26,7 @@ from shared.messaging.message import Message
 from shared.messaging.topology import EVENTS
 from tests.acceptance import simulated_totara
 from tests.acceptance.moodle import simulated_site as simulated_moodle
-from tests.service.outbound.bench import FEED, NOON, make_person
+from tests.service.outbound.bench import FEED, NOON, AccountCommands, make_person
 
 OWNER, OTHER = "991", "992"
 SITES = {"totara": simulated_totara.open_simulated_site, "moodle": simulated_moodle.open_simulated_site}
@@ -38,10 +38,10 @@ class SharedSite:
     def __init__(self, work, config, site, folder):
         self.work, self.config, self.site = work, config, site
         self._handlers = OutboundHandlers(work, {trust.vpd: trust.accounts for trust in config.trusts})
-        self.reconciler = Reconciler(
+        self.reconciler = SyncScheduler(
             work,
             [
-                TrustReconciler(
+                TrustSync(
                     work,
                     trust,
                     partial(create_drivers, trust, folder, work.clock, DriverStore(work.engine, trust.vpd)),
@@ -130,7 +130,7 @@ async def test_sync_refuses_another_trusts_account_and_leaves_it_alone(open_shar
         assert [shared.site.account(f"{OTHER}-{person}").suspended for person in "78"] == [False, False]
         async with shared.work.engine.connect() as connection:
             questions = await list_open_matches(connection, OTHER, reveal=False)
-            refused = [(await get_account_status(connection, OTHER, person))["refused"] for person in "78"]
+            refused = [(await report_store.get_account_status(connection, OTHER, person))["refused"] for person in "78"]
         reasons = {question["person_id"]: question["reason"] for question in questions}
         assert reasons == {"5": "belongs-to-another", "6": "belongs-to-another", "9": "email-taken"}
         assert refused == ["belongs-to-another"] * 2

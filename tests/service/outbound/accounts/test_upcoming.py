@@ -4,11 +4,10 @@ from datetime import date
 from typing import Any
 
 import pytest
+from services.outbound.accounts import upcoming_store
 from sqlalchemy import text
 
-from services.outbound.accounts import upcoming_store
-from services.outbound.attention import find_issues
-from services.outbound.decision_log import list_decisions
+from services.outbound.store import decision_store, report_store
 from shared import events
 from shared.contracts.issues import IssueKind
 from shared.contracts.suspensions import AdvanceApproval, ApprovalRevocation, UpcomingQuery
@@ -34,7 +33,9 @@ async def summarise(outbound: OutboundBench) -> list[tuple[str, int, int, bool]]
 
 async def list_notices(outbound: OutboundBench) -> list[tuple[str, int]]:
     async with outbound.work.engine.connect() as connection:
-        issues = await find_issues(connection, [outbound.reconciler.trusts[VPD].trust], outbound.clock.now())
+        issues = await report_store.find_issues(
+            connection, [outbound.reconciler.trusts[VPD].trust], outbound.clock.now()
+        )
     return [(issue.code, issue.number) for issue in issues if issue.what is IssueKind.UPCOMING_SUSPENSIONS]
 
 
@@ -174,7 +175,7 @@ async def test_decisions_are_checked_audited_and_can_be_taken_back(bench: BenchF
             await revoke(outbound, date(2026, 3, 11))
         assert await revoke(outbound) == 3
         async with outbound.work.engine.connect() as connection:
-            decisions = await list_decisions(connection, VPD, "suspensions")
+            decisions = await decision_store.list_decisions(connection, VPD, "suspensions")
         details = {"suspensions": 3, "day": "2026-03-10"}
         assert [(entry["decision"], entry["who"], entry["why"], entry["details"]) for entry in decisions] == [
             ("revoke", "a.nother", "rotation", details),

@@ -12,9 +12,10 @@ import pytest
 from esrbridge.embedded import as_role
 from sandbox.lms.http import create_app
 from sandbox.lms.site import SandboxLms
-from services.outbound import attention, main
+from services.outbound import main
 from services.outbound.handlers import OutboundHandlers
 from services.outbound.lms.drivers import LmsDrivers, create_drivers
+from services.outbound.store import report_store
 from shared import events
 from shared.common.clock import FixedClock
 from shared.config import BridgeConfig
@@ -123,7 +124,7 @@ class Outbound:
 
     async def issues(self) -> set[tuple[str, int, str]]:
         async with self.context.reader.trust(VPD) as connection:
-            found = await attention.find_issues(connection, [self.trust], self.clock.now())
+            found = await report_store.find_issues(connection, [self.trust], self.clock.now())
         return {(issue.what.value, issue.number, issue.code) for issue in found if issue.number}
 
 

@@ -5,7 +5,7 @@ from importlib import import_module
 import pytest
 from sqlalchemy import insert, text
 
-from services.outbound.schema import COMPLETIONS, DELIVERIES, ITEMS
+from services.outbound.store.schema import COMPLETIONS, DELIVERIES, ITEMS
 from tests.integration.db.test_migrations import sample_row
 from tests.service.outbound.bench import VPD
 from tests.service.outbound.reconciliation.conftest import FERN

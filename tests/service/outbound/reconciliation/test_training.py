@@ -6,7 +6,7 @@ from datetime import date, timedelta
 import pytest
 from sqlalchemy import text
 
-from services.outbound.reconciliation import runs
+from services.outbound.store.run_store import MAX_FAILURES
 from shared import events
 from shared.contracts import reconciliation as contract
 from shared.errors import LmsUnavailableError
@@ -232,7 +232,7 @@ async def test_partial_read_proves_no_absence(outbound, monkeypatch) -> None:
         assert (run.state, run.error, await outbound.entries("repairs")) == ("requested", "LMS_UNAVAILABLE", [])
         async with outbound.context.work.reading() as connection:
             assert await connection.scalar(text("SELECT count(*) FROM outbound.observed_training")) == 1
-        for _ in range(runs.MAX_FAILURES):
+        for _ in range(MAX_FAILURES):
             await advance_site_time(outbound.context.work.engine, 400)
             await outbound.run_job("reconcile")
     assert await outbound.issues() == {("lms-unchecked", 1, "LMS_UNAVAILABLE")}

@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 from sqlalchemy import text
 
-from services.outbound.decision_log import list_decisions
-from services.outbound.schema import METADATA
+from services.outbound.store import decision_store
+from services.outbound.store.schema import METADATA
 from shared import events
 from shared.errors import DecisionError
 from shared.events import Event
@@ -34,7 +34,7 @@ async def bench(database: str, passwords: Mapping[str, str], tmp_path: Path) -> 
 
 async def last_decision(bench: CompletionBench) -> dict[str, Any]:
     async with bench.work.engine.connect() as connection:
-        return (await list_decisions(connection, VPD))[0]
+        return (await decision_store.list_decisions(connection, VPD))[0]
 
 
 async def test_resend_by_reference_is_recorded_with_who_and_why(

@@ -11,7 +11,8 @@ from typing import Any, Final
 import pytest
 from sqlalchemy import event, text
 
-from services.outbound.delivery import store as delivered
+from services.outbound.store import outfile_store
+from services.outbound.store.locks import trust_lock
 from services.outbound.to_esr import delivery
 from shared import events
 from shared.common.atomic_files import write_atomically
@@ -140,7 +141,7 @@ async def test_other_bytes_under_the_name_do_not_count_as_delivered(open_bench: 
         await bench.send_completion()
         (name,) = await bench.run_night()
         async with bench.work.engine.begin() as connection:
-            await delivered.record_delivery(connection, VPD, "esr:In", name, "0" * 64, 1, NOW)
+            await outfile_store.record_delivery(connection, VPD, "esr:In", name, "0" * 64, 1, NOW)
         await bench.files.deliver()
         assert bench.events_of(events.CompletionSent) == []
 
@@ -150,7 +151,7 @@ async def record_arrival(bench: CompletionBench, name: str) -> None:
     content = (bench.to_esr / name).read_bytes()
     digest = hashlib.sha256(content).hexdigest()
     async with bench.work.engine.begin() as connection:
-        await delivered.record_delivery(connection, VPD, "esr:In", name, digest, len(content), NOW)
+        await outfile_store.record_delivery(connection, VPD, "esr:In", name, digest, len(content), NOW)
 
 
 # Crashes
@@ -242,7 +243,7 @@ async def test_file_delivered_by_a_replica_and_collected_is_not_resent(
 ) -> None:
     first, other = bench.files, bench.files
     assert await first.write(VPD) == 1
-    lock = delivery.trust_lock
+    lock = trust_lock
 
     async def other_replica_delivers() -> None:
         monkeypatch.setattr(delivery, "trust_lock", lock)

@@ -2,8 +2,9 @@
 
 import pytest
 
-from services.outbound.plan import approval_store, approvals
-from services.outbound.plan.esr_preview import preview_completions
+from services.outbound.decisions.stages import start_rollback
+from services.outbound.modes.plan import preview_completions
+from services.outbound.store import stage_store
 from shared.contracts.plan import StageRollback
 from tests.service.outbound.to_esr.bench import FERN, ROWAN, VPD, completion_bench
 
@@ -21,7 +22,7 @@ async def bench(database, passwords, tmp_path):
 
 async def approve(bench, organisations=None):
     async with bench.work.engine.begin() as connection:
-        await approval_store.save_stage(connection, VPD, "completions", "approved", organisations, bench.clock.now())
+        await stage_store.save_stage(connection, VPD, "completions", "approved", organisations, bench.clock.now())
 
 
 async def run_night(bench):
@@ -64,7 +65,7 @@ async def test_resends_and_withdrawals_wait_when_a_live_trust_returns_to_plan_mo
 async def test_rollback_withdraws_what_was_sent_and_a_later_approval_sends_it_again(bench):
     await approve(bench, ["41"])
     await run_night(bench)
-    await approvals.start_rollback(bench.work, bench.trust, StageRollback(who="a", why="b", stage="completions"))
+    await start_rollback(bench.work, bench.trust, StageRollback(who="a", why="b", stage="completions"))
     assert await run_night(bench) == []  # ESR has not confirmed the load yet
     await bench.confirm()
     assert await run_night(bench) == [("TCD", None)]

@@ -4,9 +4,9 @@ from collections.abc import AsyncIterator, Mapping
 from pathlib import Path
 
 import pytest
-
-from services.outbound.attention import find_issues
 from services.outbound.withdrawals_api import decide_withdrawals
+
+from services.outbound.store import report_store
 from shared import events
 from shared.contracts.withdrawals import WithdrawalDecision
 from shared.errors import DecisionError
@@ -39,7 +39,7 @@ async def run_night(bench: CompletionBench) -> list[str]:
 
 async def list_issues(bench: CompletionBench) -> list[tuple[str, int]]:
     async with bench.work.reading() as connection:
-        issues = await find_issues(connection, [bench.trust], bench.clock.now())
+        issues = await report_store.find_issues(connection, [bench.trust], bench.clock.now())
     return [(issue.what, issue.number) for issue in issues if "withdrawals" in issue.what]
 
 

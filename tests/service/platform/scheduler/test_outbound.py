@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from services.outbound import scheduled_tasks
-from services.outbound.locks import trust_lock
-from services.outbound.schema import METADATA
+from services.outbound.store.locks import trust_lock
+from services.outbound.store.schema import METADATA
 from shared.config.trust_profiles import load_profiles
 from shared.platform.scheduler.runner import Scheduler
 from tests.service.outbound.to_esr.bench import VPD, CompletionBench, completion_bench

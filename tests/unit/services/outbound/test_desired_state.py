@@ -8,18 +8,18 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.outbound.desired_state import (
+from services.outbound.rules.desired_state import (
     IMMEDIATELY,
     desired_account,
     desired_hierarchy_item,
     ended_jobs,
     needs_directory_lookup,
-    position_title,
     suspension_date,
 )
-from services.outbound.desired_state import desired_jobs as jobs_for
+from services.outbound.rules.desired_state import desired_jobs as jobs_for
 from shared.config.accounts import AccountPolicy
 from shared.events import Cause, HierarchyChanged, Job, Person, PersonState
+from shared.formats.positions import position_title
 from shared.lms.writer_port import HierarchyItem, JobAssignment, ProfileField
 
 DAY = date(2026, 3, 3)

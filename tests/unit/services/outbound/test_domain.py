@@ -6,9 +6,10 @@ from datetime import date
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-
-from services.outbound.desired_state import desired_account, make_idnumber
 from services.outbound.domain import AccountStep, next_step
+
+from services.outbound.model.keys import make_idnumber
+from services.outbound.rules.desired_state import desired_account
 from shared.config.accounts import AccountPolicy
 from shared.events import Person, PersonState
 from shared.lms.writer_port import Account

@@ -3,9 +3,10 @@
 from dataclasses import replace
 from datetime import date
 
-from services.outbound.accounts.pending import AccountRow
 from services.outbound.plan.forecast import Item, forecast_account
-from services.outbound.reverting.targets import build_restored
+
+from services.outbound.model.accounts import AccountRow
+from services.outbound.rules.reversal import build_restored
 from shared.config import TrustConfig
 from shared.events import Person
 from shared.lms.writer_port import Account

@@ -11,9 +11,11 @@ from hypothesis import strategies as st
 from bench.matching.population import SETTINGS as AUTO
 from bench.matching.population import invent_population
 from bench.matching.scoring import score_matches
-from services.outbound.accounts.match_evidence import compare
-from services.outbound.accounts.matching import Claimant, Match, match_people, normalise_name
+from services.outbound.matching.evidence import compare
+from services.outbound.matching.matcher import Claimant, match_people
+from services.outbound.model.matches import Match
 from shared.events import Person
+from shared.formats.names import normalise_name
 from shared.identity import Evidence, describe_person
 from shared.lms.account_settings import LinkSettings
 from shared.lms.writer_port import Candidate
@@ -395,7 +397,7 @@ def test_a_name_that_everyone_shares_is_not_compared_pair_by_pair(monkeypatch):
         assert comparisons < size * 50
         return compare(*details)
 
-    monkeypatch.setattr("services.outbound.accounts.matching.compare", count)
+    monkeypatch.setattr("services.outbound.matching.matcher.compare", count)
     numbers = [str(21_000_000 + index) for index in range(size)]
     people = [Person(n, "employee", first_name="Fern", last_name="O'Placeholder", employee_number=n) for n in numbers]
     claimants = [Claimant(person.person_id, person) for person in people]

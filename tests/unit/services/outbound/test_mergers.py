@@ -2,9 +2,9 @@
 
 import pytest
 
-from services.outbound.accounts.matching import Claimant, match_people
-from services.outbound.mergers.partners import NO_MERGER, find_partners
-from services.outbound.mergers.training import InheritedCopy
+from services.outbound.matching.matcher import Claimant, match_people
+from services.outbound.model.copies import InheritedCopy
+from services.outbound.model.mergers import NO_MERGER, find_partners
 from shared.config import BridgeConfig
 from shared.events import Person
 from shared.lms.account_settings import LinkSettings

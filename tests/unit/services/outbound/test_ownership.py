@@ -3,9 +3,10 @@
 from dataclasses import replace
 
 import pytest
+from services.outbound.reverting.targets import list_steps
 
-from services.outbound.accounts.ownership import PARTS, keep_lms_values, list_lms_owned, plan_idnumber_change
-from services.outbound.reverting.targets import build_restored, list_steps
+from services.outbound.rules.ownership import PARTS, keep_lms_values, list_lms_owned, plan_idnumber_change
+from services.outbound.rules.reversal import build_restored
 from shared.config import TrustConfig
 from shared.lms.linking_port import IdnumberChange
 from shared.lms.writer_port import Account, ProfileField

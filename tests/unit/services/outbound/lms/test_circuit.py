@@ -8,8 +8,8 @@ import httpx2
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-
 from services.outbound.accounts.guard import SuspensionCounts, should_hold
+
 from services.outbound.lms import drivers
 from services.outbound.lms.circuit import (
     BUSY_BACKOFF_SECONDS,

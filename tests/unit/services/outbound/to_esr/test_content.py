@@ -5,7 +5,7 @@ from datetime import datetime, timedelta
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.outbound.to_esr.content import CompletionContent, completion_record, make_reference, parse_content
+from services.outbound.model.esr_records import CompletionContent, completion_record, make_reference, parse_content
 from services.outbound.to_esr.file_builder import next_window_end
 from shared.common.clock import LONDON
 from shared.esr import load_profile

@@ -10,10 +10,10 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from services.outbound.to_esr.content import CompletionContent
-from services.outbound.to_esr.decision_types import DesiredCompletion, NextStep, PersonSummary
-from services.outbound.to_esr.esr_state import CompletionItem, count_unconfirmed_sends, loaded_references
-from services.outbound.to_esr.rules import decide_next_step
+from services.outbound.model.completions import DesiredCompletion, NextStep, PersonSummary
+from services.outbound.model.esr_records import CompletionContent
+from services.outbound.model.esr_state import CompletionItem, count_unconfirmed_sends, loaded_references
+from services.outbound.rules.completions import decide_next_step
 from shared.config import CompletionPolicy
 
 DAY = date(2026, 3, 10)

@@ -1,0 +1,58 @@
+"""HTTP API of the ``outbound`` service, covering its summary, completion files and completion decisions."""
+
+from fastapi import APIRouter, HTTPException
+
+from services.outbound.store import case_store, report_store
+from services.outbound.store.case_store import CompletionCommands
+from services.outbound.to_esr.completions import CompletionFileService
+from shared.common.json_types import Json
+from shared.config import BridgeConfig
+from shared.contracts import outbound as contract
+from shared.db.engine import TrustReader
+from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.platform.service.routing import Vpd, handle
+
+
+def make_router(
+    reader: TrustReader, config: BridgeConfig, completions: CompletionFileService, work: UnitOfWorkFactory
+) -> APIRouter:
+    """Return the routes."""
+    router = APIRouter(tags=["outbound"])
+
+    @handle(router, contract.GET_SUMMARY)
+    async def get_summary(vpd: Vpd) -> Json:
+        """Count accounts, certifications, evidence items and completions by state."""
+        async with reader.trust(vpd) as connection:
+            return await report_store.count_by_state(connection, vpd)
+
+    @handle(router, contract.WRITE_COMPLETION_FILE, refusal_code=False)
+    async def write_completion_file(vpd: Vpd, body: contract.FileOrder | None = None) -> Json:
+        """Write and deliver a completion file now, or rerun a given day's cut-off. Empty files are skipped."""
+        if config.trust(vpd) is None:
+            raise HTTPException(404, "trust not found on this bridge")
+        day = int(body.day.strftime("%Y%m%d")) if body and body.day else 0
+        written = await (completions.rerun_cut_off(vpd, day) if day else completions.write(vpd))
+        await completions.deliver()
+        if body:
+            await CompletionCommands(work, body.who).record_file_request(vpd, body.why, day, written)
+        return {"completions": written}
+
+    @handle(router, contract.LIST_CASES)
+    async def list_cases(vpd: Vpd, query: contract.CaseQuery) -> list[Json]:
+        """List completions awaiting an operator. To get the next page, pass the last person ID and key."""
+        async with reader.trust(vpd) as connection:
+            return await case_store.list_open_cases(
+                connection, vpd, person_id=query.person_id, key=query.key, limit=query.limit
+            )
+
+    @handle(router, contract.SET_LAST_FILE, refusal_code=False)
+    async def set_last_file(vpd: Vpd, body: contract.LastFile) -> Json:
+        """Continue numbering from the last file that ESR received. Returns 409 if that would lower the number."""
+        return await completions.numbers.continue_after(vpd, body.last_file, body.until, body.who, body.why)
+
+    @handle(router, contract.DECIDE_COMPLETION, refusal_code=False)
+    async def decide_completion(vpd: Vpd, body: contract.CompletionDecision) -> Json:
+        """Resend, withdraw or abandon a completion in the next file. Returns 409 if its state does not allow it."""
+        return await case_store.apply_decision(CompletionCommands(work, body.who), vpd, body)
+
+    return router

@@ -1,0 +1,184 @@
+"""The routes that show one kind of hold, and decide it by its count instead of its checksum."""
+
+from datetime import timedelta
+from typing import Final
+
+from fastapi import APIRouter
+
+from services.outbound.api.routing import TrustLookup
+from services.outbound.holds.trust_holds import TrustHolds
+from services.outbound.model.holds import WAITING_STATES, HeldChange, Hold, HoldKind, Verdict
+from services.outbound.rules.admission import compute_suspension_limit
+from services.outbound.store import (
+    hold_store,
+    people_store,
+    report_store,
+    run_store,
+    suspension_store,
+    withdrawal_store,
+)
+from shared.common.json_types import Json
+from shared.config import TrustConfig
+from shared.contracts import accounts, reconciliation, suspensions, withdrawals
+from shared.contracts.base import Reason
+from shared.db.engine import TrustReader
+from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.platform.service.routing import Vpd, handle
+
+_WITHDRAWAL_KINDS: Final = {"esr": HoldKind.ESR_WITHDRAWALS, "lms": HoldKind.LMS_WITHDRAWALS}
+
+
+def make_counted_router(work: UnitOfWorkFactory, reader: TrustReader, get_trust: TrustLookup) -> APIRouter:
+    """Return the routes."""
+    router = APIRouter(tags=["approvals"])
+    _add_views(router, work, reader, get_trust)
+    _add_decisions(router, work, get_trust)
+    return router
+
+
+def _add_views(router: APIRouter, work: UnitOfWorkFactory, reader: TrustReader, get_trust: TrustLookup) -> None:
+    @handle(router, accounts.LIST_GUARD_DAYS)
+    async def list_guard_days(vpd: Vpd) -> list[Json]:
+        """List the days on which suspensions were held."""
+        async with reader.trust(vpd) as connection:
+            return await report_store.list_guard_days(connection, vpd)
+
+    @handle(router, accounts.GET_SUSPENSIONS)
+    async def get_suspensions(vpd: Vpd, query: accounts.SuspensionQuery) -> Json:
+        """Count due suspensions and active accounts, and list a sample of the people affected."""
+        return await describe_suspensions(work, get_trust(vpd), query.limit)
+
+    @handle(router, suspensions.LIST_UPCOMING)
+    async def list_upcoming_suspensions(vpd: Vpd, query: suspensions.UpcomingQuery) -> list[Json]:
+        """List the coming days on which accounts will be suspended, and whether they would be held."""
+        return await describe_upcoming(work, get_trust(vpd), query)
+
+    @handle(router, withdrawals.GET_WITHDRAWALS)
+    async def get_withdrawals(vpd: Vpd, query: withdrawals.WithdrawalQuery) -> Json:
+        """Count the withdrawals from ESR and from the LMS that are on hold, and list a sample."""
+        trust = get_trust(vpd)
+        return {
+            name: await describe_withdrawals(work, trust, kind, query.limit) for name, kind in _WITHDRAWAL_KINDS.items()
+        }
+
+
+def _add_decisions(router: APIRouter, work: UnitOfWorkFactory, get_trust: TrustLookup) -> None:
+    async def decide(vpd: str, hold_id: str, verdict: Verdict, reason: Reason, expected: int) -> int:
+        return (await TrustHolds(work, get_trust(vpd)).decide(hold_id, verdict, reason, expected=expected))[0]
+
+    @handle(router, accounts.RELEASE_SUSPENSIONS, refusal_code=False)
+    async def release_suspensions(vpd: Vpd, body: accounts.SuspensionDecision) -> Json:
+        """Release the held suspensions. Returns 409 unless they are the ``expected`` ones that were shown."""
+        return {"released": await decide(vpd, HoldKind.SUSPENSIONS, "approve", body, body.expected)}
+
+    @handle(router, accounts.REFUSE_SUSPENSIONS, refusal_code=False)
+    async def refuse_suspensions(vpd: Vpd, body: accounts.SuspensionDecision) -> Json:
+        """Keep the suspensions on hold. Returns 409 unless they are the ``expected`` ones that were shown."""
+        return {"refused": await decide(vpd, HoldKind.SUSPENSIONS, "reject", body, body.expected)}
+
+    @handle(router, suspensions.APPROVE_UPCOMING, refusal_code=False)
+    async def approve_upcoming_suspensions(vpd: Vpd, body: suspensions.AdvanceApproval) -> Json:
+        """Approve a day's suspensions in advance. Returns 409 if the unapproved ones are not ``expected`` in number."""
+        approved = await decide(vpd, f"{HoldKind.SUSPENSIONS}-{body.day}", "approve", body, body.expected)
+        return {"day": body.day.isoformat(), "approved": approved}
+
+    @handle(router, suspensions.REVOKE_UPCOMING, refusal_code=False)
+    async def revoke_upcoming_suspensions(vpd: Vpd, body: suspensions.ApprovalRevocation) -> Json:
+        """Take back the approval of a day's suspensions. Returns 409 if none of them is still to come."""
+        return {"day": body.day.isoformat(), "revoked": await TrustHolds(work, get_trust(vpd)).revoke(body.day, body)}
+
+    @handle(router, withdrawals.APPROVE_WITHDRAWALS, refusal_code=False)
+    async def approve_withdrawals(vpd: Vpd, body: withdrawals.WithdrawalDecision) -> Json:
+        """Approve the held withdrawals from one system. Returns 409 if their count differs from ``expected``."""
+        return {"approved": await decide(vpd, _WITHDRAWAL_KINDS[body.system], "approve", body, body.expected)}
+
+    @handle(router, withdrawals.REJECT_WITHDRAWALS, refusal_code=False)
+    async def reject_withdrawals(vpd: Vpd, body: withdrawals.WithdrawalDecision) -> Json:
+        """Keep the records in that system. Those kept in ESR are also written back to the LMS.
+
+        Returns 409 if their count differs from ``expected``.
+        """
+        count = await decide(vpd, _WITHDRAWAL_KINDS[body.system], "reject", body, body.expected)
+        is_restoring = body.system == "esr" and get_trust(vpd).lms.learning_driver is not None
+        return {"rejected": count, "restoring": count if is_restoring else 0}
+
+    @handle(router, reconciliation.APPROVE_REPAIRS, refusal_code=False)
+    async def approve_repairs(vpd: Vpd, body: reconciliation.RepairDecision) -> Json:
+        """Approve the held repairs. Returns 409 if their count differs from ``expected``."""
+        approved = await decide(vpd, HoldKind.REPAIRS, "approve", body, body.expected)
+        async with work.reading() as connection:
+            return {"approved": approved, "run": await run_store.get_last_number(connection, vpd)}
+
+    @handle(router, reconciliation.REJECT_REPAIRS, refusal_code=False)
+    async def reject_repairs(vpd: Vpd, body: reconciliation.RepairDecision) -> Json:
+        """Record that the repairs must stay held. Returns 409 if their count differs from ``expected``."""
+        return {"rejected": await decide(vpd, HoldKind.REPAIRS, "reject", body, body.expected)}
+
+
+async def describe_suspensions(work: UnitOfWorkFactory, trust: TrustConfig, limit: int) -> Json:
+    """Return the due suspensions. ``held`` is whether an operator must decide. If not, they go ahead by themselves."""
+    holds, kind, today = TrustHolds(work, trust), HoldKind.SUSPENSIONS, work.clock.today()
+    changes = (await holds.show(kind, includes_new=True, is_shown=bool(limit))).changes
+    is_held = any(change.state in WAITING_STATES for change in await holds.admit(kind, is_preview=True))
+    async with work.reading() as connection:
+        accounts_today = await suspension_store.count_active(connection, trust.vpd, closed_on=today)
+        rows = await people_store.load_accounts(connection, trust.vpd, [change.person_id for change in changes[:limit]])
+        return {
+            "suspensions": len(changes),
+            "closed_today": await hold_store.count_admitted(connection, trust.vpd, kind, today),
+            "accounts": await suspension_store.count_active(connection, trust.vpd),
+            "allowed": compute_suspension_limit(trust.accounts, accounts_today),
+            "held": is_held,
+            "people": [
+                {"person_id": row.person_id, "state": row.person.state, "closes_on": str(row.closes_on or today)}
+                for row in rows
+            ],
+        }
+
+
+async def describe_upcoming(
+    work: UnitOfWorkFactory, trust: TrustConfig, query: suspensions.UpcomingQuery
+) -> list[Json]:
+    """Return the days after today that have suspensions, each with its limit and the first people."""
+    today = work.clock.today()
+    last = query.day or today + timedelta(days=query.days)
+    async with work.engine.begin() as connection:
+        if not (days := await suspension_store.count_upcoming(connection, [trust], today, last)):
+            return []
+        active = await suspension_store.count_active(connection, trust.vpd)
+        changes = await suspension_store.load_upcoming(connection, trust, today, query.day or days[0].day, last)
+        for day, items in changes.items():
+            hold = Hold(HoldKind.UPCOMING_SUSPENSIONS, [item for item in items if item.state == "held"], day)
+            await hold_store.save_list(connection, trust.vpd, hold, is_shown=bool(query.limit))
+    return [
+        {
+            "day": day.day.isoformat(),
+            "suspensions": day.suspensions,
+            "approved": day.suspensions - day.unapproved,
+            "unapproved": day.unapproved,
+            "accounts": open_accounts,
+            "allowed": allowed,
+            "held": day.unapproved > allowed,
+            "people": [_describe_leaver(item) for item in changes[day.day] if item.key > query.after][: query.limit],
+        }
+        for day, open_accounts, allowed in suspension_store.forecast_limits(trust, days, active)
+        if day.day in changes
+    ]
+
+
+async def describe_withdrawals(work: UnitOfWorkFactory, trust: TrustConfig, kind: HoldKind, limit: int) -> Json:
+    """Return the number of withdrawals on hold, the system's records, the daily limit and the first withdrawals."""
+    changes = (await TrustHolds(work, trust).show(kind, is_shown=bool(limit))).changes
+    async with work.reading() as connection:
+        records = await withdrawal_store.count_records(connection, trust.vpd, kind)
+    items = [
+        {"person_id": item.person_id, "key": item.own_key, "competence_name": item.subject, "achieved_on": item.before}
+        for item in changes[:limit]
+    ]
+    allowed = trust.reconciliation.get_daily_limit(records)
+    return {"withdrawals": len(changes), "records": records, "allowed": allowed, "items": items}
+
+
+def _describe_leaver(change: HeldChange) -> Json:
+    last_day = change.fingerprint if change.fingerprint[:1].isdecimal() else ""
+    return {"person_id": change.key, "state": change.subject, "last_day": last_day, "approved": change.state != "held"}

@@ -1,0 +1,211 @@
+"""HTTP API for plan mode: plans, their items, and the approval, progress and rollback of stages."""
+
+import hashlib
+from collections import Counter
+from datetime import date
+from typing import Final
+
+from fastapi import APIRouter, HTTPException
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.outbound.api.routing import TrustLookup
+from services.outbound.decisions.stages import request_approval, require_plan_mode, start_rollback
+from services.outbound.model.plans import ADVISORY_KINDS, PlanGaps, Scope, Stage, StoredPlan, StoredStage
+from services.outbound.store import plan_store, report_store, site_store, stage_store
+from shared.common.counts import format_count
+from shared.common.json_types import Json
+from shared.config import TrustConfig
+from shared.contracts import plan as contract
+from shared.contracts.base import StrictReason
+from shared.contracts.plan import CANNOT_WITHDRAW_NOTE, KIND_LABELS, MASK, STAGE_LABELS, PlanItemQuery
+from shared.db.engine import TrustReader
+from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.errors import DecisionError
+from shared.platform.service.routing import Vpd, handle
+
+
+def make_plan_router(work: UnitOfWorkFactory, reader: TrustReader, get_trust: TrustLookup) -> APIRouter:
+    """Return the routes."""
+    router = APIRouter(tags=["plan"])
+    _add_plans(router, work, reader, get_trust)
+    _add_stages(router, work, reader, get_trust)
+    return router
+
+
+def _add_plans(router: APIRouter, work: UnitOfWorkFactory, reader: TrustReader, get_trust: TrustLookup) -> None:
+    async def describe(vpd: str, number: int, organisation: str = "") -> Json:
+        async with reader.trust(vpd) as connection:
+            plan = await plan_store.get(connection, vpd, number)
+            if plan is None:
+                raise HTTPException(404, "plan not found in this trust")
+            scope = await stage_store.resolve_scope(connection, vpd, organisation)
+            return await describe_plan(connection, vpd, plan, scope)
+
+    @handle(router, contract.REQUEST_PLAN, refusal_code=False)
+    async def request_plan(vpd: Vpd, body: StrictReason) -> Json:
+        """Request a plan. Poll it until it has finished. Returns 409 if the trust is live."""
+        require_plan_mode(get_trust(vpd))
+        async with work.engine.begin() as connection:
+            number = await plan_store.request(connection, vpd, work.clock.now())
+        return await describe(vpd, number)
+
+    @handle(router, contract.GET_PLAN, refusal_code=False)
+    async def get_plan(vpd: Vpd, number: contract.PlanNumber, query: contract.PlanQuery) -> Json:
+        """Show the state and the counts of a plan."""
+        return await describe(vpd, number, query.organisation)
+
+    @handle(router, contract.LIST_PLAN_ITEMS, refusal_code=False)
+    async def list_plan_items(vpd: Vpd, number: contract.PlanNumber, query: contract.PlanItemQuery) -> list[Json]:
+        """List what the latest plan would do. To get the next page, set ``after`` to the last ``position``."""
+        async with reader.trust(vpd) as connection:
+            if await plan_store.get(connection, vpd, number) is None:
+                raise HTTPException(404, "plan not found in this trust")
+            return await list_masked_items(connection, vpd, number, query)
+
+
+def _add_stages(router: APIRouter, work: UnitOfWorkFactory, reader: TrustReader, get_trust: TrustLookup) -> None:
+    async def describe(vpd: str, organisation: str = "") -> Json:
+        trust = get_trust(vpd)
+        async with reader.trust(vpd) as connection:
+            return await describe_status(connection, trust, work.clock.today(), organisation)
+
+    @handle(router, contract.GET_PLAN_STATUS, refusal_code=False)
+    async def get_plan_status(vpd: Vpd, query: contract.PlanQuery) -> Json:
+        """Show the latest plan, and the approval and progress of each stage."""
+        return await describe(vpd, query.organisation)
+
+    @handle(router, contract.APPROVE_STAGE, refusal_code=False)
+    async def approve_stage(vpd: Vpd, body: contract.StageApproval) -> Json:
+        """Plan again, and approve the stage if it is unchanged. Poll the returned plan for the outcome."""
+        return {"plan": await request_approval(work, get_trust(vpd), body)}
+
+    @handle(router, contract.ROLL_BACK_STAGE, refusal_code=False)
+    async def roll_back_stage(vpd: Vpd, body: contract.StageRollback) -> Json:
+        """Start to reverse what was written under a stage. Poll the status until the stage is not approved."""
+        await start_rollback(work, get_trust(vpd), body)
+        return await describe(vpd)
+
+
+_IMPERSONAL_ACCOUNT_KINDS: Final = ("hierarchy", "suspension", "reactivation")
+
+
+async def describe_status(connection: AsyncConnection, trust: TrustConfig, day: date, organisation: str = "") -> Json:
+    """Return the latest plan and the state of each stage. Raises DecisionError for an unknown organisation."""
+    vpd = trust.vpd
+    scope = await stage_store.resolve_scope(connection, vpd, organisation)
+    shown, newest = await plan_store.get_shown(connection, vpd), await plan_store.get_newest(connection, vpd)
+    request = newest if newest and newest.state in ("requested", "matched", "failed") else None
+    stages = await stage_store.load_stages(connection, vpd)
+    decisions = await report_store.count_pending_decisions(connection, vpd)
+    return {
+        "mode": trust.mode,
+        "plan": shown and await describe_plan(connection, vpd, shown, scope),
+        "request": request and await describe_plan(connection, vpd, request, scope),
+        "stages": [await _describe_stage(connection, trust, stage, stages.get(stage), day) for stage in STAGE_LABELS],
+        "is_fully_approved": all(stage in stages and stages[stage].covers(None) for stage in STAGE_LABELS),
+        "questions": decisions["matches"],
+        "held_suspensions": decisions["suspensions"],
+        "lms_error": await _get_lms_error(connection, vpd),
+    }
+
+
+async def describe_plan(connection: AsyncConnection, vpd: str, plan: StoredPlan, scope: Scope = None) -> Json:
+    """Return a plan's summary for the people in ``scope``."""
+    counts: dict[str, Counter[str]] = {stage: Counter() for stage in STAGE_LABELS}
+    digests = {stage: hashlib.sha256() for stage in STAGE_LABELS}
+    for row in await plan_store.load_totals(connection, vpd, plan.number):
+        if scope is None or row.organisation_id in scope:
+            counts[row.stage][row.kind] += row.number
+            if row.kind not in ADVISORY_KINDS:
+                digests[row.stage].update(f"{row.organisation_id} {row.kind} {row.digest}\n".encode())
+    return {
+        "number": plan.number,
+        "state": plan.state,
+        "requested_at": plan.requested_at,
+        "finished_at": plan.finished_at,
+        "error": plan.code or ("" if plan.finished_at else await _get_lms_error(connection, vpd)),
+        "counts": {
+            stage: {kind: by_kind[kind] for kind in (*KIND_LABELS, *by_kind) if by_kind[kind]}
+            for stage, by_kind in counts.items()
+        },
+        "digests": {stage: digest.hexdigest()[:16] for stage, digest in digests.items()},
+        "notes": _describe_gaps(plan.gaps),
+        "can_withdraw_training": plan.gaps.can_withdraw_training,
+        "changed": list(plan.approval.changed) if plan.approval else [],
+    }
+
+
+async def count_changes(connection: AsyncConnection, vpd: str, number: int, scope: Scope = None) -> Counter[str]:
+    """Count by stage the items of a plan for which something would be written."""
+    counts: Counter[str] = Counter()
+    for row in await plan_store.load_totals(connection, vpd, number):
+        if row.kind not in ADVISORY_KINDS and (scope is None or row.organisation_id in scope):
+            counts[row.stage] += row.number
+    return counts
+
+
+async def list_masked_items(connection: AsyncConnection, vpd: str, number: int, query: PlanItemQuery) -> list[Json]:
+    """Return a page of the latest plan's items. Raises DecisionError for any other plan."""
+    shown = await plan_store.get_shown(connection, vpd)
+    if shown is None or shown.number != number:
+        raise DecisionError("only the latest plan keeps its items. Open that plan instead")
+    scope = await stage_store.resolve_scope(connection, vpd, query.organisation)
+    items = await plan_store.list_items(connection, vpd, number, query, scope)
+    for item in items:
+        if not query.reveal and item["stage"] == "accounts" and item["kind"] not in _IMPERSONAL_ACCOUNT_KINDS:
+            item |= {name: MASK for name in ("before", "after") if item[name]}
+    return items
+
+
+async def _describe_stage(
+    connection: AsyncConnection, trust: TrustConfig, stage: Stage, stored: StoredStage | None, day: date
+) -> Json:
+    if stored is None:
+        return {"stage": stage, "state": "not-approved", "organisations": [], "remaining": 0, "refused": 0}
+    if stored.state == "approved":
+        remaining, refused = await stage_store.count_progress(connection, trust, stage, day)
+    else:
+        remaining, refused = await stage_store.count_to_restore(connection, trust.vpd, stage), 0
+    return {
+        "stage": stage,
+        "state": stored.state,
+        "organisations": None if stored.scope is None else sorted(stored.scope),
+        "remaining": remaining,
+        "refused": refused,
+    }
+
+
+async def _get_lms_error(connection: AsyncConnection, vpd: str) -> str:
+    return (await site_store.load_states(connection, [vpd]))[vpd].circuit.code
+
+
+def _describe_gaps(gaps: PlanGaps) -> list[str]:
+    notes = []
+    if gaps.awaiting_files:
+        people = format_count(gaps.awaiting_files, "person", "people")
+        notes.append(f"A file is still being processed for {people}. Plan again when it has finished.")
+    if gaps.awaiting_history:
+        accounts = format_count(gaps.awaiting_history, "linked account", "linked accounts")
+        notes.append(
+            f"The training in {accounts} has not arrived yet, so training and completions are incomplete. "
+            "Plan again after the next read of the LMS's feed."
+        )
+    if gaps.overdue_history:
+        accounts = format_count(gaps.overdue_history, "linked account", "linked accounts")
+        notes.append(
+            f"The training in {accounts} has not arrived after a day, so training and completions are incomplete. "
+            "Check the LMS's feed and the failed records before you apply those stages."
+        )
+    if gaps.unreadable_history:
+        accounts = format_count(gaps.unreadable_history, "existing account", "existing accounts")
+        notes.append(
+            f"This LMS cannot store links, so the training in {accounts} is known only after the accounts stage. "
+            "Plan again then."
+        )
+    if gaps.is_withdrawing:
+        notes.append("Completions are being rolled back. Plan again when ESR has confirmed the withdrawals.")
+    if gaps.has_only_evidence:
+        notes.append("None of ESR's training would become a certification. Check the mappings, and apply any draft.")
+    if not gaps.can_withdraw_training:
+        notes.append(CANNOT_WITHDRAW_NOTE)
+    return notes

@@ -1,0 +1,1 @@
+"""Checks and stores what an operator decides about matches and go-live stages."""

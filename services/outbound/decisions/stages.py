@@ -1,0 +1,141 @@
+"""Approves and rolls back stages. A stage is approved only if a fresh plan lists what the reviewed one did."""
+
+from dataclasses import asdict
+from datetime import datetime
+from typing import Final
+
+import msgspec
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.outbound.model.plans import ADVISORY_KINDS, Approval, PlanGaps, Scope, Stage, StoredStage
+from services.outbound.store import completion_store, decision_store, plan_store, stage_store
+from services.outbound.store.decision_store import AuditedDecision
+from services.outbound.store.locks import WRITE_LOCK, trust_lock
+from services.outbound.store.plan_store import SHOWN_STATES
+from shared.config import TrustConfig
+from shared.contracts.plan import STAGE_LABELS, PlanState, StageApproval, StageRollback
+from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.errors import DecisionError
+
+PLAN_SUBJECT: Final = "plan"
+
+ORDER: Final = tuple(STAGE_LABELS)
+
+
+def require_plan_mode(trust: TrustConfig) -> None:
+    """Raise DecisionError if the trust is live."""
+    if not trust.is_planning:
+        raise DecisionError(
+            f"trust {trust.vpd} is live, so the bridge writes its changes without a plan. To see and approve them "
+            "first, set 'mode: plan' for the trust. To compare the LMS without changing it, run "
+            "'esrbridge reconcile --dry-run'"
+        )
+
+
+async def request_approval(work: UnitOfWorkFactory, trust: TrustConfig, request: StageApproval) -> int | None:
+    """Request the plan that checks an approval and return its number, or None if the stage is approved already.
+
+    Raises DecisionError.
+    """
+    require_plan_mode(trust)
+    vpd, now = trust.vpd, work.clock.now()
+    async with work.engine.begin() as connection:
+        await plan_store.lock_trust(connection, vpd)
+        scope = await stage_store.resolve_scope(connection, vpd, request.organisation)
+        stages = await stage_store.load_stages(connection, vpd)
+        if request.stage in stages and stages[request.stage].covers(scope):
+            return None
+        _require_order(stages, request.stage, scope)
+        reviewed = await (
+            plan_store.get(connection, vpd, request.plan) if request.plan else plan_store.get_shown(connection, vpd)
+        )
+        if reviewed is None or reviewed.state not in SHOWN_STATES:
+            missing = f"there is no plan {request.plan} to approve" if request.plan else "there is no plan yet"
+            raise DecisionError(f"{missing}. Run 'esrbridge plan' and review it first")
+        approval = Approval(request.stage, reviewed.number, request.organisation)
+        details = {"stage": request.stage, "organisation": request.organisation, "plan": reviewed.number}
+        await decision_store.record_decision(
+            connection, vpd, AuditedDecision(PLAN_SUBJECT, "apply", request.who, request.why, details), now
+        )
+        return await plan_store.request(connection, vpd, now, approval)
+
+
+async def decide_approval(
+    connection: AsyncConnection, vpd: str, number: int, approval: Approval, gaps: PlanGaps, now: datetime
+) -> tuple[PlanState, Approval]:
+    """Approve the stage if plan ``number`` is complete and lists what the reviewed plan did. Return the outcome.
+
+    The caller must hold the lock of ``plan_store.lock_trust``.
+    """
+    scope = await stage_store.resolve_scope(connection, vpd, approval.organisation)
+    current = (await stage_store.load_stages(connection, vpd)).get(approval.stage)
+    reviewed, fresh = [
+        await _load_digests(connection, vpd, plan, approval.stage, scope, current)
+        for plan in (approval.baseline, number)
+    ]
+    changed = tuple(sorted({kind for _, kind, _ in reviewed ^ fresh}))
+    is_incomplete = gaps.awaiting_files or (gaps.awaiting_history and approval.stage != "accounts")
+    state: PlanState = "incomplete" if is_incomplete else "stale" if changed else "approved"
+    if state == "approved":
+        earlier = current.scope if current else frozenset()
+        widened = None if scope is None or earlier is None else scope | earlier
+        await stage_store.save_stage(connection, vpd, approval.stage, "approved", widened, now)
+    details = {"stage": approval.stage, "plan": number, "changed": changed, **asdict(gaps)}
+    why = f"compared with plan {approval.baseline}"
+    await decision_store.record_decision(
+        connection, vpd, AuditedDecision(PLAN_SUBJECT, state, "rule", why, details), now
+    )
+    return state, msgspec.structs.replace(approval, changed=changed)
+
+
+async def start_rollback(work: UnitOfWorkFactory, trust: TrustConfig, request: StageRollback) -> None:
+    """Start a stage's rollback, unless it has started already. Raises DecisionError."""
+    if not trust.is_planning:
+        raise DecisionError("the trust is live, so the bridge would write everything again. Set 'mode: plan' first")
+    vpd, stage, now = trust.vpd, request.stage, work.clock.now()
+    # A file that is being written could add completions that the rollback would miss.
+    async with trust_lock(work.engine, WRITE_LOCK, vpd) as acquired, work.engine.begin() as connection:
+        if not acquired:
+            raise DecisionError("a completion file is being written. Try again in a minute")
+        await plan_store.lock_trust(connection, vpd)
+        stages = await stage_store.load_stages(connection, vpd)
+        if stage not in stages:
+            raise DecisionError(f"the {stage} stage is not approved, so there is nothing to roll back")
+        if stages[stage].state == "rolling-back":
+            return
+        for later in reversed(ORDER[ORDER.index(stage) + 1 :]):
+            # Withdrawals wait a night or more for ESR's confirmation, and do not depend on the LMS.
+            if later in stages and (later, stages[later].state) != ("completions", "rolling-back"):
+                raise DecisionError(f"roll back the {later} stage first, and let that finish")
+        await plan_store.cancel_approvals(connection, vpd, now)
+        await stage_store.save_stage(connection, vpd, stage, "rolling-back", stages[stage].scope, now)
+        if stage == "completions":
+            await completion_store.start_rollback(connection, vpd)
+        decision = AuditedDecision(PLAN_SUBJECT, "roll back", request.who, request.why, {"stage": stage})
+        await decision_store.record_decision(connection, vpd, decision, now)
+
+
+def _require_order(stages: dict[Stage, StoredStage], stage: Stage, scope: Scope) -> None:
+    if stage in stages and stages[stage].state == "rolling-back":
+        raise DecisionError(f"the {stage} stage is being rolled back. Apply it again when that has finished")
+    for earlier in ORDER[: ORDER.index(stage)]:
+        if earlier not in stages or not stages[earlier].covers(scope):
+            raise DecisionError(f"apply the {earlier} stage for {'this organisation' if scope else 'everyone'} first")
+
+
+async def _load_digests(
+    connection: AsyncConnection, vpd: str, plan: int, stage: Stage, scope: Scope, current: StoredStage | None
+) -> set[tuple[str, str, str]]:
+    """Return the organisation, kind and digest of what a plan lists for the people whom an approval would add."""
+
+    def is_added(organisation: str, kind: str) -> bool:
+        if kind == "hierarchy":  # shared by all organisations, and written with the first of them
+            return current is None
+        is_covered = current is not None and current.covers(frozenset({organisation}))
+        return (scope is None or organisation in scope) and not is_covered
+
+    return {
+        (row.organisation_id, row.kind, row.digest)
+        for row in await plan_store.load_totals(connection, vpd, plan)
+        if row.stage == stage and row.kind not in ADVISORY_KINDS and is_added(row.organisation_id, row.kind)
+    }

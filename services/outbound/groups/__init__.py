@@ -1,1 +1,0 @@
-"""Gives the records of one person a single account."""

@@ -1,0 +1,1 @@
+"""The hold: the one mechanism for changes that wait for an operator."""

@@ -1,1 +1,0 @@
-"""Synchronises job assignments, organisations and positions with the LMS."""

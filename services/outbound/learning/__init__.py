@@ -1,1 +1,0 @@
-"""Delivers people's training records to the LMS."""

@@ -1,0 +1,1 @@
+"""Decides which existing account belongs to whom."""

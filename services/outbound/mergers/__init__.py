@@ -1,1 +1,0 @@
-"""Hands accounts over from the old trusts of a merger to the new one."""

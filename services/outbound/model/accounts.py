@@ -1,0 +1,148 @@
+"""A person's account: its stored state, and the result of working on it."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from datetime import date, datetime
+from enum import StrEnum
+from typing import Any, Final, Literal
+
+from services.outbound.model.drift import Drift
+from services.outbound.model.keys import is_retired
+from shared.events import Person
+from shared.lms.writer_port import Account, OperationResult
+
+
+class MatchState(StrEnum):
+    """How far a person has come in getting an account."""
+
+    UNMATCHED = ""
+    NEW = "new"
+    """No existing account is theirs, so the bridge creates one."""
+    OWN = "own"
+    """The same, but someone else's account has their user name or address."""
+    ASKED = "asked"
+    LINKED = "linked"
+    HANDED_OVER = "handed-over"
+    """Another trust has taken the account over in a merger."""
+
+
+class Suspension(StrEnum):
+    """Who has suspended an account, which decides who may reactivate it."""
+
+    NONE = "none"
+    BRIDGE = "bridge"
+    BEFORE_LINK = "before-link"
+    """It was suspended when it was linked. That becomes the bridge's suspension once the person leaves."""
+    ADMINISTRATOR = "administrator"
+
+
+@dataclass(frozen=True, slots=True)
+class AccountRow:
+    """A person's latest state, and their account as last accepted by the LMS."""
+
+    person_id: str
+    revision: int
+    person: Person
+    seen: Account | None
+    matched: MatchState = MatchState.UNMATCHED
+    directory_name: str = ""
+    closes_on: date | None = None
+    closed_on: date | None = None
+    """When the bridge last suspended the account, or found it already suspended when due."""
+    suspended_by: str = ""
+    admission: Literal["", "new", "held"] = ""
+    """The state of a due suspension that has not been admitted."""
+    drift: Sequence[Drift] = ()
+    """What others have changed in the account, where the repair is on hold or was undone."""
+    is_pending: bool = False
+    login_messages: Sequence[str] = ()
+    """The kinds of message that are still to be sent."""
+    refused: str = ""
+    """The error code of the most recent rejection."""
+    stream: str = ""
+    file_no: int = 0
+    """With ``stream``, the file that the person's latest event came from."""
+    taken: Mapping[str, str] = field(default_factory=dict)
+    """See ``taken_values``."""
+    has_shared_address: bool = False
+    """Whether several people have the person's e-mail address."""
+    has_been_grouped: bool = False
+    """Whether the account may have been written from another of the person's records."""
+    borrowed_emails: Sequence[str] = ()
+    """The addresses that it was given from such records, in lower case."""
+    holder: str = ""
+    """The key of the account that the person's records share."""
+    manager_account: str = ""
+    """The ``holder`` of the person's manager."""
+    is_only_open_account: bool = False
+    """Whether it is due to close in favour of an account that someone has suspended or removed in the LMS."""
+    is_refreshed: bool = False
+    """Whether ``seen`` has values from the LMS that are not stored yet."""
+
+    @property
+    def is_linked(self) -> bool:
+        """Whether the account existed before the bridge."""
+        return self.matched in (MatchState.LINKED, MatchState.ASKED)
+
+    @property
+    def suspension(self) -> Suspension:
+        """Who has suspended the account."""
+        if self.seen is None or not self.seen.suspended:
+            return Suspension.NONE
+        if self.suspended_by:
+            return Suspension.ADMINISTRATOR
+        is_untouched = self.matched == MatchState.LINKED and self.closed_on is None and not is_retired(self.seen)
+        return Suspension.BEFORE_LINK if is_untouched else Suspension.BRIDGE
+
+    def is_leaver(self, day: date) -> bool:
+        """Whether the account should be closed on a day."""
+        return self.closes_on is not None and self.closes_on <= day
+
+
+@dataclass(frozen=True, slots=True)
+class AccountResult:
+    """The result of processing one account. A value of None leaves its column unchanged.
+
+    ``account``: its new state. ``done``: no further step follows. ``refused``: the LMS's code. ``not_before``: set if
+    the outcome is unknown. ``look_on``: the business day to check again. ``released``: whether its suspension
+    has been admitted. ``warnings``: space-separated codes of substituted values.
+    """
+
+    person_id: str
+    revision: int
+    account: Account | None = None
+    refused: str = ""
+    done: bool = True
+    closed_on: date | None = None
+    matched: MatchState | None = None
+    not_before: datetime | None = None
+    look_on: date | None = None
+    directory_name: str | None = None
+    released: bool | None = None
+    suspended_by: str | None = None
+    warnings: str | None = None
+    taken: Mapping[str, str] | None = None
+    lms_suspends: bool | None = None
+    login_messages: Sequence[str] = ()
+
+
+NOT_FOUND_CODES: Final = frozenset({"unknown-account"})
+"""Refusal codes meaning that no account has the idnumber. During an unlink, the last attempt was interrupted."""
+_VALUE_NAMES: Final = ("username", "first_name", "middle_names", "last_name", "email", "auth")
+
+
+def list_values(account: Account | None) -> dict[str, str]:
+    """Return an account's own values and its profile fields, by name."""
+    if account is None:
+        return {}
+    return {item.name: item.value for item in account.fields} | {name: getattr(account, name) for name in _VALUE_NAMES}
+
+
+def set_values(account: Account, values: Mapping[str, Any]) -> Account:
+    """Return the account with some of the values that ``list_values`` names."""
+    fields = tuple(replace(item, value=values.get(item.name, item.value)) for item in account.fields)
+    return replace(account, fields=fields, **{name: values[name] for name in _VALUE_NAMES if name in values})
+
+
+CANNOT_KEEP_IDNUMBER: Final = OperationResult("rejected", "cannot-keep-idnumber")
+"""The account must keep its idnumber, and the site cannot store a link beside it."""

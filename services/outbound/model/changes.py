@@ -1,0 +1,91 @@
+"""A change to an LMS as a value, which can be listed, held or executed."""
+
+from dataclasses import dataclass
+from datetime import date
+from typing import Any, Generic, Literal, TypeVar
+
+import msgspec
+
+from services.outbound.model.drift import Drift
+from services.outbound.model.keys import make_idnumber
+from shared.events import TrainingCopy
+from shared.lms.linking_port import AccountLink, ExistingJob
+from shared.lms.writer_port import Account, JobAssignment
+
+Operation = Literal[
+    "link_accounts", "adopt", "set_idnumbers", "reactivate", "ensure_account", "update_account", "suspend",
+    "send_login_messages", "put_hierarchy", "adopt_jobs", "restore_jobs", "put_job_assignment", "remove_job_assignment",
+    "withdraw_completion", "withdraw_evidence", "record_completion", "add_evidence", "unlink_accounts", "retract_links",
+]  # fmt: skip
+"""The drivers' operations, in the order in which the changes of one batch are executed."""
+ChangeCause = Literal["esr", "link", "drift", "reversal"]
+ValueT = TypeVar("ValueT")
+
+
+class Change(msgspec.Struct, Generic[ValueT], frozen=True):
+    """One operation for one person. ``after`` is what the driver is given, and ``before`` what that replaces."""
+
+    person_id: str
+    operation: Operation
+    after: ValueT
+    before: Any = None
+    key: str = ""
+    """The job's idnumber, the achievement's key, or the key of ours that an adoption replaces."""
+    cause: ChangeCause = "esr"
+    source: tuple[str, int] = ("", 0)
+    """The stream and number of the file that led to it, for tracing."""
+    overwrites: Drift | None = None
+    """What someone else had written, which is kept so that it can be put back."""
+
+
+class AccountChange(Change[Account], frozen=True):
+    """A step of an account. ``after`` is the whole account."""
+
+    purpose: Literal["final", "reopens", "frees-values", "precedes-suspension"] = "final"
+    """Any but the final step is followed by another."""
+    emails: tuple[str, ...] = ()
+    """The kinds of message that the person then needs: a password, an invitation or their new user name."""
+    unedited: Account | None = None
+    """The bridge's own values, if ``after`` keeps edits whose repair is on hold."""
+
+    @property
+    def account(self) -> Account:
+        """The account to record as last written."""
+        return self.unedited or self.after
+
+
+@dataclass(frozen=True, slots=True)
+class SiteAbilities:
+    """What a site's plugin adds to its accounts driver."""
+
+    can_link: bool = False
+    can_send: bool = False
+
+
+def build_link_change(
+    vpd: str, person_id: str, lms_id: str, operation: Operation = "link_accounts"
+) -> Change[AccountLink]:
+    """Return the change that stores or removes the link between a person and an account."""
+    return Change(person_id, operation, AccountLink(make_idnumber(vpd, person_id), lms_id), cause="link")
+
+
+ReplacedBy = Literal["link", "accounts", "training", "repair"]
+"""What a value was replaced by: a link, a stage of a plan, or a repair."""
+
+
+class EarlierValue(msgspec.Struct, frozen=True, omit_defaults=True):
+    """An account, job or achievement of a person before the bridge wrote it. Empty if the LMS did not have it."""
+
+    person_id: str
+    kind: Literal["account", "job", "training", "drift"]
+    key: str = ""
+    account: Account | None = None
+    is_takeover: bool = False
+    """Whether the bridge had never written to ``account``."""
+    job: JobAssignment | None = None
+    adopted_job: ExistingJob | None = None
+    record_id: str = ""
+    """The person ID that the achievement is stored under, which differs for a duplicate record."""
+    copies: tuple[TrainingCopy, ...] = ()
+    drift: Drift | None = None
+    overwritten_on: date | None = None

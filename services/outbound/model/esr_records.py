@@ -1,0 +1,93 @@
+"""The content of a completion record: the achievement and the person."""
+
+from collections.abc import Mapping
+from typing import Any
+
+import msgspec
+
+from shared.events import Person
+from shared.formats.parsing.transliteration import transliterate
+
+LOAD, WITHDRAW = "TCA", "TCD"
+"""Record types: a completion and a withdrawal."""
+
+CHANGE_REASONS: Mapping[str, str] = {"new": "NEW", "correction": "CORRECTION", "resend": "RESEND"}
+"""The ``change_reason`` of a ``TCA`` record for each kind of change."""
+
+FREE_TEXT_COLUMNS = ("certification_method", "source_course")
+"""Columns containing free text from the LMS. ESR does not match on them, so they are safe to transliterate."""
+
+
+class CompletionContent(msgspec.Struct, frozen=True, omit_defaults=True):
+    """An achievement's fields, named as in CertificationCompleted. Dates are ISO strings."""
+
+    competence_id: str = ""
+    competence_name: str = ""
+    achieved_on: str = ""
+    expires_on: str = ""
+    completed_at: str = ""
+    method: str = ""
+    course: str = ""
+
+    @property
+    def achievement(self) -> tuple[str, ...]:
+        """The fields that identify an achievement to ESR: competence, date and expiry."""
+        return (self.competence_id, self.achieved_on, self.expires_on)
+
+    @property
+    def validated_fields(self) -> tuple[str, ...]:
+        """Every field that ESR validates, which excludes the last update time."""
+        return (*self.achievement, self.competence_name, self.method, self.course)
+
+
+def parse_content(stored: Mapping[str, Any]) -> CompletionContent:
+    """Return the achievement's fields from a stored CertificationCompleted."""
+    return msgspec.convert(stored, CompletionContent)
+
+
+def person_columns(person: Person) -> dict[str, str]:
+    """Return the non-blank ``TCA`` columns that identify the person."""
+    columns = {
+        "employee_number": person.employee_number,
+        "applicant_number": "" if person.employee_number else person.applicant_number,
+        "assignment_number": person.assignment_number,
+        "last_name": person.last_name,
+    }
+    return {name: value for name, value in columns.items() if value}
+
+
+def completion_record(
+    vpd: str, reference: str, person: Person, content: CompletionContent, change: str = "new", replaces: str = ""
+) -> dict[str, str]:
+    """Return the non-blank columns of a ``TCA`` record (a completion sent from the LMS to ESR)."""
+    columns = {
+        "lms_reference": reference,
+        "vpd_code": vpd,
+        "person_id": person.person_id,
+        **person_columns(person),
+        "competence_id": content.competence_id,
+        "competence_name": content.competence_name,
+        "date_from": content.achieved_on,
+        "date_to": content.expires_on,
+        "certification_method": content.method,
+        "source_course": content.course,
+        "change_reason": CHANGE_REASONS[change],
+        "replaces_reference": replaces,
+        "last_update": content.completed_at[:19] or f"{content.achieved_on}T00:00:00",
+    }
+    return {name: value for name, value in columns.items() if value}
+
+
+def fit_free_text(columns: Mapping[str, str], encoding: str, delimiter: str) -> dict[str, str]:
+    """Return the record with its free text restricted to the characters allowed in ESR files."""
+    fitted = {
+        name: transliterate(columns[name], encoding).replace(delimiter, "-").strip()
+        for name in FREE_TEXT_COLUMNS
+        if name in columns
+    }
+    return {name: value for name, value in {**columns, **fitted}.items() if value}
+
+
+def make_reference(vpd: str, number: int) -> str:
+    """Return a reference, which is permanently unique in the trust and is echoed by ESR."""
+    return f"L{vpd}-{number:010d}"

@@ -1,0 +1,92 @@
+"""Changes that are limited per day or always need approval, and the lists in which they wait."""
+
+import hashlib
+from collections.abc import Sequence
+from dataclasses import dataclass
+from datetime import date, datetime
+from enum import StrEnum
+from typing import Final, Literal
+
+HoldState = Literal["new", "upcoming", "unsettled", "held", "rejected", "approved", "scheduled"]
+"""A change is proposed as ``new`` (the limit decides), ``held`` (it needs approval whatever the limit), ``upcoming``
+(it is not due yet) or ``unsettled`` (its file is still arriving). ``scheduled`` means approved in advance.
+"""
+Verdict = Literal["approve", "reject"]
+WAITING_STATES: Final = ("held", "rejected")
+
+
+class HoldKind(StrEnum):
+    """A kind of hold, with what each decision does."""
+
+    on_approval: str
+    on_rejection: str
+
+    def __new__(cls, value: str, on_approval: str = "", on_rejection: str = "") -> "HoldKind":
+        """Create a member from its parts. Lookup uses the value alone."""
+        member = str.__new__(cls, value)
+        member._value_ = value
+        member.on_approval = on_approval
+        member.on_rejection = on_rejection or "They stay on hold."
+        return member
+
+    SUSPENSIONS = ("suspensions", "The accounts are suspended.")
+    UPCOMING_SUSPENSIONS = ("upcoming-suspensions", "The accounts are suspended on their day.")
+    LMS_WITHDRAWALS = ("lms-withdrawals", "The training is removed from the LMS.", "It stays in the LMS.")
+    ESR_WITHDRAWALS = (
+        "esr-withdrawals",
+        "The training is removed from ESR.",
+        "It stays in ESR, and is written back to the LMS.",
+    )
+    REPAIRS = ("repairs", "The LMS gets the bridge's values.")
+    PURGED_TRAINING = ("purged-training", "The training is written to the LMS again.", "It stays purged.")
+    RESETS = ("resets", "The LMS archives the learners' work and resets their courses.")
+    ERASURES = ("erasures", "The next retention step erases the people from the bridge.")
+    GO_LIVE = ("go-live", "The stage is written, if a fresh plan lists the same.", "Nothing is written.")
+
+
+@dataclass(frozen=True, slots=True)
+class HeldChange:
+    """One change as an operator sees it. A decision lasts while its ``fingerprint`` stays the same."""
+
+    key: str
+    person_id: str
+    fingerprint: str
+    subject: str = ""
+    before: str = ""
+    after: str = ""
+    state: HoldState = "new"
+    since: datetime | None = None
+
+    @property
+    def own_key(self) -> str:
+        """The key without the person ID that makes it unique in the trust."""
+        return self.key.removeprefix(f"{self.person_id}/")
+
+    @property
+    def digest(self) -> str:
+        """Identifies the change as it is now, without personal values."""
+        return make_digest(self.key, self.fingerprint)
+
+
+@dataclass(frozen=True, slots=True)
+class Hold:
+    """The changes of one kind that wait for a decision, in order of key. Upcoming suspensions have a hold per day."""
+
+    kind: HoldKind
+    changes: Sequence[HeldChange]
+    day: date | None = None
+
+    @property
+    def id(self) -> str:
+        """The name by which an operator refers to it."""
+        return f"{HoldKind.SUSPENSIONS}-{self.day}" if self.day else self.kind.value
+
+    @property
+    def checksum(self) -> str:
+        """Identifies the list."""
+        return make_digest(self.id, *(change.digest for change in self.changes))
+
+
+def make_digest(*parts: str) -> str:
+    """Return a short digest of some texts."""
+    return hashlib.blake2b("\n".join(parts).encode(), digest_size=8).hexdigest()

@@ -1,0 +1,83 @@
+"""The stored state of organisations, positions and job assignments."""
+
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass
+
+from shared.events import HierarchyChanged, Person
+from shared.lms.writer_port import HierarchyItem, JobAssignment
+
+
+@dataclass(frozen=True, slots=True)
+class UnverifiedJob(JobAssignment):
+    """An accepted job that the LMS may have lost since. It equals no desired job, so it is sent again."""
+
+    is_unverified: bool = True
+
+
+@dataclass(frozen=True, slots=True)
+class HierarchyRow:
+    """An organisation or position: its latest event, its accepted state and its last refusal code."""
+
+    event: HierarchyChanged
+    seen: HierarchyItem | None
+    refused: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class JobsRow:
+    """A person as of ``file_no``, whether their account is suspended, and their jobs as last accepted."""
+
+    person_id: str
+    revision: int
+    file_no: int
+    person: Person
+    closed: bool
+    jobs: dict[str, JobAssignment]
+    refused: str = ""
+    """The error code of the most recent rejection."""
+    is_linked: bool = False
+    is_lms_owned: bool = False
+    """Whether the LMS owns the account's jobs, so that the bridge leaves them alone."""
+    has_been_grouped: bool = False
+    """Whether the account may have been given the jobs of another of the person's records."""
+
+
+@dataclass(frozen=True, slots=True)
+class JobsResult:
+    """The result of syncing one person's jobs.
+
+    ``refers_to``: their dependencies, named as for ``requeue_dependents``. ``moved``: jobs that changed.
+    """
+
+    person_id: str
+    revision: int
+    jobs: dict[str, JobAssignment]
+    refused: str = ""
+    refers_to: tuple[str, ...] = ()
+    done: bool = True
+    moved: tuple[JobAssignment, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class JobHolder:
+    """A job that the LMS holds for a person. ``claimed_by`` is the file that still gives it to them, or None."""
+
+    person_id: str
+    job: JobAssignment
+    claimed_by: int | None
+
+
+@dataclass(frozen=True, slots=True)
+class ManagerJobs:
+    """A manager's account, which another of their records may hold, and its jobs' idnumbers, primary job first."""
+
+    account: str
+    jobs: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class JobReferences:
+    """What jobs can refer to in the LMS: items as ``<kind>/<idnumber>``, and managers by their record's key."""
+
+    items: Collection[str]
+    managers: Mapping[str, ManagerJobs]

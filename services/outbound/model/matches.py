@@ -1,0 +1,115 @@
+"""The link between a person and an account, or the question about it."""
+
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Final, Literal
+
+from shared.events import Person
+from shared.identity import Evidence
+from shared.lms.writer_port import Candidate
+
+MatchReason = Literal[
+    "",
+    "no-candidate",
+    "key",
+    "all-agree",
+    "decided",
+    "several-candidates",
+    "several-claimants",
+    "ni-number-agrees-alone",
+    "ni-number-differs",
+    "ni-number-missing",
+    "name-differs",
+    "details-differ",
+    "likely-account",
+    "belongs-to-another",
+    "username-taken",
+    "email-taken",
+    "second-account",
+    "account-gone",
+    "account-not-found",
+    "link-refused",
+    "not-confirmed",
+    "cannot-hand-over",
+]
+
+
+@dataclass(frozen=True, slots=True)
+class Match:
+    """A match result. ``new``: no account. ``link``: ``lms_id``. ``ask``: an operator chooses from ``among``."""
+
+    verdict: Literal["new", "link", "ask"]
+    reason: MatchReason
+    lms_id: str = ""
+    among: tuple[str, ...] = ()
+    evidence: Mapping[str, Evidence] = field(default_factory=dict, compare=False)
+    """By LMS ID."""
+
+
+SECOND_ACCOUNT: Final = "second-account"
+"""The reason of a question about a person who already has an account from the bridge."""
+
+DOUBTFUL_LINK: Final = "doubtful-link"
+"""The reason of a link that an earlier release made, and that today's rules would ask about."""
+
+
+@dataclass(frozen=True, slots=True)
+class StoredMatch:
+    """The stored match between a person and an account."""
+
+    person_id: str
+    revision: int
+    state: str
+    reason: str
+    candidates: tuple[Candidate, ...]
+    lms_id: str = ""
+    idnumber_before: str = ""
+    excluded: tuple[str, ...] = ()
+    next_lms_id: str = ""
+    """In the state ``returning``, the account to link next."""
+    evidence: Mapping[str, Evidence] = field(default_factory=dict)
+    """By the LMS IDs of the candidates, and of any account that an operator has chosen."""
+
+    @property
+    def is_question(self) -> bool:
+        """Whether it waits for an operator."""
+        return self.state == "asked" or (self.state, self.reason) == ("linked", DOUBTFUL_LINK)
+
+    @property
+    def is_decided(self) -> bool:
+        """Whether a rule has linked an account or an operator has decided, so that the person is not matched again."""
+        return self.state in ("chosen", "linked", "returning") or (self.state, self.reason) == ("new", "decided")
+
+    def rules_out(self, lms_ids: Collection[str]) -> bool:
+        """Whether an operator has said that these accounts are someone else's."""
+        return self.is_decided and bool(lms_ids) and set(lms_ids) <= set(self.excluded)
+
+    def candidate(self, lms_id: str) -> Candidate | None:
+        """Return the candidate with this LMS ID, or None."""
+        return next((option for option in self.candidates if option.lms_id == lms_id), None)
+
+
+@dataclass(frozen=True, slots=True)
+class MatchSubject:
+    """What a decision about a match needs to know of the person."""
+
+    revision: int
+    person: Person
+    directory_name: str
+    has_account: bool
+    lms_id: str | None
+    is_handed_over: bool
+
+
+@dataclass(frozen=True, slots=True)
+class MatchAttempt:
+    """The result of matching one person, with the candidates considered."""
+
+    person_id: str
+    revision: int
+    match: Match
+    candidates: Sequence[Candidate]
+
+
+CONFLICT_REASONS: Mapping[str, MatchReason] = {"username-taken": "username-taken", "email-taken": "email-taken"}
+"""Refusal codes meaning that an existing account may be the person's."""

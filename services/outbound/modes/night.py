@@ -1,0 +1,262 @@
+"""Brings one trust's LMS to its desired state, or sets the backoff after a failure."""
+
+from collections.abc import Awaitable, Callable, Sequence
+from dataclasses import dataclass
+from datetime import date
+from time import monotonic
+from typing import Final
+
+import structlog
+
+from services.outbound.holds.trust_holds import TrustHolds
+from services.outbound.lms.circuit import Circuit
+from services.outbound.lms.credentials import CredentialFingerprint, hash_credentials, verify_credentials
+from services.outbound.lms.directory import Directory
+from services.outbound.lms.drivers import LmsDrivers, describe_plugins
+from services.outbound.model.mergers import NO_MERGER, MergerPartners
+from services.outbound.modes.plan import Planner
+from services.outbound.modes.reconciliation import Reconciler
+from services.outbound.modes.reversal import Reverter
+from services.outbound.store import policy_store, retry_store, site_store
+from services.outbound.store.site_store import LmsConnectionState
+from services.outbound.sync.accounts import AccountSync
+from services.outbound.sync.context import SyncContext
+from services.outbound.sync.deferred_results import DeferredResultHandler
+from services.outbound.sync.jobs import JobSync
+from services.outbound.sync.training import TrainingSync, apply_driver_change
+from shared.common.transient_errors import get_error_code, is_database_error, is_transient, safe_log_message
+from shared.config import TrustConfig
+from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.errors import ConfigurationError, LmsBusyError, LmsMisconfiguredError, TransientError
+from shared.lms.writer_port import Channel, Finding, SiteProblem
+
+RESULTS_POLL_INTERVAL_SECONDS: Final = 60.0
+"""Time between polls of an LMS that reports results later."""
+
+IDLE_INTERVAL_SECONDS: Final = 3600.0
+"""Time between checks of a trust with no pending work. Each check makes about a dozen queries."""
+
+log = structlog.get_logger(__name__)
+
+
+@dataclass(slots=True)
+class LmsSession:
+    """The drivers and sync passes for one LMS, built with ``credentials``. The drivers cache the site's state."""
+
+    site: LmsDrivers
+    accounts: AccountSync
+    parts: Sequence[Callable[[], Awaitable[int]]]
+    training: TrainingSync
+    deferred_results: DeferredResultHandler
+    checker: Reconciler
+    planner: Planner
+    credentials: bytes
+    policy_applied: bool = False
+    """Whether the trust's current account policy has been applied."""
+    checked: bool = False
+    """Whether the site's set-up was checked and nothing has failed since."""
+    idle_until: float = 0.0
+    """When to check for work although none is due. Zero, meaning at once, until a check finds none."""
+    health_due_at: float = 0.0
+    """When to ask the plugin about the site's health again."""
+
+
+class TrustSync:
+    """Runs one trust's sync passes, and its requested plans and reconciliations.
+
+    ``make_site`` and ``make_directory`` read secrets, and raise ConfigurationError if they cannot.
+    """
+
+    def __init__(
+        self,
+        work: UnitOfWorkFactory,
+        trust: TrustConfig,
+        make_site: Callable[[], Awaitable[LmsDrivers]],
+        make_directory: Callable[[], Directory | None] = lambda: None,
+        partners: MergerPartners = NO_MERGER,
+    ) -> None:
+        self.trust = trust
+        self._work = work
+        self._make_site = make_site
+        self._make_directory = make_directory
+        self._partners = partners
+        self._credentials = CredentialFingerprint(trust)
+        self._session: LmsSession | None = None
+
+    def is_poll_due(self, state: LmsConnectionState, today: date) -> bool:
+        """Whether to poll an LMS with no pending work: unchecked, checked long ago, or import results expected."""
+        session, now_monotonic = self._session, monotonic()
+        return (
+            session is None
+            or not session.checked
+            or now_monotonic >= session.idle_until
+            or state.checked_on != today
+            or (session.deferred_results.is_supported and now_monotonic >= state.next_results_poll)
+        )
+
+    async def can_attempt(self, state: LmsConnectionState) -> bool:
+        """Whether the LMS may be tried: its backoff has ended, or the credentials have changed since it began."""
+        return state.circuit.allows_calls(monotonic()) or not await verify_credentials(
+            await self._credentials.read(), state.credentials_hash
+        )
+
+    async def run(self, state: LmsConnectionState, holder_id: str, *, due: bool, may_check: bool = True) -> int:
+        """Run one sync pass, update ``state``, and return the number of operations.
+
+        ``holder_id`` identifies this process, which holds the lease. ``due`` is whether work is known to be pending.
+        ``may_check`` allows a requested reconciliation to run. Raises failures that are not the LMS's.
+        """
+        credentials = await self._credentials.read()
+        if self._session and (state.lease_holder != holder_id or self._session.credentials != credentials):
+            await (
+                self.close_session()
+            )  # another process has held the lease, or the credentials changed, so caches may be stale
+        state.lease_holder = holder_id
+        if not state.circuit.allows_calls(monotonic()):
+            if await verify_credentials(credentials, state.credentials_hash):
+                return 0
+            state.circuit = Circuit()
+        try:
+            return await self._sync(state, credentials, due=due, check=may_check and state.has_open_run)
+        except Exception as error:
+            circuit = self._backoff_for(state, error)
+            if circuit is None:
+                raise  # do not back off from the LMS when our own database has failed
+            state.circuit = circuit
+            if self._session is not None:
+                self._session.idle_until = 0.0
+                self._session.checked = self._session.checked and isinstance(error, LmsBusyError)
+            if not await verify_credentials(credentials, state.credentials_hash):
+                state.credentials_hash = await hash_credentials(credentials)
+            reason = safe_log_message(error) or type(error).__name__
+            log.warning("LMS sync paused", vpd=self.trust.vpd, code=state.circuit.code, error=reason)
+        finally:
+            if self._session is not None and self._session.site.transport is not None:
+                state.calls_until = monotonic() + self._session.site.transport.backlog_seconds
+        return 0
+
+    async def close_session(self) -> None:
+        """Discard the cached site state and close its connections."""
+        session, self._session = self._session, None
+        if session is not None:
+            await session.site.close()
+
+    def _backoff_for(self, state: LmsConnectionState, error: Exception) -> Circuit | None:
+        """Return the circuit state to use after an error, or None if the error is not the LMS's."""
+        if isinstance(error, LmsBusyError):
+            return state.circuit.after_throttling(monotonic(), error.code, error.retry_after_seconds)
+        if isinstance(error, LmsMisconfiguredError | ConfigurationError):
+            code = error.finding if isinstance(error, LmsMisconfiguredError) else "configuration"
+            if all(finding.code != code for finding in state.findings):
+                state.findings = (Finding(code, error.sentence),)
+            return state.circuit.after_misconfiguration(monotonic(), f"{error.code} {state.findings[0].code}")
+        if is_database_error(error) or not is_transient(error):
+            return None
+        if not isinstance(error, TransientError):
+            return state.circuit.after_failure(monotonic(), get_error_code(error))
+        if error.finding:
+            state.findings = (Finding(error.finding, error.sentence),)
+        return state.circuit.after_failure(
+            monotonic(), f"{error.code} {error.finding}".strip(), error.retry_after_seconds
+        )
+
+    async def _sync(self, state: LmsConnectionState, credentials: bytes, *, due: bool, check: bool) -> int:
+        """Check the site, then do any pending work. A reconciliation waits for that work, unless it is a dry run."""
+        if self._session is None:
+            self._session = await self._open_session(state, credentials)
+        session = self._session
+        await self._check_site(session, state)
+        if check and await session.checker.run_next(is_dry_run=True):
+            state.circuit = state.circuit.after_success()
+            return 1
+        done = await session.deferred_results.run()
+        state.next_results_poll = monotonic() + RESULTS_POLL_INTERVAL_SECONDS
+        if state.checked_on != (today := self._work.clock.today()):
+            done += await session.accounts.check_for_missing()
+            async with self._work.engine.begin() as connection:
+                await retry_store.retry_sample(connection, self.trust.vpd, session.site)
+            state.checked_on, session.idle_until, session.health_due_at = today, 0.0, 0.0
+        if monotonic() >= session.health_due_at:
+            state.problems = await list_problems(self._work, self.trust, session.site.channels)
+            session.health_due_at = monotonic() + IDLE_INTERVAL_SECONDS
+        if due or done or monotonic() >= session.idle_until:
+            session.idle_until = 0.0
+            done += await self._run_parts(session, check=check and not done)
+            session.idle_until = 0.0 if done else monotonic() + IDLE_INTERVAL_SECONDS
+        elif check:  # what it queues will be due
+            if done := await session.planner.run_next():
+                session.idle_until = 0.0  # an approval can start resets although nothing is pending
+            else:
+                done = await session.checker.run_next(is_dry_run=False)
+        state.circuit = state.circuit.after_success()
+        return done
+
+    async def _run_parts(self, session: LmsSession, *, check: bool) -> int:
+        """Run each part in turn. One that must wait, such as for a file to be collected, does not block the rest.
+
+        With ``check``, a requested plan or reconciliation follows if there was nothing to do.
+        """
+        done = 0
+        busy: LmsBusyError | None = None
+        for part in session.parts:
+            try:
+                done += await part()
+            except LmsBusyError as error:
+                if error.retry_after_seconds is not None:  # this applies to the whole site
+                    raise
+                busy = error
+        if not done and session.site.learning is not None:
+            done = await session.training.run()
+        if not done and (done := await session.training.manage_resets()):
+            session.health_due_at = 0.0
+        if not done:
+            await TrustHolds(self._work, self.trust).drop_unneeded()
+        if check and not done:
+            done = await session.planner.run_next()
+        if busy is not None and not done:
+            raise busy
+        if check and not done:
+            done = await session.checker.run_next(is_dry_run=False)
+        return done
+
+    async def _open_session(self, state: LmsConnectionState, credentials: bytes) -> LmsSession:
+        """Create a new session. Raises ConfigurationError."""
+        directory, site = self._make_directory(), await self._make_site()
+        if site.transport is not None:
+            site.transport.inherit_backlog(None if state.calls_until is None else state.calls_until - monotonic())
+        context = SyncContext(self._work, self.trust, site, directory, self._partners)
+        accounts = AccountSync(context)
+        jobs = [JobSync(context).run] if site.jobs is not None and self.trust.syncs_jobs else []
+        parts = [Reverter(context).run, accounts.keep_open, *jobs, accounts.run, accounts.send_messages]
+        results = DeferredResultHandler(self._work, self.trust.vpd, site.channels)
+        return LmsSession(
+            site, accounts, parts, TrainingSync(context), results, Reconciler(context), Planner(context), credentials
+        )
+
+    async def _check_site(self, session: LmsSession, state: LmsConnectionState) -> None:
+        """Have every driver check that the site would store what it is sent. Raises LmsMisconfiguredError."""
+        if not session.policy_applied:
+            await policy_store.apply_policy_changes(self._work.engine, self.trust, self._work.clock.now())
+            session.policy_applied = True
+        if session.checked:
+            return
+        state.findings = tuple([finding for channel in session.site.channels for finding in await channel.check()])
+        if state.findings:
+            raise LmsMisconfiguredError(state.findings[0].sentence, state.findings[0].code)
+        await apply_driver_change(self._work.engine, self.trust)
+        session.checked = True
+
+
+async def list_problems(
+    work: UnitOfWorkFactory, trust: TrustConfig, channels: Sequence[Channel]
+) -> tuple[SiteProblem, ...]:
+    """Return the problems of the site, and of the certifications that the trust uses.
+
+    Only ``competency`` has the active mappings, but the training that it sends shows what they lead to.
+    """
+    problems = [problem for plugin in await describe_plugins(channels) for problem in plugin.problems]
+    used = {"", *(mapping.certification for mapping in trust.mappings)}
+    if others := sorted({problem.certification for problem in problems} - used):
+        async with work.reading() as connection:
+            used.update(await site_store.list_certifications_in_use(connection, trust.vpd, others))
+    return tuple(problem for problem in problems if problem.certification in used)

@@ -1,0 +1,224 @@
+"""Carries out a requested plan. It runs between sync passes, under the LMS lease, and writes nothing to the LMS."""
+
+from collections.abc import AsyncGenerator, Collection
+from typing import Final
+
+import msgspec
+import structlog
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.outbound.decisions.stages import decide_approval
+from services.outbound.matching.matcher import has_bridge_idnumber
+from services.outbound.model.completions import CompletionCase, NextStep
+from services.outbound.model.matches import StoredMatch
+from services.outbound.model.plans import PlanGaps, PlannedChange, StoredPlan
+from services.outbound.modes.preview import NightPreview
+from services.outbound.store import completion_store, match_store, people_store, plan_store, stage_store
+from services.outbound.sync.context import SyncContext, SyncWorker
+from services.outbound.sync.first_read import await_linked_history, find_date_error
+from services.outbound.sync.linking import AccountLinker
+from services.outbound.sync.reader import AccountReader
+from services.outbound.sync.second_accounts import SecondAccountFinder
+from services.outbound.to_esr.file_builder import (
+    COMPLETION_FILE_KIND,
+    WITHHELD_STATES,
+    CompletionFileBuilder,
+)
+from shared.codes import LmsCode
+from shared.common.read_ahead import read_ahead
+from shared.common.transient_errors import get_error_code
+from shared.config import TrustConfig
+from shared.config.trust_profiles import load_profiles
+from shared.contracts.plan import PlanState
+from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.lms.writer_port import Candidate, SupportsWithdrawal
+
+log = structlog.get_logger(__name__)
+
+
+class Planner(SyncWorker):
+    """Makes one trust's plans on request."""
+
+    def __init__(self, context: SyncContext) -> None:
+        super().__init__(context)
+        self._site_accounts: Collection[Candidate] | None = None
+        """The accounts that matching read for the plan in hand."""
+
+    async def run_next(self) -> int:
+        """Take the next step of the oldest open plan. Return 1, or 0 if there is none.
+
+        Matching and listing are separate steps, so that the training of newly linked accounts can arrive in between.
+        """
+        async with self._work.engine.begin() as connection:
+            plan = await plan_store.get_open(connection, self._vpd)
+            if plan is None:
+                return 0
+            if not (self._trust.is_planning and await plan_store.start_attempt(connection, self._vpd, plan.number)):
+                now = self._work.clock.now()
+                await plan_store.save(connection, self._vpd, plan.number, state="failed", finished_at=now)
+                log.warning("plan abandoned", vpd=self._vpd, code=plan.code)
+                return 1
+        try:
+            await (self._match(plan) if plan.state == "requested" or self._site_accounts is None else self._list(plan))
+        except Exception as error:
+            async with self._work.engine.begin() as connection:
+                await plan_store.save(connection, self._vpd, plan.number, code=get_error_code(error))
+            raise
+        return 1
+
+    async def _match(self, plan: StoredPlan) -> None:
+        """Read the site and the directory again, so that the plan shows the matches and user names of today."""
+        if self._context.directory is not None:
+            async for rows in people_store.iter_accounts(self._work, self._trust):
+                await AccountReader(self._context).add_usernames(rows)
+        self._site_accounts = await AccountLinker(self._context).refresh()
+        await SecondAccountFinder(self._context).check_site()
+        await await_linked_history(self._context)
+        async with self._work.engine.begin() as connection:
+            if await plan_store.lock_if_open(connection, self._vpd, plan.number):
+                await plan_store.save(connection, self._vpd, plan.number, state="matched", code="")
+
+    async def _list(self, plan: StoredPlan) -> None:
+        """Store the plan's items page by page, so that memory does not grow with the trust."""
+        work, trust = self._work, self._trust
+        preview, self._site_accounts = NightPreview(self._context, self._site_accounts or ()), None
+        can_link = (await self._context.fetch_abilities()).can_link
+        can_withdraw = self._site.learning is None or isinstance(self._site.learning, SupportsWithdrawal)
+        async with work.engine.begin() as connection:
+            plan_gaps = await stage_store.find_gaps(
+                connection, self._vpd, work.clock.now(), can_link=can_link, can_withdraw=can_withdraw
+            )
+            await self._prune_items(connection)  # an interrupted attempt may have left some
+        position = 1
+        for source in (
+            preview_matches(work, trust),
+            preview.list_changes(),
+            preview_completions(work, trust),
+            preview_impossible_dates(work, self._vpd),
+        ):
+            async with read_ahead(source) as pages:
+                async for page in pages:
+                    if page:
+                        async with work.engine.begin() as connection:
+                            await plan_store.add_items(connection, self._vpd, plan.number, position, page)
+                        position += len(page)
+        async with work.engine.begin() as connection:
+            await plan_store.lock_trust(connection, self._vpd)
+            if await plan_store.lock_if_open(connection, self._vpd, plan.number):  # a rollback cancels approvals
+                await self._finish(connection, plan, plan_gaps)
+            await self._prune_items(connection)
+        log.info("plan finished", vpd=self._vpd, count=position - 1)
+
+    async def _finish(self, connection: AsyncConnection, plan: StoredPlan, plan_gaps: PlanGaps) -> None:
+        now, approval = self._work.clock.now(), plan.approval
+        await plan_store.save_totals(connection, self._vpd, plan.number)
+        state: PlanState = "ready"
+        if approval is not None:
+            state, approval = await decide_approval(connection, self._vpd, plan.number, approval, plan_gaps, now)
+        outcome = msgspec.to_builtins({"approval": approval, "gaps": plan_gaps})
+        await plan_store.save(connection, self._vpd, plan.number, state=state, finished_at=now, code="", **outcome)
+
+    async def _prune_items(self, connection: AsyncConnection) -> None:
+        shown = await plan_store.get_shown(connection, self._vpd)
+        await plan_store.delete_items(connection, self._vpd, except_plan=shown.number if shown else 0)
+
+
+PAGE_SIZE: Final = 1_000
+
+
+async def preview_matches(work: UnitOfWorkFactory, trust: TrustConfig) -> AsyncGenerator[list[PlannedChange], None]:
+    """Yield pages of the open questions and the links not yet written to, and then of the unmatched accounts."""
+    after = ""
+    while True:
+        async with work.reading() as connection:
+            people = await stage_store.list_matched_people(connection, trust.vpd, after, PAGE_SIZE)
+            matches = await match_store.load_matches(connection, trust.vpd, [row.person_id for row in people])
+        if not people:
+            break
+        yield [_describe_match(trust.vpd, matches[row.person_id], row.organisation_id, row.name) for row in people]
+        after = people[-1].person_id
+    after = ""
+    while True:
+        async with work.reading() as connection:
+            accounts = await match_store.load_unmatched_page(connection, trust.vpd, after, PAGE_SIZE)
+        if not accounts:
+            return
+        yield [
+            PlannedChange(
+                "accounts", "", "", "unmatched-account", f"account {account.lms_id}", _describe_candidate(account)
+            )
+            for account, _ in accounts
+        ]
+        after = accounts[-1][0].lms_id
+
+
+def _describe_match(vpd: str, match: StoredMatch, organisation_id: str, name: str) -> PlannedChange:
+    """Return a link or a question. ``before`` describes the accounts, and ``after`` the person in ESR."""
+    linked = match.candidate(match.lms_id)
+    if match.state == "asked":
+        kind, subject, accounts = "question", match.reason, "; ".join(map(_describe_candidate, match.candidates))
+    else:
+        kind, subject, accounts = "link", f"account {match.lms_id}", _describe_candidate(linked) if linked else ""
+        if linked and has_bridge_idnumber(linked) and (old_vpd := linked.idnumber.partition("-")[0]) != vpd:
+            subject += f" of trust {old_vpd}"
+    return PlannedChange("accounts", match.person_id, organisation_id, kind, subject, accounts, name)
+
+
+def _describe_candidate(account: Candidate) -> str:
+    return ", ".join(filter(None, (f"{account.first_name} {account.last_name}", account.username, account.email)))
+
+
+_KIND_BY_STATE: Final = {**dict.fromkeys(WITHHELD_STATES, "esr-withheld"), "unsendable": "refused"}
+
+
+async def preview_completions(work: UnitOfWorkFactory, trust: TrustConfig) -> AsyncGenerator[list[PlannedChange], None]:
+    """Yield pages of the rows for ESR, and of the completions that would be held back."""
+    profile, today = load_profiles([trust])[trust.vpd], work.clock.today()
+    if COMPLETION_FILE_KIND not in profile.kinds:
+        return
+    builder = CompletionFileBuilder(trust, profile)
+    after = ("", "")
+    while True:
+        async with work.reading() as connection:
+            keys = await completion_store.list_undecided(connection, trust.vpd, after, PAGE_SIZE)
+            if not keys:
+                return
+            cases = await completion_store.load_cases(connection, trust, today, keys)
+        yield [change for case in cases if (change := _to_change(case, builder.preview(case, today)))]
+        after = keys[-1]
+
+
+def _to_change(case: CompletionCase, step: NextStep) -> PlannedChange | None:
+    if step.change:
+        kind, content = "esr-withdrawal" if step.change == "withdrawal" else "esr-row", step.content
+    elif step.state == "waiting" or step.state in _KIND_BY_STATE:
+        kind, content = _KIND_BY_STATE.get(step.state, "esr-waiting"), case.desired.content
+    else:
+        return None
+    parts = (
+        content.achieved_on,
+        content.expires_on and f"expires {content.expires_on}",
+        step.change in ("correction", "resend") and step.change,
+        step.code,
+    )
+    organisation = case.person.organisation_id if case.person else ""
+    description = ", ".join(part for part in parts if part)
+    return PlannedChange("completions", case.person_id, organisation, kind, content.competence_name, after=description)
+
+
+async def preview_impossible_dates(work: UnitOfWorkFactory, vpd: str) -> AsyncGenerator[list[PlannedChange], None]:
+    """Yield the completions in the LMS's last listing whose dates cannot be right. No plan waits for them."""
+    today = work.clock.today()
+    async with work.reading() as connection:
+        rows = await stage_store.list_doubtful_dates(connection, vpd, today)
+    changes = []
+    for person_id, organisation_id, record in rows:
+        if error := find_date_error(record, today):
+            after = f"{record.completed_on}, {LmsCode.L110}: the {_FIELD_LABELS[error[0]]} {error[1]}"
+            changes.append(
+                PlannedChange("completions", person_id, organisation_id, "refused", record.reference, "", after)
+            )
+    yield changes
+
+
+_FIELD_LABELS: Final = {"completed_at": "completion date", "expires_on": "expiry date"}

@@ -1,0 +1,255 @@
+"""The night without its last two steps: loads everyone, decides their changes, and describes them."""
+
+from collections.abc import AsyncGenerator, Collection, Iterable, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from typing import Final
+
+from services.outbound.model.accounts import CANNOT_KEEP_IDNUMBER, AccountRow, MatchState
+from services.outbound.model.copies import DeliveryRow, KnownTraining
+from services.outbound.model.keys import make_idnumber
+from services.outbound.model.mergers import PendingHandover
+from services.outbound.model.plans import PlannedChange, Stage
+from services.outbound.rules.account_values import build_linked_account, list_owned_by_lms
+from services.outbound.rules.accounts import AccountDecision, decide_account, decide_takeover, decide_with_taken_values
+from services.outbound.rules.descriptions import Item, describe_account, describe_job, describe_training
+from services.outbound.rules.jobs import decide_carry_over, decide_hierarchy, decide_jobs, list_desired_jobs
+from services.outbound.rules.swaps import has_unique_values, list_claims, list_releases, list_unique_values
+from services.outbound.rules.training import EXPIRED_CODES, decide_withdrawals, decide_write, is_due
+from services.outbound.store import delivery_store, handover_store, hold_store, job_store, match_store, people_store
+from services.outbound.sync.context import SyncContext, SyncWorker
+from services.outbound.sync.jobs import find_adoptable_jobs
+from services.outbound.sync.reader import AccountReader
+from shared.common.read_ahead import read_ahead
+from shared.lms.linking_port import AccountLink, CompletionPreview, ExistingJob, SupportsCompletionPreview
+from shared.lms.reset_port import SupportsResets
+from shared.lms.writer_port import Candidate, Certification, ListingUnsupportedError
+
+PAGE_SIZE: Final = 500
+_CERTIFIED: Final = CompletionPreview("certified")
+
+_Items = list[tuple[str, Item]]
+
+
+@dataclass(frozen=True, slots=True)
+class _Page:
+    """Some people's accounts as they would be, with their items. Everything is keyed by person ID."""
+
+    decisions: Mapping[str, AccountDecision]
+    handovers: Mapping[str, PendingHandover]
+    items: _Items
+    deliveries: Sequence[DeliveryRow]
+    known: KnownTraining
+
+
+class NightPreview(SyncWorker):
+    """Lists what the sync passes would write. ``site_accounts`` are those that matching has just read."""
+
+    def __init__(self, context: SyncContext, site_accounts: Iterable[Candidate]) -> None:
+        super().__init__(context)
+        self._holders = {
+            value: AccountLink(account.idnumber, account.lms_id)
+            for account in (site_accounts if has_unique_values(self._trust) else ())
+            for value in list_unique_values(account)
+            if value[1]
+        }
+
+    async def list_changes(self) -> AsyncGenerator[list[PlannedChange], None]:
+        """Yield pages of the changes to hierarchies, accounts, jobs and training."""
+        async with self._work.reading() as connection:
+            rows = await job_store.load_all_items(connection, self._vpd) if self._trust.syncs_jobs else []
+            held = await hold_store.list_waiting_keys(connection, self._vpd)
+        yield [
+            PlannedChange(
+                "accounts",
+                "",
+                "",
+                "hierarchy",
+                f"{item.kind} {item.idnumber}",
+                change.before.full_name if change.before else "",
+                item.full_name,
+            )
+            for change in decide_hierarchy(self._trust, rows, ())
+            for item in (change.after,)
+        ]
+        async with read_ahead(self._decide_pages()) as pages:  # while the LMS previews the training
+            async for page in pages:
+                stages: dict[Stage, _Items] = {
+                    "accounts": page.items,
+                    "training": await self._preview_training(page, held),
+                }
+                for stage, items in stages.items():
+                    yield [
+                        PlannedChange(stage, key, page.decisions[key].row.person.organisation_id, *item)
+                        for key, item in items
+                    ]
+
+    async def _decide_pages(self) -> AsyncGenerator[_Page, None]:
+        abilities = await self._context.fetch_abilities()
+        async for rows in people_store.iter_accounts(self._work, self._trust, PAGE_SIZE):
+            decisions, handovers, items = await self._decide_accounts(rows)
+            items += await self._resolve_conflicts(decisions)
+            items += [
+                (key, item)
+                for key, decision in decisions.items()
+                for item in describe_account(self._trust, decision, abilities)
+            ]
+            with_account = {key: decision for key, decision in decisions.items() if decision.account}
+            if self._trust.syncs_jobs and self._site.jobs is not None:
+                items += await self._preview_jobs(with_account, handovers)
+            async with self._work.reading() as connection:
+                deliveries = await delivery_store.load_due_deliveries(connection, self._vpd, with_account)
+                known = await delivery_store.load_known_training(connection, self._vpd, deliveries)
+            known.inherited.update({key: list(handover.training) for key, handover in handovers.items()})
+            yield _Page(decisions, handovers, sorted(items, key=lambda item: item[0]), deliveries, known)
+
+    async def _decide_accounts(
+        self, rows: Sequence[AccountRow]
+    ) -> tuple[dict[str, AccountDecision], dict[str, PendingHandover], _Items]:
+        """A linked account that has not been taken over is decided as it will be then."""
+        day, abilities = self._work.clock.today(), await self._context.fetch_abilities()
+        untouched = {row.person_id: row for row in rows if row.seen is None and row.matched == MatchState.LINKED}
+        async with self._work.reading() as connection:
+            matches = await match_store.load_matches(connection, self._vpd, list(untouched))
+            handovers = await handover_store.load_pending_handovers(
+                connection, matches, self._context.partners.old_trusts
+            )
+        decisions, items = (
+            await AccountReader(self._context).decide([row for row in rows if row.person_id not in untouched]),
+            _Items(),
+        )
+        for key, row in untouched.items():
+            candidate = matches[key].candidate(matches[key].lms_id) if key in matches else None
+            account = build_linked_account(self._trust, row, candidate, day) if candidate else None
+            if account and account.own_idnumber is not None and not abilities.can_link:
+                if decide_takeover(self._trust, key, account):
+                    items.append((key, ("value", "idnumber", account.own_idnumber, account.idnumber)))
+                    account = replace(account, own_idnumber=None)
+                else:
+                    items.append((key, ("refused", "account", "", CANNOT_KEEP_IDNUMBER.code)))
+                    account = None
+            closed_on = handovers[key].closed_on if key in handovers else row.closed_on
+            decisions[key] = decide_account(
+                self._trust, replace(row, seen=account, closed_on=closed_on), abilities, day
+            )
+        return decisions, handovers, items
+
+    async def _resolve_conflicts(self, decisions: dict[str, AccountDecision]) -> _Items:
+        """Apply the refusals that the night would get for a user name or address that another account keeps."""
+        claims = {
+            key: found for key, item in decisions.items() if (found := list_claims(item.steps) & self._holders.keys())
+        }
+        if not claims:
+            return []
+        holders = {self._holders[value] for values in claims.values() for value in values}
+        async with self._work.reading() as connection:
+            matches = await match_store.load_matches(connection, self._vpd, list(claims))
+            owners = await match_store.find_owners(connection, self._vpd, [holder.lms_id for holder in holders])
+            prefix = make_idnumber(self._vpd, "")
+            owners = {
+                item.lms_id: item.key.removeprefix(prefix) for item in holders if item.key.startswith(prefix)
+            } | owners
+            rows = await people_store.load_accounts(connection, self._vpd, set(owners.values()))
+        released = list_releases(
+            step for item in (await self._decide_accounts(rows))[0].values() for step in item.steps
+        )
+        abilities, items = await self._context.fetch_abilities(), _Items()
+        for key, values in claims.items():
+            taken = {
+                value[0]: self._holders[value].lms_id
+                for value in values - released
+                if owners.get(self._holders[value].lms_id) != key
+            }
+            if taken:
+                decisions[key], code = decide_with_taken_values(
+                    self._trust, decisions[key], taken, matches.get(key), abilities, self._work.clock.today()
+                )
+                is_new = decisions[key].row.seen is None
+                items += (
+                    [(key, ("question", code, "", "") if is_new else ("refused", "account", "", code))] if code else []
+                )
+        return items
+
+    async def _preview_jobs(
+        self, decisions: Mapping[str, AccountDecision], handovers: Mapping[str, PendingHandover]
+    ) -> _Items:
+        day = self._work.clock.today()
+        async with self._work.reading() as connection:
+            rows = [
+                replace(
+                    row,
+                    closed=bool(item.account and item.account.suspended),
+                    is_lms_owned="jobs" in list_owned_by_lms(self._trust, item.row),
+                )
+                for row in await job_store.load_people(connection, self._trust, list(decisions))
+                for item in (decisions[row.person_id],)
+            ]
+            desired = {row.person_id: list_desired_jobs(self._trust, row) for row in rows}
+            references = await job_store.load_references(connection, self._vpd, desired.values(), is_forecast=True)
+        adopted = await find_adoptable_jobs(self._site.jobs, self._vpd, rows, desired, day)
+        changes = [change for row in rows for change in decide_jobs(row, desired[row.person_id], references)]
+        for row in (row for row in rows if row.person_id in handovers and not row.is_lms_owned):
+            old_jobs = [ExistingJob("", job, "") for job in handovers[row.person_id].jobs]
+            for change in decide_carry_over(self._trust, row.person, old_jobs, day):
+                adopted[row.person_id, change.key] = change.before
+                changes += [change] if change.operation == "put_job_assignment" else []
+        return [
+            (change.person_id, item)
+            for change in changes
+            for item in describe_job(change, adopted.get((change.person_id, change.key)))
+        ]
+
+    async def _preview_training(self, page: _Page, held: Collection[str]) -> _Items:
+        day, known = self._work.clock.today(), page.known
+        items = [
+            (row.person_id, item)
+            for row in page.deliveries
+            for change in (decide_withdrawals(self._vpd, row, known) if row.delivery.withdrawals else ())
+            if change.before in row.delivery.written
+            for item in describe_training(change, is_held=f"{row.person_id}/{row.key}" in held)
+        ]
+        due = [
+            row for row in page.deliveries if is_due(row, day) and not page.decisions[row.person_id].row.person.same_as
+        ]
+        writes = [(row, change) for row in due if (change := decide_write(self._vpd, row, known))]
+        keys = {
+            key: page.handovers[key].old_key if key in page.handovers else make_idnumber(self._vpd, key)
+            for key, item in page.decisions.items()
+            if item.account
+        }
+        previews = iter(
+            await self._ask_lms(
+                [
+                    replace(change.after, idnumber=keys[row.person_id])
+                    if row.person_id in page.handovers
+                    else change.after
+                    for row, change in writes
+                    if isinstance(change.after, Certification)
+                ]
+            )
+        )
+        completed = set()
+        for row, change in writes:
+            preview = next(previews) if change.operation == "record_completion" else None
+            if preview and preview.code in EXPIRED_CODES:
+                evidence = decide_write(self._vpd, row, known, is_expired=True)
+                items += [(row.person_id, item) for item in (describe_training(evidence) if evidence else ())]
+                continue
+            items += [(row.person_id, item) for item in describe_training(change, preview)]
+            if preview and preview.outcome == "certified":
+                completed.add((keys[row.person_id], row.content["certification"]))
+        driver: object = self._site.learning
+        owners = {key: person_id for person_id, key in keys.items()}
+        # A course that training from ESR is about to complete is not reset.
+        return items + [
+            (owners[reset.idnumber], ("reset", reset.certification, reset.completed_on, ""))
+            for reset in (await driver.preview_resets(list(owners)) if isinstance(driver, SupportsResets) else ())
+            if reset.idnumber in owners and (reset.idnumber, reset.certification) not in completed
+        ]
+
+    async def _ask_lms(self, certifications: Sequence[Certification]) -> list[CompletionPreview]:
+        driver: object = self._site.learning
+        if certifications and isinstance(driver, SupportsCompletionPreview):
+            with suppress(ListingUnsupportedError):
+                return await driver.preview_completions(certifications)
+        return [_CERTIFIED] * len(certifications)

@@ -1,0 +1,313 @@
+"""Undoes links and rolls back stages, a batch at a time. Every step can be repeated after an interruption."""
+
+from collections import Counter
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import replace
+from functools import partial
+from time import monotonic
+from typing import Any, Final
+
+import structlog
+
+from services.outbound.model.accounts import NOT_FOUND_CODES, AccountRow
+from services.outbound.model.changes import Change, EarlierValue, ReplacedBy, build_link_change
+from services.outbound.model.copies import record_reversal
+from services.outbound.model.keys import make_idnumber
+from services.outbound.model.matches import StoredMatch
+from services.outbound.rules.account_values import build_linked_account
+from services.outbound.rules.reversal import (
+    AccountReversal,
+    decide_idnumber_reversal,
+    decide_job_reversal,
+    decide_reversal,
+    merge_observed,
+)
+from services.outbound.rules.training import build_withdrawal
+from services.outbound.store import (
+    account_store,
+    decision_store,
+    delivery_store,
+    earlier_store,
+    job_store,
+    match_store,
+    people_store,
+    retry_store,
+    stage_store,
+)
+from services.outbound.store.account_store import Transition
+from services.outbound.store.decision_store import AuditedDecision
+from services.outbound.sync.context import SyncContext, SyncWorker
+from services.outbound.sync.execute import execute, execute_known
+from services.outbound.sync.handover import AccountHandover
+from services.outbound.sync.linking import has_unconfirmed
+from services.outbound.sync.survey import SiteSurvey
+from shared.events import TrainingCopy
+from shared.lms.linking_port import SupportsJobAdoption
+from shared.lms.reset_port import SupportsResets
+from shared.lms.writer_port import Account, OperationResult
+
+NOT_IMPORTED_YET: Final = "not-imported-yet"
+RETRY_SECONDS: Final = 60.0
+"""Time before retrying an account that could not be reverted."""
+
+log = structlog.get_logger(__name__)
+
+EarlierByPerson = Mapping[str, Sequence[EarlierValue]]
+
+
+class Reverter(SyncWorker):
+    """Reverts the bridge's writes in one trust's LMS."""
+
+    def __init__(self, context: SyncContext) -> None:
+        super().__init__(context)
+        self._handover = AccountHandover(context)
+        self._retry_at: dict[str, float] = {}
+
+    async def run(self) -> int:
+        """Revert a batch, and return the number of people or stages that were finished."""
+        self._retry_at = {person_id: at for person_id, at in self._retry_at.items() if at > monotonic()}
+        limit = self._trust.lms.rows + len(self._retry_at)
+        async with self._work.reading() as connection:
+            returning = await match_store.list_by_state(connection, self._vpd, "returning", limit)
+            stages = (
+                await stage_store.list_stages_to_roll_back(connection, self._vpd) if self._trust.is_planning else []
+            )
+        matches = [match for match in returning if match.person_id not in self._retry_at]
+        if cancelled := await cancel_impossible_relinks(self._context, matches):
+            return cancelled  # the next pass reads the remaining matches afresh
+        done = await self._undo_links(matches) if matches else 0
+        return done + (await self._roll_back(stages[0], limit) if stages else 0)
+
+    async def _undo_links(self, matches: Sequence[StoredMatch]) -> int:
+        by_person = {match.person_id: match for match in matches}
+        async with self._work.reading() as connection:
+            rows = await people_store.load_accounts(connection, self._vpd, by_person)
+            earlier = await earlier_store.load(connection, self._vpd, "link", by_person)
+        rows = await self._find_unrecorded_takeovers(rows)
+        reversals = [
+            AccountReversal(row, row.seen, self._find_original(row, by_person[row.person_id], earlier), is_unlink=True)
+            for row in rows
+            if row.seen is not None
+        ]
+        written = [reversal.row.person_id for reversal in reversals]
+        await self._revert_training(written, None)
+        await self._revert_jobs({person_id: earlier[person_id] for person_id in written}, removes_all=True)
+        unfinished = await self._revert_accounts(reversals)
+        finished = [match for match in matches if match.person_id not in unfinished]
+        await self._remove_links(finished, {row.person_id: row.seen.lms_id for row in rows if row.seen})
+        await self._handover.give_back([match.person_id for match in finished])
+        async with self._work.engine.begin() as connection:
+            for match in finished:
+                await match_store.finish_unlink(connection, self._vpd, match, self._work.clock.now())
+            people = [match.person_id for match in finished]
+            await account_store.apply(connection, self._vpd, Transition.FORGET_HISTORY, people)
+            await earlier_store.delete(connection, self._vpd, ("link", "accounts", "training", "repair"), people)
+        return len(finished)
+
+    async def _find_unrecorded_takeovers(self, rows: Sequence[AccountRow]) -> list[AccountRow]:
+        """Add the accounts that have a person's key as their idnumber although no write is recorded.
+
+        An earlier release forgot the account as soon as a link was undone, and a process may have died after a write.
+        """
+        keys = {row.person_id: make_idnumber(self._vpd, row.person_id) for row in rows if row.seen is None}
+        observed = await self._context.read_accounts(list(keys.values()))
+        return [
+            replace(row, seen=build_linked_account(self._trust, row, account, self._work.clock.today()))
+            if (account := observed.get(keys.get(row.person_id, ""))) and account.own_idnumber is None
+            else row
+            for row in rows
+        ]
+
+    def _find_original(self, row: AccountRow, match: StoredMatch, earlier: EarlierByPerson) -> Account | None:
+        """Return the account as it was before the link, or None if the bridge created it."""
+        if (value := _get_account_value(earlier[row.person_id])) is not None:
+            return value.account
+        candidate = match.candidate(match.lms_id)  # all that an earlier release stored
+        return build_linked_account(self._trust, row, candidate, self._work.clock.today()) if candidate else None
+
+    async def _remove_links(self, matches: Sequence[StoredMatch], written_ids: Mapping[str, str]) -> None:
+        """Remove links from the site. Training in an account that the bridge created really is the person's."""
+        if (await self._context.fetch_abilities()).can_link:
+            await self._execute(
+                [
+                    build_link_change(
+                        self._vpd, match.person_id, lms_id, "retract_links" if match.lms_id else "unlink_accounts"
+                    )
+                    for match in matches
+                    if (lms_id := match.lms_id or written_ids.get(match.person_id))
+                ]
+            )
+
+    async def _roll_back(self, stage: ReplacedBy, limit: int) -> int:
+        async with self._work.reading() as connection:
+            remaining = await earlier_store.list_people(connection, self._vpd, stage, limit)
+        driver: object = self._site.learning
+        if not remaining and stage == "accounts":
+            await self._handover.give_back(None)  # also those whose handover was interrupted
+        elif not remaining and isinstance(driver, SupportsResets):
+            await driver.undo_resets(make_idnumber(self._vpd, ""))  # now that no copy completes those courses
+        async with self._work.engine.begin() as connection:
+            if not remaining:
+                await stage_store.finish_rollback(connection, self._vpd, stage)
+                return 1
+            people = [person_id for person_id in remaining if person_id not in self._retry_at]
+            earlier = await earlier_store.load(connection, self._vpd, stage, people)
+        if people:
+            await (self._roll_back_training(earlier) if stage == "training" else self._roll_back_accounts(earlier))
+        return len(people)
+
+    async def _roll_back_training(self, earlier: EarlierByPerson) -> None:
+        copies = {(value.record_id, value.key): value.copies for values in earlier.values() for value in values}
+        await self._revert_training(earlier, copies)
+        async with self._work.engine.begin() as connection:
+            await earlier_store.delete(connection, self._vpd, ("training",), earlier)
+
+    async def _roll_back_accounts(self, earlier: EarlierByPerson) -> None:
+        async with self._work.reading() as connection:
+            rows = await people_store.load_accounts(connection, self._vpd, earlier)
+        values = {person_id: _get_account_value(values) for person_id, values in earlier.items()}
+        reversals = [
+            AccountReversal(row, row.seen, value.account, is_unlink=False)
+            for row in rows
+            if row.seen is not None and (value := values[row.person_id]) is not None
+        ]
+        await self._revert_jobs(earlier, removes_all=False)
+        unfinished = await self._revert_accounts(reversals)
+        untouched = {key for key, value in values.items() if value and value.is_takeover and key not in unfinished}
+        accounts = {
+            person_id: None if person_id in untouched else item.original or replace(item.written, suspended=True)
+            for item in reversals
+            if (person_id := item.row.person_id) not in unfinished
+        }
+        async with self._work.engine.begin() as connection:
+            await account_store.apply(connection, self._vpd, Transition.REVERT, accounts)
+            await earlier_store.delete(connection, self._vpd, ("link",), untouched)
+            await earlier_store.delete(connection, self._vpd, ("accounts",), earlier.keys() - unfinished.keys())
+        await self._handover.give_back(untouched)
+
+    async def _revert_jobs(self, earlier: EarlierByPerson, *, removes_all: bool) -> None:
+        """Revert the recorded jobs. With ``removes_all``, also remove those that have no record."""
+        if self._site.jobs is None or not earlier:
+            return
+        async with self._work.reading() as connection:
+            rows = await job_store.load_people(connection, self._trust, list(earlier))
+        changes, remaining = [], {}
+        for row in rows:
+            values = {value.key: value for value in earlier[row.person_id] if value.kind == "job"}
+            written = {key: job for key, job in row.jobs.items() if removes_all or key in values}
+            changes += decide_job_reversal(row.person_id, written, list(values.values()))
+            kept = {key: job for key, job in row.jobs.items() if key not in written}
+            remaining[row.person_id] = kept | {key: value.job for key, value in values.items() if value.job}
+        can_restore = isinstance(self._site.jobs, SupportsJobAdoption)
+        await self._execute([change for change in changes if can_restore or change.operation != "restore_jobs"])
+        async with self._work.engine.begin() as connection:
+            await account_store.apply(connection, self._vpd, Transition.REVERT_JOBS, remaining)
+
+    async def _revert_accounts(self, reversals: Sequence[AccountReversal]) -> dict[str, str]:
+        """Revert accounts, and return a code for each person whose account is not done and must be tried again."""
+        observed = await self._context.read_accounts([item.written.idnumber for item in reversals])
+        current = [(item, merge_observed(item.written, observed.get(item.written.idnumber))) for item in reversals]
+        changes = [change for item, account in current for change in decide_reversal(self._trust, item, account)]
+        unfinished = {}
+        for change, result in zip(changes, await execute(self._context, changes), strict=True):
+            # An import finds the account by its idnumber, which therefore has to stay until the import has run.
+            is_waiting = result.status == "accepted" and change.after.idnumber in observed
+            if code := NOT_IMPORTED_YET if is_waiting else _get_failure(result):
+                unfinished[change.person_id] = code
+        abilities = await self._context.fetch_abilities()
+        renames = [
+            rename
+            for item, account in current
+            if item.row.person_id not in unfinished and (rename := decide_idnumber_reversal(item, account, abilities))
+        ]
+        results = zip(renames, await execute(self._context, renames), strict=True)
+        unfinished |= {rename.person_id: code for rename, result in results if (code := _get_failure(result))}
+        self._retry_at |= dict.fromkeys(unfinished, monotonic() + RETRY_SECONDS)
+        async with self._work.engine.begin() as connection:
+            refused = {person_id: code for person_id, code in unfinished.items() if code != NOT_IMPORTED_YET}
+            await account_store.apply(connection, self._vpd, Transition.REFUSE, refused)
+        return unfinished
+
+    async def _revert_training(
+        self, owners: Collection[str], earlier: Mapping[tuple[str, str], Collection[TrainingCopy]] | None
+    ) -> None:
+        """Withdraw the copies that the deliveries in ``earlier`` have gained, and make them pending again.
+
+        With None, the accounts are being unlinked: all copies are withdrawn, and any that must stay are forgotten.
+        """
+        async with self._work.reading() as connection:
+            rows = await delivery_store.load_written_deliveries(connection, self._vpd, owners)
+            known = await delivery_store.load_known_training(connection, self._vpd, rows)
+        gained, changes = {}, []
+        for row in (row for row in rows if earlier is None or (row.person_id, row.key) in earlier):
+            written = gained[row.person_id, row.key] = set(
+                row.delivery.written.difference(earlier[row.person_id, row.key] if earlier else ())
+            )
+            inherited = {
+                TrainingCopy(old.certification, old.completed_on)
+                for old in known.inherited[row.person_id]
+                if old.certification
+            }
+            changes += [
+                build_withdrawal(self._vpd, row.person_id, row.key, copy, row.content["competence_name"])
+                for copy in sorted(written - known.own[row.person_id] - inherited)
+            ]
+        # Newest first, so that each withdrawal brings back the state that its write had replaced.
+        changes.sort(key=lambda change: change.after.completed_on, reverse=True)
+        for change, result in zip(changes, await self._execute(changes), strict=True):
+            if earlier is not None and not result.is_successful:
+                gained[change.person_id, change.key].discard(change.before)
+        updates = {
+            (self._vpd, *key): partial(record_reversal, withdrawn=frozenset(gone))
+            for key, gone in gained.items()
+            if gone
+        }
+        async with self._work.engine.begin() as connection:
+            await delivery_store.change_deliveries(connection, updates)
+
+    async def _execute(self, changes: Sequence[Change[Any]]) -> list[OperationResult]:
+        """Execute changes that are not retried, and log what the LMS refused. Raises LmsBusyError."""
+        results = await execute_known(self._context, changes)
+        for code, count in sorted(Counter(filter(None, map(_get_failure, results))).items()):
+            log.warning("LMS refused to revert records", vpd=self._vpd, code=code, count=count)
+        return results
+
+
+def _get_failure(result: OperationResult) -> str:
+    """Return the code of a failure. An account that is gone has nothing to revert."""
+    return "" if result.is_successful or result.code in NOT_FOUND_CODES else result.code or result.status
+
+
+def _get_account_value(values: Sequence[EarlierValue]) -> EarlierValue | None:
+    return next((value for value in values if value.kind == "account"), None)
+
+
+async def cancel_impossible_relinks(context: SyncContext, matches: Sequence[StoredMatch]) -> int:
+    """Cancel the changes of account whose new account is missing or may be someone else's, and return their number."""
+    relinks = {match.person_id: match for match in matches if match.next_lms_id and match.reason == "decided"}
+    if not relinks:
+        return 0
+    work, trust = context.work, context.trust
+    async with work.reading() as connection:
+        rows = [row for row in await people_store.load_accounts(connection, trust.vpd, relinks) if row.seen]
+    survey = SiteSurvey(context)
+    is_listed = bool(rows) and await survey.read_accounts(rows)
+    cancelled = 0
+    for row in rows:
+        match, now = relinks[row.person_id], work.clock.now()
+        account = survey.accounts.get(match.next_lms_id) or (None if is_listed else match.candidate(match.next_lms_id))
+        if account is None or not survey.is_claimable(account):
+            code = "account-not-found" if account is None else "belongs-to-another"
+        elif has_unconfirmed(match, account.lms_id, evidence := survey.explain(row, account)):
+            # The evidence is kept, so that the next attempt shows it and can confirm it.
+            code, match = "not-confirmed", replace(match, evidence={**match.evidence, account.lms_id: evidence})
+        else:
+            continue
+        async with work.unit() as uow:
+            await account_store.apply(uow.connection, trust.vpd, Transition.REFUSE, {row.person_id: code})
+            if await match_store.cancel_relink(uow.connection, trust.vpd, match, now):
+                retry_store.publish_refusal(uow, trust.vpd, row.person_id, row.revision, code, row.refused)
+                decision = AuditedDecision(row.person_id, "cancel", "rule", code, {"lms_id": match.next_lms_id})
+                await decision_store.record_decision(uow.connection, trust.vpd, decision, now)
+        cancelled += 1
+    return cancelled

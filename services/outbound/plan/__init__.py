@@ -1,1 +1,0 @@
-"""Plan mode: what the bridge would do is shown first, and then approved in stages."""

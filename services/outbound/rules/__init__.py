@@ -1,0 +1,1 @@
+"""Decides what to change, in which order, and what waits for approval."""

@@ -1,0 +1,181 @@
+"""Works out the values that an account should have, given what the LMS owns and what it would refuse.
+
+A login, which is a user name and its authentication method, is kept until the next one would work.
+"""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from datetime import date
+from typing import Any
+
+from services.outbound.model.accounts import AccountRow, Suspension, list_values, set_values
+from services.outbound.model.changes import AccountChange
+from services.outbound.model.drift import DifferenceCode, join_names
+from services.outbound.model.keys import TEMPORARY_NAME_PREFIX, is_retired, is_stand_in_address, make_stand_in_address
+from services.outbound.rules.desired_state import desired_account
+from services.outbound.rules.ownership import Part, keep_lms_values, list_lms_owned
+from services.outbound.rules.substitutes import substitute_refused_values
+from shared.codes import AccountCode
+from shared.config import TrustConfig
+from shared.lms.product import Capability
+from shared.lms.writer_port import Account, Candidate
+
+
+def list_owned_by_lms(trust: TrustConfig, row: AccountRow) -> frozenset[Part]:
+    """Return the parts of a person's account that the LMS owns."""
+    return list_lms_owned(trust, row.seen, is_linked=row.is_linked)
+
+
+def build_desired_account(trust: TrustConfig, row: AccountRow, day: date) -> tuple[Account, str]:
+    """Return the desired account and its warning codes."""
+    directory_name = row.directory_name
+    source = desired_account(
+        trust.vpd, row.person, trust.accounts, day, directory_name, manager_account=row.manager_account
+    )
+    capabilities = trust.lms.accounts_capabilities
+    source, warnings = substitute_refused_values(source, row.seen, row.person.preferred_name, capabilities)
+    desired = _replace_taken_values(source, _list_unusable_values(trust, row, source))
+    is_name_unusable = desired.username != source.username
+    if row.seen is not None:
+        owned = list_owned_by_lms(trust, row)
+        current = row.seen
+        if "email" not in owned and current.email.lower() in row.borrowed_emails:
+            # It is not kept as the better address, because after an undo it is someone else's.
+            current = replace(current, email="", has_work_email=False)
+        desired = keep_lms_values(desired, current, owned, is_linked=row.is_linked)
+        if uses_shared_address(row, desired) and not row.is_linked and "email" not in owned:
+            # A password reset would hand the account to whoever reads that mailbox.
+            desired = replace(desired, email=make_stand_in_address(desired.idnumber), has_work_email=False)
+    desired = keep_working_login(trust, row, desired, directory_name, is_name_unusable=is_name_unusable)
+    warnings = _drop_unused(warnings, source, desired)
+    warnings += _list_login_warnings(
+        trust, row, desired, directory_name, is_address_invalid=AccountCode.A104 in warnings
+    )
+    return desired, " ".join(warnings)
+
+
+def is_suspended_by_lms(trust: TrustConfig, row: AccountRow) -> bool:
+    """Whether the account is suspended, and only the LMS may reactivate it."""
+    if row.suspension is Suspension.BRIDGE:
+        return "suspended" in list_owned_by_lms(trust, row)
+    return row.suspension is not Suspension.NONE
+
+
+def build_linked_account(trust: TrustConfig, row: AccountRow, candidate: Candidate, day: date) -> Account:
+    """Return an existing account as it is, in the form that is compared with the desired one."""
+    desired = desired_account(trust.vpd, row.person, trust.accounts, day)
+    return replace(
+        desired,
+        username=candidate.username,
+        first_name=candidate.first_name,
+        middle_names=candidate.middle_names or "",
+        last_name=candidate.last_name.rstrip(),
+        email=candidate.email,
+        has_work_email=True,
+        suspended=candidate.suspended,
+        auth=candidate.auth,
+        fields=tuple(replace(field, value=candidate.fields.get(field.name, "")) for field in desired.fields),
+        lms_id=candidate.lms_id,
+        own_idnumber=None if candidate.lms_idnumber == desired.idnumber else candidate.lms_idnumber,
+        is_imported=candidate.is_imported,
+    )
+
+
+def uses_shared_address(row: AccountRow, account: Account) -> bool:
+    """Whether the account has an address that the person shares with others."""
+    return row.has_shared_address and account.email.strip().lower() == row.person.email.strip().lower()
+
+
+def _list_unusable_values(trust: TrustConfig, row: AccountRow, source: Account) -> Mapping[str, str]:
+    """Return the user name and e-mail address that another account holds, or that come from a shared address."""
+    if not row.has_shared_address:
+        return row.taken
+    shared = {"email": source.email} | ({"username": source.username} if trust.accounts.username == "email" else {})
+    return {**row.taken, **shared}
+
+
+def _list_login_warnings(
+    trust: TrustConfig, row: AccountRow, desired: Account, directory_name: str, *, is_address_invalid: bool
+) -> list[AccountCode]:
+    lacks_address = is_stand_in_address(desired.email) and not is_address_invalid
+    has_no_password = lacks_address and desired.auth == "manual" and not row.is_linked
+    warnings = []
+    if row.has_shared_address:
+        warnings.append(AccountCode.A107)
+    elif has_no_password and Capability.VALIDATES_ACCOUNTS in trust.lms.accounts_capabilities:
+        warnings.append(AccountCode.A105)
+    if needs_directory_login(trust, row) and not (directory_name or row.is_linked or desired.suspended):
+        warnings.append(AccountCode.A108)
+    return warnings
+
+
+def _replace_taken_values(desired: Account, taken: Mapping[str, str]) -> Account:
+    """Replace a user name or e-mail address that is known not to be the person's alone."""
+    if taken.get("username") == desired.username:
+        desired = replace(desired, username=desired.idnumber.lower())
+    if taken.get("email") == desired.email:
+        desired = replace(desired, email=make_stand_in_address(desired.idnumber))
+    return desired
+
+
+def _drop_unused(warnings: Sequence[AccountCode], source: Account, desired: Account) -> list[AccountCode]:
+    """Drop the warnings about substitutes that the account does not get, because it keeps its own values."""
+    is_used = {
+        AccountCode.A101: desired.first_name == source.first_name,
+        AccountCode.A102: desired.username == source.username,
+        AccountCode.A104: desired.email == source.email,
+    }
+    return [code for code in warnings if is_used.get(code, True)]
+
+
+def build_update(row: AccountRow, account: Account, **details: Any) -> AccountChange:  # noqa: ANN401 - its fields
+    """Return an update. It sends every value, so it repeats the edits whose repair is on hold, unless ESR has news."""
+    after, overwrites = account, None
+    for drift in (item for item in row.drift if item.code is DifferenceCode.ACCOUNT_CHANGED):
+        old, new = list_values(row.seen), list_values(account)
+        kept = {value.name: value.in_lms for value in drift.values if old.get(value.name) == new.get(value.name)}
+        after = set_values(after, kept)
+        if lost := tuple(
+            value._replace(written=new.get(value.name, "")) for value in drift.values if value.name not in kept
+        ):
+            overwrites = replace(drift, values=lost, reference=join_names(lost))
+    details |= {"source": (row.stream, row.file_no), "overwrites": overwrites}
+    return AccountChange(row.person_id, "update_account", after, row.seen, unedited=account, **details)
+
+
+def needs_directory_login(trust: TrustConfig, row: AccountRow) -> bool:
+    """Whether the person is meant to sign in with their user name from the directory."""
+    return trust.accounts.username == "directory" and row.person.state in ("employee", "leaver")
+
+
+def keep_working_login(
+    trust: TrustConfig, row: AccountRow, desired: Account, directory_name: str, *, is_name_unusable: bool
+) -> Account:
+    """Return the desired account with a login that works.
+
+    ``is_name_unusable``: the user name that the person should have is another account's, or is a shared address.
+    """
+    current, key = row.seen, desired.idnumber.lower()
+    lacks_directory_name = needs_directory_login(trust, row) and (not directory_name or desired.username == key)
+    if lacks_directory_name or is_name_unusable:
+        if current is not None and _has_chosen_name(current):
+            desired = replace(desired, username=current.username, auth=current.auth)
+        elif lacks_directory_name and not row.is_linked:
+            desired = replace(desired, auth=_choose_interim_auth(trust, current))
+    if current is not None and Capability.KEEPS_AUTH in trust.lms.accounts_capabilities:
+        return replace(desired, auth=current.auth)
+    return desired
+
+
+def _has_chosen_name(account: Account) -> bool:
+    """Whether the user name is more than one of the bridge's stand-ins."""
+    is_generated = account.username in (account.idnumber.lower(), TEMPORARY_NAME_PREFIX + account.idnumber.lower())
+    return not is_generated and not is_retired(account)
+
+
+def _choose_interim_auth(trust: TrustConfig, current: Account | None) -> str:
+    """Return the method for a generated user name. The staff's method is not kept: the directory rejects that name."""
+    policy = trust.accounts
+    if current is not None and current.auth not in ("", policy.auth):
+        return current.auth
+    return policy.applicant_auth or policy.auth

@@ -1,0 +1,231 @@
+"""Decides what changes in a person's account, and what the LMS's answer means.
+
+Outbound stores desired state, not a task list. The changes follow from the person's latest state and the account as
+last accepted, so retries, reordering and a rebuilt LMS are all the same case.
+"""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from datetime import date, timedelta
+from itertools import takewhile
+from typing import Final
+
+from services.outbound.model.accounts import NOT_FOUND_CODES, AccountResult, AccountRow, MatchState, Suspension
+from services.outbound.model.changes import AccountChange, Change, SiteAbilities
+from services.outbound.model.keys import is_stand_in_address, make_stand_in_address
+from services.outbound.model.matches import StoredMatch
+from services.outbound.rules.account_values import (
+    build_desired_account,
+    build_update,
+    is_suspended_by_lms,
+    list_owned_by_lms,
+    uses_shared_address,
+)
+from services.outbound.rules.desired_state import needs_directory_lookup
+from services.outbound.rules.ownership import (
+    apply_idnumber_change,
+    keeps_idnumber,
+    list_lms_owned,
+    plan_idnumber_change,
+)
+from services.outbound.rules.swaps import TEMPORARY_VALUE_REFUSED, list_claims
+from services.outbound.rules.taken_values import FIELD_BY_REFUSAL
+from shared.codes import AccountCode
+from shared.config import TrustConfig
+from shared.lms.linking_port import AccountLink, IdnumberChange
+from shared.lms.product import Capability
+from shared.lms.writer_port import Account, OperationResult
+
+KEPT_ACCOUNT_SUSPENDED: Final = "kept-account-suspended"
+
+
+@dataclass(frozen=True, slots=True)
+class AccountDecision:
+    """The changes that bring an account to its desired state, in order. A linked account's idnumber comes first."""
+
+    row: AccountRow
+    desired: Account
+    warnings: str
+    steps: Sequence[AccountChange]
+    idnumber: Change[IdnumberChange] | None = None
+
+    @property
+    def account(self) -> Account | None:
+        """The account once every step has been taken."""
+        return self.steps[-1].account if self.steps else self.row.seen
+
+
+def decide_account(trust: TrustConfig, row: AccountRow, abilities: SiteAbilities, day: date) -> AccountDecision:
+    """Return the changes to a person's account. ``row`` of the result has the idnumber's change applied."""
+    idnumber = None
+    if row.seen and abilities.can_link and (change := plan_idnumber_change(trust, row.seen)):
+        idnumber = Change(row.person_id, "set_idnumbers", change, row.seen)
+        row = replace(row, seen=apply_idnumber_change(row.seen, change))
+    desired, warnings = build_desired_account(trust, row, day)
+    steps, current = [], row
+    while step := _choose_step(trust, current, desired):
+        steps.append(step)
+        if step.purpose == "final":
+            break
+        current = replace(current, seen=step.account, refused="")
+        desired, warnings = build_desired_account(trust, current, day)
+    return AccountDecision(row, desired, warnings, steps, idnumber)
+
+
+def decide_with_taken_values(
+    trust: TrustConfig,
+    decision: AccountDecision,
+    holders: Mapping[str, str],
+    match: StoredMatch | None,
+    abilities: SiteAbilities,
+    day: date,
+) -> tuple[AccountDecision, str]:
+    """Return a decision once it is known that other accounts keep its ``username`` or ``email``, and any refusal.
+
+    ``holders`` has their LMS IDs. If an operator has said that they are other people's, the person gets stand-ins.
+    """
+    row = decision.row
+    if row.matched == MatchState.OWN or (row.seen is None and match and match.rules_out(holders.values())):
+        taken = {**row.taken, **{name: getattr(decision.desired, name) for name in holders}}
+        return decide_account(trust, replace(row, matched=MatchState.OWN, taken=taken), abilities, day), ""
+    steps = list(takewhile(lambda step: not list_claims([step]), decision.steps))
+    return replace(decision, steps=steps), f"{max(holders)}-taken"
+
+
+def decide_takeover(trust: TrustConfig, person_id: str, account: Account) -> Change[AccountLink] | None:
+    """Return the change by which a site without links finds a linked account. None if it must keep its idnumber."""
+    if account.own_idnumber is not None and keeps_idnumber(trust, is_imported=account.is_imported):
+        return None
+    return Change(person_id, "adopt", AccountLink(account.idnumber, account.lms_id), cause="link")
+
+
+def record_no_change(trust: TrustConfig, decision: AccountDecision, day: date) -> AccountResult:
+    """Return the result for an account that takes no step, because it needs none or its suspension is on hold."""
+    row = decision.row
+    is_adopted_suspension = decision.desired.suspended and row.suspension is Suspension.BEFORE_LINK
+    return replace(
+        build_result(trust, row, row.seen if row.is_refreshed else None, done=True),
+        look_on=day + timedelta(days=1) if decision.steps else find_next_check_day(trust, row, day),
+        closed_on=day if is_adopted_suspension else None,
+        suspended_by=row.suspended_by,
+        warnings=decision.warnings,
+        refused=KEPT_ACCOUNT_SUSPENDED if row.is_only_open_account else "",
+    )
+
+
+def record_accepted(
+    trust: TrustConfig, decision: AccountDecision, step: AccountChange, lms_id: str, abilities: SiteAbilities, day: date
+) -> AccountResult:
+    """Return the result of a step that the LMS accepted. Someone who cannot be sent a message is listed instead."""
+    row, is_final, is_suspension = decision.row, step.purpose == "final", step.operation == "suspend"
+    account = replace(step.account, lms_id=lms_id or (row.seen.lms_id if row.seen else ""))
+    # A suspension after a refusal has skipped giving up the values that another record's account needs.
+    has_values_to_free = is_suspension and row.has_been_grouped and bool(row.refused)
+    messages = step.emails if row.seen else ()
+    is_untold = messages and not abilities.can_send and Capability.VALIDATES_ACCOUNTS in trust.lms.accounts_capabilities
+    return replace(
+        build_result(trust, row, account, done=is_final and not has_values_to_free),
+        closed_on=day if is_suspension else None,
+        suspended_by=row.suspended_by,
+        released=False if is_suspension else None,
+        look_on=find_next_check_day(trust, row, day) if is_final else None,
+        warnings=f"{decision.warnings} {AccountCode.A106 if is_untold else ''}".strip(),
+        login_messages=messages if abilities.can_send else (),
+    )
+
+
+def record_refused(
+    row: AccountRow, step: AccountChange | None, result: OperationResult, look_on: date | None, day: date
+) -> AccountResult:
+    """Return the result of a refusal.
+
+    An account that exists is recorded despite any error, or it would never be suspended. A suspension is retried daily.
+    """
+    code, created = result.code or "refused", None
+    if step and step.purpose == "frees-values" and code in FIELD_BY_REFUSAL:
+        code = TEMPORARY_VALUE_REFUSED  # or it would be moved again at once
+    if step and result.account_exists and row.seen is None:
+        created = replace(step.account, email="", has_work_email=False, fields=(), lms_id=result.lms_id)
+    if step and (step.operation == "suspend" or step.purpose == "precedes-suspension"):
+        look_on = day + timedelta(days=1)
+    return AccountResult(row.person_id, row.revision, created, refused=code, look_on=look_on)
+
+
+def build_result(trust: TrustConfig, row: AccountRow, account: Account | None, *, done: bool) -> AccountResult:
+    """Return a result that stores an account, if there is one."""
+    lms_suspends = "suspended" in list_lms_owned(trust, account or row.seen, is_linked=row.is_linked)
+    return AccountResult(row.person_id, row.revision, account, done=done, taken=row.taken, lms_suspends=lms_suspends)
+
+
+def find_next_check_day(trust: TrustConfig, row: AccountRow, day: date) -> date | None:
+    """Return the next day on which the account may need to change without any new event."""
+    awaits_directory = needs_directory_lookup(row.person, trust.accounts) and not row.directory_name
+    awaits_lms = not row.is_leaver(day) and bool(row.taken or is_suspended_by_lms(trust, row))
+    if awaits_directory or awaits_lms or row.is_only_open_account:
+        return day + timedelta(days=1)
+    return None if row.is_leaver(day) else row.closes_on
+
+
+def _choose_step(trust: TrustConfig, row: AccountRow, desired: Account) -> AccountChange | None:
+    """An account is never created only to be suspended. A suspended one is left as it is, unless it was shared."""
+    current, source = row.seen, (row.stream, row.file_no)
+    if current is None:
+        if desired.suspended or row.matched not in (MatchState.NEW, MatchState.OWN):
+            return None
+        return AccountChange(row.person_id, "ensure_account", desired, source=source, emails=_list_emails(row, desired))
+    if desired.suspended:
+        return _choose_closing_step(trust, row, current, desired)
+    if current.suspended:
+        may_reopen = trust.accounts.reactivate_on_rehire and not is_suspended_by_lms(trust, row)
+        reopened = replace(current, suspended=False)
+        step = AccountChange(row.person_id, "reactivate", reopened, current, source=source, purpose="reopens")
+        return step if may_reopen else None
+    # If another operation could not find the account, an update leads to a search for it.
+    if desired == current and row.refused not in NOT_FOUND_CODES:
+        return None
+    return build_update(row, desired, emails=_list_emails(row, desired))
+
+
+def _choose_closing_step(
+    trust: TrustConfig, row: AccountRow, current: Account, desired: Account
+) -> AccountChange | None:
+    if row.is_only_open_account or (not current.suspended and "suspended" in list_owned_by_lms(trust, row)):
+        return None
+    # After a refusal the suspension goes ahead, because it matters more.
+    if (
+        row.has_been_grouped
+        and not row.refused
+        and (final := _build_final_values(trust, row, current, desired)) != current
+    ):
+        return build_update(row, final, purpose="final" if current.suspended else "precedes-suspension")
+    if current.suspended:
+        return None
+    suspended = replace(current, suspended=True)
+    return AccountChange(row.person_id, "suspend", suspended, current, source=(row.stream, row.file_no))
+
+
+def _build_final_values(trust: TrustConfig, row: AccountRow, current: Account, desired: Account) -> Account:
+    """Return the values that a closing account is left with. It gives up those that another record's account needs."""
+    has_own_values = bool(row.person.last_name) and not current.suspended
+    final = replace(desired, suspended=False) if has_own_values else current
+    if not row.person.same_as and (has_own_values or current.suspended):
+        return final
+    owned = list_owned_by_lms(trust, row)
+    if "username" not in owned:
+        final = replace(final, username=final.idnumber.lower())
+    if "email" not in owned:
+        final = replace(final, email=make_stand_in_address(final.idnumber), has_work_email=False)
+    return final
+
+
+def _list_emails(row: AccountRow, after: Account) -> tuple[str, ...]:
+    """Return the kinds of message that a person needs after a change, to be able to sign in with a password."""
+    before = row.seen
+    if after.auth != "manual" or is_stand_in_address(after.email) or uses_shared_address(row, after):
+        return ()
+    if before is None:
+        return ("password",)
+    had_no_password = before.auth not in ("", "manual")
+    was_unreachable = before.email.casefold() == make_stand_in_address(before.idnumber).casefold()
+    is_due = {"invitation": was_unreachable or had_no_password, "username": before.username != after.username}
+    return tuple(kind for kind, due in is_due.items() if due)

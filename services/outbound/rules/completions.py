@@ -1,0 +1,230 @@
+"""Decides the next step for a completion. Everything sent to ESR follows from this."""
+
+from collections.abc import Mapping, Sequence
+from datetime import date, timedelta
+from typing import Final
+
+from services.outbound.model.completions import CompletionCase, DesiredCompletion, NextStep, PersonSummary
+from services.outbound.model.esr_records import CompletionContent
+from services.outbound.model.esr_state import (
+    NEWER_HELD,
+    CompletionItem,
+    are_distinct_records,
+    count_unconfirmed_sends,
+    has_own_record,
+    loaded_references,
+    possibly_loaded,
+    possibly_removed,
+)
+from shared.config import CompletionPolicy
+from shared.contracts.confirmation_codes.remedies import get_remedy
+from shared.events import Change
+
+LEAVER_STATES: Final = ("leaver", "out_of_scope")
+
+
+def decide_next_step(
+    desired: DesiredCompletion,
+    items: Sequence[CompletionItem],
+    person: PersonSummary | None,
+    policy: CompletionPolicy,
+    day: date,
+) -> NextStep:
+    """Decide the next step, given all of a completion's items in the order they were sent.
+
+    ``person`` is None until ESR has sent the person. At most one item is ever unconfirmed: it is awaited or resent
+    before anything else is sent.
+    """
+    if send_count := count_unconfirmed_sends(items):
+        step = _step_for_unconfirmed(desired, items[-1], send_count, policy, day)
+    else:
+        step = _step_towards_desired(desired, items)
+        if _has_newer_gone(desired, items):
+            step = step if step.change else NextStep("waiting", "new", content=desired.content)
+        elif step.change and items and items[-1].state == "rejected" and _repeats_item(step, items[-1]):
+            step = _step_for_refused(desired, items[-1], person, day)
+        if desired.abandoned and (step.change or step.waits_for):
+            return NextStep("settled", code="O202")
+    if step.change == "new" and desired.is_outdated_history and not _is_known_to_esr(desired, items):
+        return NextStep("withheld", code="O106")
+    return _apply_policy(step, desired, items, person, policy, day) if step.change else step
+
+
+def is_awaiting_confirmation(desired: DesiredCompletion, items: Sequence[CompletionItem]) -> bool:
+    """Whether only the lack of a confirmation, and no operator, could cause the completion to be sent."""
+    return bool(count_unconfirmed_sends(items)) and not desired.resend_requested
+
+
+def _is_known_to_esr(desired: DesiredCompletion, items: Sequence[CompletionItem]) -> bool:
+    """Whether the completion was sent and not withdrawn since, or ESR has it from another source."""
+    return items[-1].is_load if items else desired.held_by_esr
+
+
+def _has_newer_gone(desired: DesiredCompletion, items: Sequence[CompletionItem]) -> bool:
+    """Whether ESR did not load the completion because of a newer record, which it no longer holds."""
+    if not (desired.is_active and items and items[-1].code == NEWER_HELD):
+        return False
+    return sum(item.code == NEWER_HELD for item in items) <= desired.newer_removed
+
+
+def _step_for_unconfirmed(
+    desired: DesiredCompletion, last: CompletionItem, send_count: int, policy: CompletionPolicy, day: date
+) -> NextStep:
+    if desired.resend_requested:
+        return _resend_step(last)
+    if desired.abandoned:
+        return NextStep("settled", code="O202")
+    if last.overdue_since is None:
+        return NextStep("written" if last.state == "written" else "sent", waits_for="answer")
+    if not policy.resend_after_days or send_count > policy.resends:
+        return NextStep("overdue", code="O201", waits_for="operator")
+    resend_on = last.overdue_since + timedelta(days=policy.resend_after_days)
+    return _resend_step(last) if day >= resend_on else NextStep("overdue", waits_for="answer", look_on=resend_on)
+
+
+def _step_towards_desired(desired: DesiredCompletion, items: Sequence[CompletionItem]) -> NextStep:
+    """Return the step that brings ESR to the desired state, whether or not it has been tried before."""
+    held, possibly_held = loaded_references(items), possibly_loaded(items)
+    in_esr = {key: item.content for key, item in possibly_held.items() if key not in held} | held
+    if not desired.is_active:
+        return _withdrawal_step(next(iter(in_esr)), in_esr) if in_esr else NextStep("withdrawn")
+    maybe_removed = possibly_removed(items)
+    matching = [
+        key for key in in_esr if key not in maybe_removed and in_esr[key].achievement == desired.content.achievement
+    ]
+    others = [key for key in in_esr if key not in matching[-1:]]
+    if matching and matching[-1] in held:
+        own = has_own_record(matching[-1], items)
+        duplicates = [
+            key
+            for key in others
+            if own
+            or in_esr[key].achievement != desired.content.achievement
+            or are_distinct_records(key, matching[-1], items)
+        ]
+        return (
+            _withdrawal_step(duplicates[0], in_esr)
+            if duplicates
+            else NextStep("confirmed", code=_last_warning_code(items))
+        )
+    if matching:
+        return _resend_step(possibly_held[matching[-1]])
+    if others:
+        return NextStep("waiting", "correction", content=desired.content, replaces=_newest_reference(others, items))
+    resolved = [item for item in items if not item.is_open]
+    if resolved and _is_already_held(resolved[-1], desired.content):
+        return NextStep("confirmed", code=resolved[-1].code)
+    return NextStep("waiting", "new", content=desired.content)
+
+
+def _newest_reference(references: Sequence[str], items: Sequence[CompletionItem]) -> str:
+    return next(item.reference for item in reversed(items) if item.reference in references)
+
+
+def _withdrawal_step(reference: str, in_esr: Mapping[str, CompletionContent]) -> NextStep:
+    return NextStep("waiting", "withdrawal", content=in_esr[reference], reference=reference)
+
+
+def _resend_step(last: CompletionItem) -> NextStep:
+    """Return the step that repeats an item. A completion is marked as a resend; a withdrawal has no such mark."""
+    change: Change = "resend" if last.is_load else "withdrawal"
+    return NextStep("waiting", change, content=last.content, reference=last.reference, replaces=last.replaces)
+
+
+def _last_warning_code(items: Sequence[CompletionItem]) -> str:
+    return next((item.code for item in reversed(items) if item.is_load and item.state == "confirmed"), "")
+
+
+def _is_already_held(last: CompletionItem, content: CompletionContent) -> bool:
+    """Whether ESR confirmed that it already holds the achievement, in a record that is not ours."""
+    return last.is_load and last.state == "confirmed" and last.content.achievement == content.achievement
+
+
+def _repeats_item(step: NextStep, last: CompletionItem) -> bool:
+    """Whether the step repeats the item that ESR refused, and so needs a reason to be retried."""
+    if step.change == "withdrawal":
+        return not last.is_load and last.reference == step.reference
+    if step.change == "resend":
+        return last.is_load and last.reference == step.reference
+    return last.is_load and (last.content.validated_fields, last.replaces) == (
+        step.content.validated_fields,
+        step.replaces,
+    )
+
+
+def _step_for_refused(
+    desired: DesiredCompletion, last: CompletionItem, person: PersonSummary | None, day: date
+) -> NextStep:
+    """Decide on a rejected item that is still desired unchanged.
+
+    ``shared.contracts.confirmation_codes.remedies`` lists the possible fixes.
+    """
+    fix = get_remedy(last.code)
+    if desired.resend_requested:
+        return _resend_step(last)
+    if fix == "settled":
+        return NextStep("rejected" if desired.is_active else "withdrawn", code=last.code)
+    if fix == "content":
+        return NextStep("rejected", code=last.code, waits_for="content")
+    if fix == "person":
+        has_changed = person is not None and _has_person_changed(person, last)
+        return _resend_step(last) if has_changed else NextStep("rejected", code=last.code, waits_for="person")
+    if fix == "day":
+        return _step_for_future_date(last, day)
+    return NextStep("rejected", code=last.code, waits_for="operator")
+
+
+def _has_person_changed(person: PersonSummary, last: CompletionItem) -> bool:
+    return person.revision > last.person_revision or bool(last.person and dict(last.person) != dict(person.columns))
+
+
+def _step_for_future_date(last: CompletionItem, day: date) -> NextStep:
+    """Handle B206 (ESR considers the date to be in the future): resend once, after the date has passed."""
+    achieved = date.fromisoformat(last.content.achieved_on)
+    if last.written_on > achieved:
+        return NextStep("rejected", code=last.code, waits_for="operator")
+    if day > achieved:
+        return _resend_step(last)
+    return NextStep("rejected", code=last.code, waits_for="day", look_on=achieved + timedelta(days=1))
+
+
+def _apply_policy(
+    step: NextStep,
+    desired: DesiredCompletion,
+    items: Sequence[CompletionItem],
+    person: PersonSummary | None,
+    policy: CompletionPolicy,
+    day: date,
+) -> NextStep:
+    """Return the step, or hold it back because of who the person is or the delay before a first send."""
+    if step.change == "withdrawal":
+        return step
+    if desired.held_by_esr and not items:
+        return NextStep("held_by_esr", code="O103")
+    if person is None:
+        return NextStep("waiting", code="O104", waits_for="person")
+    if code := _withholding_code(person, policy):
+        return NextStep("withheld", code=code, waits_for="person")
+    earliest = date.fromisoformat(step.content.achieved_on) + timedelta(days=policy.hold_days)
+    if desired.awaits_withdrawal:
+        earliest = max(earliest, day + timedelta(days=1))
+    if not items and day < earliest and (policy.hold_days or desired.awaits_withdrawal):
+        return NextStep("waiting", waits_for="day", look_on=earliest)
+    return step
+
+
+def _withholding_code(person: PersonSummary, policy: CompletionPolicy) -> str:
+    """Return the code for withholding this person's completions: always for non-staff, by policy for leavers."""
+    if person.state == "non_staff":
+        return "O101"
+    return "O102" if person.state in LEAVER_STATES and policy.leavers == "withhold" else ""
+
+
+def needs_approval(case: CompletionCase, step: NextStep) -> bool:
+    """Whether the step withdraws a completion that the LMS removed, and that has not been admitted.
+
+    An operator's own withdrawal, a rollback and the resend of a withdrawal need no approval.
+    """
+    if step.change != "withdrawal" or case.desired.is_active or case.barred or case.is_approved:
+        return False
+    return case.items[-1].is_load and not case.is_rolling_back

@@ -1,0 +1,123 @@
+"""Decides whether the bridge or the LMS writes each part of an account.
+
+Two writers of one field overwrite each other every night, so each field has one owner.
+"""
+
+from dataclasses import replace
+from typing import Literal
+
+from services.outbound.model.keys import is_retired, is_stand_in_address
+from shared.config import TrustConfig
+from shared.lms.account_limits import is_email
+from shared.lms.linking_port import IdnumberChange
+from shared.lms.product import Capability
+from shared.lms.writer_port import Account, Candidate
+
+Part = Literal["username", "names", "email", "suspended", "jobs"]
+
+PARTS: tuple[Part, ...] = ("username", "names", "email", "suspended", "jobs")
+
+
+def list_lms_owned(trust: TrustConfig, current: Account | None, *, is_linked: bool) -> frozenset[Part]:
+    """Return the parts of an existing account that the bridge must leave as they are."""
+    if current is None:
+        return frozenset()
+    is_external = _has_other_writer(trust, current)
+    return frozenset(
+        part
+        for part in PARTS
+        if (owner := getattr(trust.accounts.owners, part)) == "lms"
+        # A new user name would lock out someone who already signs in.
+        or (owner == "auto" and (is_external or (part == "username" and is_linked and not is_retired(current))))
+    )
+
+
+def keeps_idnumber(trust: TrustConfig, *, is_imported: bool) -> bool:
+    """Whether a linked account keeps its own idnumber. An HR import suspends an account whose idnumber changes."""
+    owner = trust.accounts.owners.idnumber
+    return owner == "lms" or (owner == "auto" and is_imported)
+
+
+def plan_idnumber_change(trust: TrustConfig, current: Account) -> IdnumberChange | None:
+    """Return the change that a linked account's own idnumber needs, if any."""
+    if current.own_idnumber is None:
+        return None
+    writes_by_import = Capability.IMPORTS in trust.lms.accounts_capabilities
+    if not keeps_idnumber(trust, is_imported=current.is_imported):
+        return IdnumberChange(current.lms_id, current.idnumber, writes_by_import)
+    if writes_by_import and not (current.is_imported and current.own_idnumber):  # or the import would skip it
+        return IdnumberChange(current.lms_id, current.own_idnumber or current.idnumber, is_imported=True)
+    return None
+
+
+def apply_idnumber_change(current: Account, change: IdnumberChange) -> Account:
+    """Return the account after the change."""
+    own_idnumber = None if change.idnumber == current.idnumber else change.idnumber
+    return replace(current, own_idnumber=own_idnumber, is_imported=change.is_imported)
+
+
+def keep_lms_values(desired: Account, current: Account, owned: frozenset[Part], *, is_linked: bool) -> Account:
+    """Return the desired account with the values that the LMS owns, and its address if that is the better one."""
+    desired = replace(
+        desired,
+        auth=current.auth if is_linked else desired.auth,
+        lms_id=current.lms_id,
+        own_idnumber=current.own_idnumber,
+        is_imported=current.is_imported,
+    )
+    if "username" in owned:
+        desired = replace(desired, username=current.username)
+    if "names" in owned:  # a trailing space marks an account that has to be sent again
+        last_name = current.last_name.rstrip()
+        desired = replace(
+            desired, first_name=current.first_name, middle_names=current.middle_names, last_name=last_name
+        )
+    if "email" in owned or _is_worse_address(desired, current):
+        desired = replace(desired, email=current.email, has_work_email=current.has_work_email)
+    return desired
+
+
+def refresh_lms_values(current: Account, observed: Candidate, owned: frozenset[Part]) -> Account:
+    """Return the last written account with the values that ``keep_lms_values`` uses, as the LMS holds them now."""
+    current = replace(current, own_idnumber=observed.own_idnumber, is_imported=observed.is_imported)
+    if "username" in owned:
+        current = replace(current, username=observed.username)
+    if "names" in owned:
+        marker = current.last_name.removeprefix(current.last_name.rstrip())
+        current = replace(
+            current,
+            first_name=observed.first_name,
+            middle_names=current.middle_names if observed.middle_names is None else observed.middle_names,
+            last_name=observed.last_name.rstrip() + marker,
+        )
+    is_new_address = observed.email.casefold() not in ("", current.email.casefold())
+    if is_new_address and ("email" in owned or is_working_address(observed.email)):
+        current = replace(current, email=observed.email, has_work_email=True)
+    return current
+
+
+def is_working_address(email: str) -> bool:
+    """Whether mail to this address could arrive."""
+    return is_email(email.strip()) and not is_stand_in_address(email)
+
+
+def _is_worse_address(desired: Account, current: Account) -> bool:
+    """Whether a stand-in would replace a working address, or a home address a work address.
+
+    An address that the LMS hides is empty, and is assumed to work.
+    """
+    if not current.email:
+        return current.has_work_email and not (desired.has_work_email and is_working_address(desired.email))
+    if not is_working_address(current.email):
+        return False
+    return not is_working_address(desired.email) or (current.has_work_email and not desired.has_work_email)
+
+
+def _has_other_writer(trust: TrustConfig, current: Account) -> bool:
+    """Whether the trust's own HR import maintains the account, by an idnumber that is not the bridge's."""
+    return (
+        current.is_imported
+        and current.own_idnumber is not None
+        and trust.accounts.owners.idnumber != "bridge"
+        and Capability.IMPORTS not in trust.lms.accounts_capabilities
+    )

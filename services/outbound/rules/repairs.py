@@ -1,0 +1,103 @@
+"""Decides the changes that repair a difference, or put back what a repair overwrote.
+
+A lost account, job or copy needs none: it is recorded as lost, and the ordinary sync passes write it.
+"""
+
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any, Final
+
+import msgspec
+
+from services.outbound.model.accounts import list_values, set_values
+from services.outbound.model.changes import Change
+from services.outbound.model.copies import make_copy
+from services.outbound.model.drift import DifferenceCode, Drift, join_names
+from services.outbound.model.keys import make_unlinked_idnumber
+from services.outbound.rules.reversal import decide_reattachment, merge_observed
+from services.outbound.rules.training import build_withdrawal
+from shared.lms.linking_port import AccountLink
+from shared.lms.writer_port import Account, Candidate, Certification, Evidence
+
+WITHDRAWAL_CODES: Final = (
+    DifferenceCode.COPY_RETIRED,
+    DifferenceCode.COPY_LEFT_OVER,
+    DifferenceCode.COMPLETION_RESTORED,
+    DifferenceCode.COMPLETION_BACK,
+)
+WRITE_BACK_CODES: Final = (
+    DifferenceCode.COMPLETION_MISSING,
+    DifferenceCode.COMPLETION_REMOVED,
+    DifferenceCode.COMPLETION_PURGED,
+)
+COPY_CODES: Final = (
+    DifferenceCode.COPY_MISSING,
+    DifferenceCode.COPY_REMOVED,
+    DifferenceCode.COPY_REDATED,
+    DifferenceCode.COPY_PURGED,
+)
+JOB_CODES: Final = (DifferenceCode.JOB_MISSING, DifferenceCode.JOB_CHANGED)
+EDIT_CODES: Final = (
+    DifferenceCode.IDNUMBER_CHANGED,
+    DifferenceCode.ACCOUNT_OPEN,
+    DifferenceCode.ACCOUNT_CHANGED,
+    DifferenceCode.REHIRE_SUSPENDED,
+    DifferenceCode.EXPIRY_CHANGED,
+)
+UNDOABLE_CODES: Final = (*EDIT_CODES, DifferenceCode.JOB_CHANGED)
+"""Training that ESR withdrew or dated otherwise is never written back, or someone untrained could count as trained."""
+
+
+def decide_repair(drift: Drift, written: Account, observed: Candidate | None, name: str = "") -> Change[Any] | None:
+    """Return the change that repairs a difference, if it needs one. ``name`` is that of an item of evidence."""
+    person_id, code, vpd = drift.person_id, drift.code, written.idnumber.partition("-")[0]
+    change: Change[Any]
+    if code in WITHDRAWAL_CODES or (code in COPY_CODES and drift.lms_completed_on and drift.kind != "evidence"):
+        copy = make_copy(drift.kind, drift.reference, drift.lms_completed_on or drift.completed_on)
+        change = build_withdrawal(vpd, person_id, drift.reference, copy)
+    elif code in WRITE_BACK_CODES:
+        completion = Certification(written.idnumber, drift.reference, drift.completed_on, drift.expires_on)
+        return Change(person_id, "record_completion", completion, cause="drift")
+    elif code is DifferenceCode.IDNUMBER_CHANGED:
+        change = decide_reattachment(person_id, written, drift.lms_id)
+    elif code in EDIT_CODES:
+        change = _build_edit(
+            drift, merge_observed(written, observed), {item.name: item.written for item in drift.values}, name
+        )
+    else:
+        return None
+    return msgspec.structs.replace(change, cause="drift", overwrites=drift)
+
+
+def decide_undo(
+    drift: Drift, written: Account, observed: Candidate | None, name: str = ""
+) -> tuple[Drift, Change[Any]] | None:
+    """Return the change that puts back what a repair overwrote, with the difference that it leaves.
+
+    A value that has changed since is left alone. None if nothing remains to put back.
+    """
+    current = merge_observed(written, observed)
+    if drift.code is DifferenceCode.ACCOUNT_CHANGED:
+        values = tuple(item for item in drift.values if list_values(current).get(item.name) == item.written)
+        drift = replace(drift, values=values, reference=join_names(values))
+    if not drift.values or (observed is None and drift.kind == "account"):
+        return None
+    if drift.job:
+        return drift, Change(drift.person_id, "restore_jobs", drift.job, cause="reversal")
+    if drift.code is DifferenceCode.IDNUMBER_CHANGED:
+        link = AccountLink(drift.values[0].in_lms or make_unlinked_idnumber(current), drift.lms_id)
+        return drift, Change(drift.person_id, "adopt", link, key=written.idnumber, cause="reversal")
+    return drift, _build_edit(drift, current, {item.name: item.in_lms for item in drift.values}, name)
+
+
+def _build_edit(drift: Drift, current: Account, values: Mapping[str, str], name: str) -> Change[Any]:
+    person_id, day = drift.person_id, drift.completed_on
+    if drift.kind == "evidence":
+        evidence = Evidence(current.idnumber, drift.reference, name, day, values["expires_on"], (day,))
+        return Change(person_id, "add_evidence", evidence, cause="reversal")
+    if drift.kind == "certification":
+        completion = Certification(current.idnumber, drift.reference, day, values["expires_on"], is_repeat=True)
+        return Change(person_id, "record_completion", completion, cause="reversal")
+    if drift.code is DifferenceCode.ACCOUNT_CHANGED:
+        return Change(person_id, "update_account", set_values(current, values), cause="reversal")
+    return Change(person_id, "suspend" if values["suspended"] == "yes" else "reactivate", current, cause="reversal")

@@ -1,0 +1,177 @@
+"""Decides what to keep before a change, and how to put it back when a link or a stage is undone."""
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from datetime import date
+from typing import Any
+
+from services.outbound.model.accounts import AccountRow
+from services.outbound.model.changes import AccountChange, Change, EarlierValue, Operation, ReplacedBy, SiteAbilities
+from services.outbound.model.drift import Drift
+from services.outbound.model.holds import make_digest
+from services.outbound.model.keys import is_stand_in_address, make_stand_in_address, make_unlinked_idnumber
+from services.outbound.rules.account_values import list_owned_by_lms
+from services.outbound.rules.ownership import Part
+from shared.config import TrustConfig
+from shared.lms.linking_port import AccountLink, ExistingJob, IdnumberChange
+from shared.lms.writer_port import Account, Candidate, JobAssignment
+
+_NAMES_BY_PART: dict[Part, tuple[str, ...]] = {
+    "username": ("username",),
+    "names": ("first_name", "middle_names", "last_name"),
+    "email": ("email",),
+    "suspended": ("suspended",),
+}
+
+
+def merge_observed(written: Account, observed: Candidate | None) -> Account:
+    """Return the account as the LMS holds it, or as last written where the LMS does not say."""
+    if observed is None:
+        return written
+    return replace(
+        written,
+        username=observed.username,
+        first_name=observed.first_name,
+        middle_names=written.middle_names if observed.middle_names is None else observed.middle_names,
+        last_name=observed.last_name.rstrip(),
+        email=observed.email or written.email,
+        suspended=observed.suspended,
+        fields=tuple(replace(field, value=observed.fields.get(field.name, "")) for field in written.fields),
+        lms_id=observed.lms_id,
+        own_idnumber=observed.own_idnumber,
+        is_imported=observed.is_imported,
+    )
+
+
+def build_restored(
+    current: Account, written: Account, original: Account, lms_owned: Collection[Part], esr_email: str
+) -> Account:
+    """Return ``current`` with the original values, except where someone else has written since the bridge did."""
+    is_our_email = written.email.casefold() == esr_email.casefold() or is_stand_in_address(written.email)
+    changes = {
+        name: getattr(original, name)
+        for part, names in _NAMES_BY_PART.items()
+        for name in names
+        if part not in lms_owned and _is_same(getattr(current, name), getattr(written, name))
+    }
+    if not (is_our_email and original.email):
+        changes.pop("email", None)
+    if "username" in changes and original.auth:  # a user name works only with its own method
+        changes["auth"] = original.auth
+    original_fields = {field.name: field for field in original.fields}
+    fields = tuple(
+        original_fields.get(field.name, field) if field in written.fields else field for field in current.fields
+    )
+    return replace(current, fields=fields, **changes)
+
+
+def build_retired(current: Account) -> Account:
+    """Return an account that the bridge created, closed and without the values that the right account needs."""
+    name = make_unlinked_idnumber(current)
+    return replace(current, username=name, email=make_stand_in_address(name), suspended=True)
+
+
+@dataclass(frozen=True, slots=True)
+class AccountReversal:
+    """An account to revert. ``original`` is None if the bridge created it."""
+
+    row: AccountRow
+    written: Account
+    original: Account | None
+    is_unlink: bool
+    """Whether the account stops being the person's, so that it must give up their key."""
+
+
+def decide_reversal(trust: TrustConfig, reversal: AccountReversal, current: Account) -> list[Change[Account]]:
+    """Return the changes that give an account, which the LMS holds as ``current``, its earlier values."""
+    row, original = reversal.row, reversal.original
+    if original is None:
+        target = build_retired(current) if reversal.is_unlink else replace(current, suspended=True)
+    else:
+        target = build_restored(current, reversal.written, original, list_owned_by_lms(trust, row), row.person.email)
+    steps: list[tuple[Operation, Account]] = []
+    if current.suspended and not target.suspended:
+        current = replace(current, suspended=False)
+        steps.append(("reactivate", current))
+    if (updated := replace(target, suspended=current.suspended)) != current:
+        steps.append(("update_account", updated))
+    if target.suspended and not current.suspended:
+        steps.append(("suspend", target))
+    return [Change(row.person_id, operation, account, cause="reversal") for operation, account in steps]
+
+
+def decide_idnumber_reversal(
+    reversal: AccountReversal, current: Account, abilities: SiteAbilities
+) -> Change[Any] | None:
+    """Return the change that gives an account its earlier idnumber, or takes the person's key from it."""
+    if (change := _plan_idnumber(reversal, current)) is None:
+        return None
+    if abilities.can_link:
+        return Change(reversal.row.person_id, "set_idnumbers", change, cause="reversal")
+    link = AccountLink(change.idnumber or make_unlinked_idnumber(current), change.lms_id)  # it cannot be empty
+    return Change(reversal.row.person_id, "adopt", link, key=current.idnumber, cause="reversal")
+
+
+def decide_job_reversal(
+    person_id: str, written: Mapping[str, JobAssignment], earlier: Sequence[EarlierValue]
+) -> list[Change[Any]]:
+    """Return the changes that restore the jobs that were there before, and remove the others in ``written``."""
+    existed = {value.key for value in earlier if value.job or value.adopted_job}
+    steps: list[tuple[Operation, object]] = [
+        ("restore_jobs", value.adopted_job) if value.adopted_job else ("put_job_assignment", value.job)
+        for value in earlier
+        if value.key in existed
+    ]
+    steps += [("remove_job_assignment", job) for key, job in written.items() if key not in existed]
+    return [Change(person_id, operation, job, cause="reversal") for operation, job in steps]
+
+
+def _plan_idnumber(reversal: AccountReversal, current: Account) -> IdnumberChange | None:
+    original = reversal.original
+    if original is None or original.own_idnumber is None:
+        needs_other = reversal.is_unlink and current.own_idnumber is None and bool(current.lms_id)
+        unlinked = IdnumberChange(current.lms_id, make_unlinked_idnumber(current), is_imported=False)
+        return unlinked if needs_other else None
+    is_ours = current.own_idnumber in (None, original.own_idnumber)
+    is_changed = (current.own_idnumber, current.is_imported) != (original.own_idnumber, original.is_imported)
+    change = IdnumberChange(current.lms_id or original.lms_id, original.own_idnumber, original.is_imported)
+    return change if is_ours and is_changed else None
+
+
+def _is_same(first: str | bool, second: str | bool) -> bool:
+    return str(first).strip() == str(second).strip()
+
+
+def list_replaced_values(
+    change: Change[Any], today: date, *, is_planning: bool
+) -> Iterator[tuple[ReplacedBy, EarlierValue]]:
+    """Yield what must be stored before a change is executed, so that its repair, link or stage can be reversed."""
+    person_id, before, operation = change.person_id, change.before, change.operation
+    if drift := change.overwrites:
+        yield "repair", build_overwritten_value(drift, today)
+    if change.cause == "link" and isinstance(before, ExistingJob):
+        adopted = EarlierValue(person_id, "job", change.key, adopted_job=before)
+        yield "link", adopted
+        if is_planning:
+            yield "accounts", adopted
+    if change.cause != "esr" or not is_planning:
+        return
+    if isinstance(change, AccountChange) or operation == "set_idnumbers":
+        yield "accounts", EarlierValue(person_id, "account", account=before)
+    elif operation in ("put_job_assignment", "remove_job_assignment"):
+        yield "accounts", EarlierValue(person_id, "job", change.key, job=before)
+    elif operation in ("record_completion", "add_evidence"):
+        yield "training", EarlierValue(person_id, "training", change.key, record_id=person_id, copies=tuple(before))
+
+
+def build_overwritten_value(drift: Drift, today: date) -> EarlierValue:
+    """Return the record of what a repair overwrites."""
+    return EarlierValue(
+        drift.person_id, "drift", make_digest(drift.id, drift.fingerprint), drift=drift, overwritten_on=today
+    )
+
+
+def decide_reattachment(person_id: str, last: Account, lms_id: str) -> Change[AccountLink]:
+    """Return the change that makes an account known by its key again, in the way it was before."""
+    link = AccountLink(last.idnumber, lms_id)
+    return Change(person_id, "adopt" if last.own_idnumber is None else "link_accounts", link, cause="drift")

@@ -1,0 +1,75 @@
+"""Orders changes in which one account takes the user name or e-mail address that another gives up.
+
+An LMS checks each account against the others as they are now, so the holder has to move first. If the holder's own new
+value is taken too, as in a swap or a longer cycle, it gets a temporary one. Any rearrangement takes two rounds.
+"""
+
+from collections.abc import Collection, Iterable, Sequence
+from typing import Final
+
+import msgspec
+
+from services.outbound.model.accounts import list_values, set_values
+from services.outbound.model.changes import AccountChange
+from services.outbound.model.keys import NO_MAIL_DOMAIN, TEMPORARY_NAME_PREFIX
+from shared.config import TrustConfig
+from shared.lms.product import Capability
+from shared.lms.writer_port import Account, Candidate
+
+UniqueValue = tuple[str, str]
+"""The name of a field that is unique in the LMS, and a value in lower case."""
+
+TEMPORARY_VALUE_REFUSED: Final = "temporary-value-refused"
+
+
+def list_claims(steps: Iterable[AccountChange]) -> set[UniqueValue]:
+    """Return the values that the steps give to accounts which do not have them yet."""
+    return {value for step in steps for value in list_unique_values(step.account) - list_unique_values(step.before)}
+
+
+def list_releases(steps: Iterable[AccountChange]) -> set[UniqueValue]:
+    """Return the values that the steps take away from accounts."""
+    return {value for step in steps for value in list_unique_values(step.before) - list_unique_values(step.account)}
+
+
+def move_holders_first(
+    steps: Sequence[AccountChange],
+    holders: Sequence[AccountChange],
+    next_holders: Sequence[AccountChange],
+    already_refused: Collection[str],
+) -> list[AccountChange]:
+    """Return the steps to take now. Those left out stay pending.
+
+    ``holders`` are the steps of accounts that release a value which ``steps`` claim, and ``next_holders`` the same for
+    ``holders``. ``already_refused`` are people whose step the LMS has rejected: only a temporary value can move them.
+    """
+    releases = list_releases([*holders, *next_holders])
+    moves: dict[str, AccountChange] = {}
+    for step in holders:
+        if list_claims([step]) & releases:
+            moves[step.person_id] = _make_temporary_step(step)
+        elif step.person_id not in already_refused:
+            moves[step.person_id] = step
+    freed = list_releases(moves.values())
+    unblocked = [step for step in steps if step.person_id not in moves and not list_claims([step]) & freed]
+    return [*moves.values(), *unblocked]
+
+
+def _make_temporary_step(step: AccountChange) -> AccountChange:
+    """Return a step that only replaces the values which the account gives up. It keeps the edits that ``step`` does."""
+    name = TEMPORARY_NAME_PREFIX + step.account.idnumber.lower()
+    temporary = {"username": name, "email": f"{name}@{NO_MAIL_DOMAIN}"}
+    unedited = set_values(step.before, {field: temporary[field] for field, _ in list_releases([step])})
+    edits = dict(list_values(step.after).items() - list_values(step.account).items())
+    after = set_values(unedited, edits)
+    return msgspec.structs.replace(step, after=after, unedited=unedited, purpose="frees-values", emails=())
+
+
+def list_unique_values(account: Account | Candidate | None) -> set[UniqueValue]:
+    """Return an account's user name and e-mail address."""
+    return {("username", account.username.lower()), ("email", account.email.lower())} if account else set()
+
+
+def has_unique_values(trust: TrustConfig) -> bool:
+    """Whether the LMS refuses a user name or address that another account has. A reader of plain files may not."""
+    return bool(trust.lms.accounts_capabilities & (Capability.NEEDS_URL | Capability.VALIDATES_ACCOUNTS))

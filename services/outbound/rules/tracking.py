@@ -1,0 +1,73 @@
+"""Follows each difference from one check to the next."""
+
+from collections.abc import Iterable, Mapping
+from dataclasses import replace
+from datetime import datetime, timedelta
+from typing import Final
+
+from services.outbound.model.drift import Difference, DifferenceCode, DifferenceState, Drift, Treatment
+
+WATCH_PERIODS: Final[Mapping[Treatment, timedelta]] = {
+    "repair-later": timedelta(hours=12),
+    "ask-later": timedelta(hours=23),  # a day, allowing for the shortest one
+}
+"""How long the LMS's feed is given to report what an administrator did, before a difference is acted on."""
+
+_FIRST_STATES: Final[Mapping[Treatment, DifferenceState]] = {
+    "repair": "found",
+    "ask": "conflict",
+    "repair-later": "watched",
+    "ask-later": "watched",
+    "note": "noted",
+}
+
+
+def track(
+    previous: Mapping[str, Difference], changes: Iterable[Drift], now: datetime, active_run: int
+) -> dict[str, Difference]:
+    """Return the differences after a check, by ID.
+
+    A repaired difference is remembered until the next run. If that finds it again, another system is undoing the
+    repair. If not, it is forgotten, so a later restore is repaired afresh.
+    """
+    current: dict[str, Difference] = {}
+    pending = set()
+    # An edit's ID names its fields. What was decided about it outlasts an edit to another field.
+    edits: dict[tuple[str, DifferenceCode], Difference] = {
+        (item.drift.person_id, item.drift.code): item
+        for item in previous.values()
+        if item.drift.code is DifferenceCode.ACCOUNT_CHANGED and item.state in ("held", "returned")
+    }
+    for change in changes:
+        if change.code.treatment == "pending":
+            pending.add(change.subject)
+        else:
+            before = previous.get(change.id) or edits.get((change.person_id, change.code))
+            current[change.id] = _advance(before, change, now)
+    for key, before in previous.items():
+        if key in current:
+            continue
+        if before.state == "queued":
+            current[key] = before if before.drift.subject in pending else replace(before, state="repaired")
+        elif before.state == "undoing" or (before.state == "repaired" and before.run == active_run):
+            current[key] = before
+        elif (
+            edits.get((before.drift.person_id, before.drift.code)) is before and before.drift.subject in pending
+        ):  # it is not compared meanwhile
+            current[key] = before
+    return current
+
+
+def _advance(before: Difference | None, change: Drift, now: datetime) -> Difference:
+    treatment = change.code.treatment
+    if before is not None and before.state in ("queued", "repaired", "returned") and treatment.startswith("repair"):
+        return replace(before, drift=change, state="returned", is_approved=False)
+    if before is None or before.drift.facts != change.facts or before.state in ("queued", "repaired"):
+        return Difference(change, _FIRST_STATES[treatment], now)
+    if before.state == "undoing":
+        return replace(before, drift=change, state="returned")
+    if before.is_approved and before.drift.values and before.drift.values != change.values:
+        return Difference(change, "held", now)  # nobody has seen the value that the repair would overwrite
+    if before.state == "watched" and now - before.found_at >= WATCH_PERIODS[treatment]:
+        return replace(before, drift=change, state="found" if treatment == "repair-later" else "conflict")
+    return replace(before, drift=change)

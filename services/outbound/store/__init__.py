@@ -1,0 +1,1 @@
+"""The tables of ``outbound`` and all its SQL."""

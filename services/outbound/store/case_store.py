@@ -1,0 +1,163 @@
+"""Operator commands for completions: resend, withdraw and abandon. Each is audited."""
+
+from typing import Any, Final, Literal
+
+from sqlalchemy import text
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.outbound.model.esr_records import FREE_TEXT_COLUMNS
+from services.outbound.store import decision_store
+from services.outbound.store.decision_store import AuditedDecision
+from services.outbound.store.schema import COMPLETION_CASES
+from shared.common.json_types import Json
+from shared.contracts.choices import MAX_ROWS
+from shared.contracts.confirmation_codes.descriptions import describe_code
+from shared.contracts.outbound import CompletionDecision
+from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.errors import DecisionError
+
+CompletionVerdict = Literal["withdraw", "restore", "settle", "reopen"]
+"""Withdraw a completion from ESR or restore it; abandon its case (``settle``) or reopen it."""
+
+
+class CompletionCommands:
+    """Carries out and audits an operator's decisions. They take effect with the next completion file."""
+
+    def __init__(self, work: UnitOfWorkFactory, who: str) -> None:
+        self._work = work
+        self._who = who
+
+    async def resend(
+        self, vpd: str, why: str, *, reference: str = "", file: str = "", code: str = ""
+    ) -> dict[str, Any]:
+        """Resend the completions with a reference, in a file or refused with a code, unless ESR loaded them.
+
+        Only a completion's newest item is considered. Raises DecisionError if there is nothing to resend, or unless
+        exactly one selector is given.
+        """
+        selectors = {name: value for name, value in (("reference", reference), ("file", file), ("code", code)) if value}
+        if len(selectors) != 1:
+            raise DecisionError("specify exactly one of reference, file or code")
+        (kind, subject), *_ = selectors.items()
+        async with self._work.unit() as uow:
+            params = {"vpd": vpd, "reference": reference, "file": file, "code": code}
+            count = (await uow.connection.execute(_RESEND, params)).rowcount
+            count += (await uow.connection.execute(_RETRY_WITHOUT_FREE_TEXT, params)).rowcount
+            if not count:
+                raise DecisionError("there is nothing to resend. Either ESR has loaded it or no sent completions match")
+            await self._audit(uow.connection, vpd, subject, "resend", why, {kind: subject, "completions": count})
+        return {"decision": "resend", "completions": count}
+
+    async def decide(
+        self, vpd: str, verdict: CompletionVerdict, why: str, *, reference: str = "", person_id: str = "", key: str = ""
+    ) -> dict[str, Any]:
+        """Decide on one completion, identified by any of its references or by person and key.
+
+        Raises DecisionError if it is unknown or its state does not allow the decision.
+        """
+        async with self._work.unit() as uow:
+            if reference:
+                row = (await uow.connection.execute(_BY_REFERENCE, {"vpd": vpd, "reference": reference})).first()
+                person_id, key = (row.person_id, row.key) if row else ("", "")
+            key_params = {"vpd": vpd, "person_id": person_id, "key": key}
+            updated = (await uow.connection.execute(_DECIDE[verdict], key_params)).first()
+            if updated is None:
+                raise DecisionError(_NOT_APPLICABLE_MESSAGES[verdict])
+            details = {"person_id": person_id, "key": key, "reference": reference}
+            await self._audit(uow.connection, vpd, reference or person_id, verdict, why, details)
+        return {"decision": verdict, "person_id": person_id, "key": key, "state": updated.state}
+
+    async def record_file_request(self, vpd: str, why: str, day: int, completions: int) -> None:
+        """Audit a request to write a file, for the cut-off of ``day`` (yyyymmdd), or 0 for now."""
+        async with self._work.unit() as uow:
+            details = {"day": day, "completions": completions}
+            await self._audit(uow.connection, vpd, "completion-files", "write", why, details)
+
+    async def _audit(
+        self, connection: AsyncConnection, vpd: str, subject: str, verdict: str, why: str, details: dict[str, Any]
+    ) -> None:
+        decision = AuditedDecision(subject, verdict, self._who, why, details)
+        await decision_store.record_decision(connection, vpd, decision, self._work.clock.now())
+
+
+async def list_open_cases(
+    connection: AsyncConnection, vpd: str, *, person_id: str = "", key: str = "", limit: int = MAX_ROWS
+) -> list[dict[str, Any]]:
+    """Return the completions that need attention, ordered by person and key, after the one given."""
+    params = {"vpd": vpd, "person_id": person_id, "key": key, "limit": min(limit, MAX_ROWS)}
+    cases = (await connection.execute(_OPEN_CASES, params)).mappings()
+    return [{**case, **{key: describe_code(case["code"])[key] for key in ("meaning", "advice")}} for case in cases]
+
+
+_RETRY_WITHOUT_FREE_TEXT: Final = text(f"""
+UPDATE outbound.completions SET asked = true, look_on = '0001-01-01'
+WHERE vpd = :vpd AND state = 'unsendable' AND code = :code AND NOT asked AND fault_column IN {FREE_TEXT_COLUMNS}
+""")
+
+_RESEND: Final = text("""
+UPDATE outbound.completions c SET asked = true, given_up = NULL, look_on = '0001-01-01'
+FROM (SELECT DISTINCT vpd, person_id, key FROM outbound.items WHERE vpd = :vpd
+    AND (reference = :reference OR sent_file = :file OR (:code <> '' AND state = 'rejected' AND code = :code))) chosen,
+    LATERAL (SELECT i.reference, i.sent_file, i.state, i.code FROM outbound.items i
+        WHERE (i.vpd, i.person_id, i.key) = (chosen.vpd, chosen.person_id, chosen.key)
+        ORDER BY i.file_number DESC, i.position DESC LIMIT 1) newest
+WHERE (c.vpd, c.person_id, c.key) = (chosen.vpd, chosen.person_id, chosen.key)
+    AND newest.state IN ('sent', 'rejected')
+    AND (newest.reference = :reference OR newest.sent_file = :file
+        OR (:code <> '' AND newest.state = 'rejected' AND newest.code = :code))
+""")
+
+_BY_REFERENCE: Final = text(
+    "SELECT person_id, key FROM outbound.items WHERE vpd = :vpd AND reference = :reference LIMIT 1"
+)
+
+_DECIDE: Final = {
+    "withdraw": text("""
+UPDATE outbound.completions SET barred = true, look_on = '0001-01-01'
+WHERE (vpd, person_id, key) = (:vpd, :person_id, :key) AND NOT barred RETURNING state
+"""),
+    "restore": text("""
+UPDATE outbound.completions SET barred = false, look_on = '0001-01-01'
+WHERE (vpd, person_id, key) = (:vpd, :person_id, :key) AND barred RETURNING state
+"""),
+    "settle": text("""
+UPDATE outbound.completions SET given_up = revision, state = 'settled', code = 'O202', waits_for = '', asked = false,
+    look_on = NULL
+WHERE (vpd, person_id, key) = (:vpd, :person_id, :key)
+    AND state NOT IN ('confirmed', 'withdrawn', 'held_by_esr', 'written', 'settled') RETURNING state
+"""),
+    "reopen": text("""
+UPDATE outbound.completions c SET given_up = NULL, code = '', look_on = '0001-01-01',
+    state = COALESCE((SELECT i.state FROM outbound.items i WHERE (i.vpd, i.person_id, i.key) =
+        (c.vpd, c.person_id, c.key) ORDER BY i.file_number DESC, i.position DESC LIMIT 1), 'waiting')
+WHERE (c.vpd, c.person_id, c.key) = (:vpd, :person_id, :key) AND c.given_up IS NOT NULL RETURNING c.state
+"""),
+}
+
+_NOT_APPLICABLE_MESSAGES: Final[dict[CompletionVerdict, str]] = {
+    "withdraw": "the completion was not found, or an operator has already withdrawn it",
+    "restore": "no matching completion has been withdrawn by an operator",
+    "settle": "the completion was not found, or has nothing left to abandon",
+    "reopen": "no matching completion has been abandoned by an operator",
+}
+
+_OPEN_CASES: Final = text(f"""
+SELECT c.person_id, c.key, c.state, c.code, i.reference, i.change, i.sent_file, i.position,
+    CASE WHEN c.state = 'unsendable' THEN c.fault_column ELSE '' END AS "column"
+FROM outbound.completions c LEFT JOIN LATERAL (SELECT n.reference, n.change, n.sent_file, n.position
+    FROM outbound.items n WHERE (n.vpd, n.person_id, n.key) = (c.vpd, c.person_id, c.key)
+    ORDER BY n.file_number DESC, n.position DESC LIMIT 1) i ON true
+WHERE c.vpd = :vpd AND {COMPLETION_CASES} AND (c.person_id, c.key) > (:person_id, :key)
+ORDER BY c.person_id, c.key LIMIT :limit
+""")
+
+
+async def apply_decision(commands: CompletionCommands, vpd: str, request: CompletionDecision) -> Json:
+    """Apply an operator's decision. Raises DecisionError."""
+    if request.decision == "resend":
+        return await commands.resend(
+            vpd, request.why, reference=request.reference, file=request.file, code=request.code
+        )
+    return await commands.decide(
+        vpd, request.decision, request.why, reference=request.reference, person_id=request.person_id, key=request.key
+    )

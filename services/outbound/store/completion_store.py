@@ -1,0 +1,267 @@
+"""Queries for completions bound for ESR: those awaiting a decision, and what plan mode's stage has sent."""
+
+from collections.abc import Mapping, Sequence
+from datetime import date, datetime
+from typing import Any, Final
+
+import msgspec
+from sqlalchemy import Row, RowMapping, select, text, tuple_
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.outbound.model.completions import CompletionCase, CompletionKey, DesiredCompletion, NextStep
+from services.outbound.model.esr_records import CompletionContent, parse_content
+from services.outbound.model.esr_state import CompletionItem
+from services.outbound.store import history_store
+from services.outbound.store.conditions import build_stage_condition
+from services.outbound.store.history_store import IS_OUTDATED_HISTORY
+from services.outbound.store.schema import COMPLETIONS
+from shared.common.clock import LONDON
+from shared.config import TrustConfig
+from shared.events import Person
+
+
+async def lock_pending(
+    connection: AsyncConnection,
+    trust: TrustConfig,
+    day: date,
+    after: CompletionKey,
+    rows: int,
+) -> list[CompletionKey]:
+    """Lock and return the next completions awaiting a decision, in key order, unless plan mode holds them back.
+
+    A separate statement loads them, so that it sees everything committed before the lock was acquired.
+    """
+    params = {"vpd": trust.vpd, "day": day, "person_id": after[0], "key": after[1], "rows": rows}
+    return [
+        (row.person_id, row.key)
+        for row in await connection.execute(_LOCK_PENDING, params | {"is_planning": trust.is_planning})
+    ]
+
+
+async def list_undecided(connection: AsyncConnection, vpd: str, after: CompletionKey, rows: int) -> list[CompletionKey]:
+    """Return the next completions that are pending or that depend on the trust's policy, without locking them."""
+    params = {"vpd": vpd, "person_id": after[0], "key": after[1], "rows": rows}
+    return [(row.person_id, row.key) for row in await connection.execute(_UNDECIDED, params)]
+
+
+async def load_cases(
+    connection: AsyncConnection, trust: TrustConfig, day: date, keys: Sequence[CompletionKey]
+) -> list[CompletionCase]:
+    """Load the given completions, ordered by key."""
+    params = {
+        "vpd": trust.vpd,
+        "is_planning": trust.is_planning,
+        "person_id": [part for part, _ in keys],
+        "key": [part for _, part in keys],
+        **await history_store.build_parameters(connection, trust, day),
+    }
+    return [_row_to_case(row) for row in (await connection.execute(_CASES, params)).mappings()]
+
+
+def _row_to_case(row: RowMapping) -> CompletionCase:
+    return CompletionCase(
+        person_id=row["person_id"],
+        key=row["key"],
+        revision=row["revision"],
+        event_data=row["content"],
+        desired=DesiredCompletion(
+            parse_content(row["content"]),
+            is_active=not (row["withdrawn"] or row["barred"] or row["is_rolling_back"]),
+            abandoned=row["given_up"] == row["revision"],
+            resend_requested=row["asked"],
+            held_by_esr=row["mirrored"],
+            awaits_withdrawal=row["after_another"],
+            newer_removed=row["content"].get("newer_removed", 0),
+            is_outdated_history=bool(row["is_outdated_history"]),
+        ),
+        items=tuple(row_to_item(item) for item in row["items"] or ()),
+        person=msgspec.convert(row["person"], Person) if row["person"] else None,
+        barred=row["barred"],
+        is_approved=row["approved_revision"] >= row["revision"],
+        state=row["state"],
+        code=row["code"],
+        is_rolling_back=row["is_rolling_back"],
+        fault_column=row["fault_column"],
+    )
+
+
+def row_to_item(row: Mapping[str, Any]) -> CompletionItem:
+    """Convert a row of the ``items`` table, read as JSON."""
+    overdue_since = row["overdue_since"]
+    return CompletionItem(
+        reference=row["reference"],
+        change=row["change"],
+        content=msgspec.convert(row["content"], CompletionContent),
+        state=row["state"],
+        replaces=row["replaces"],
+        code=row["code"],
+        esr_record_id=row["esr_record_id"],
+        overdue_since=datetime.fromisoformat(overdue_since).astimezone(LONDON).date() if overdue_since else None,
+        written_on=datetime.fromisoformat(row["written_at"]).astimezone(LONDON).date(),
+        person_revision=row["person_revision"],
+        person=row["person"],
+    )
+
+
+async def save_decisions(
+    connection: AsyncConnection, vpd: str, decided: Sequence[tuple[CompletionCase, NextStep]]
+) -> None:
+    """Store completions' new states and next decision dates. The caller must hold their locks."""
+    if not decided:
+        return
+    await connection.execute(
+        _SAVE,
+        {
+            "vpd": vpd,
+            "person_id": [case.person_id for case, _ in decided],
+            "key": [case.key for case, _ in decided],
+            "state": ["written" if step.change else step.state for _, step in decided],
+            "code": [step.code for _, step in decided],
+            "waits_for": ["answer" if step.change else step.waits_for for _, step in decided],
+            "fault_column": [step.fault_column for _, step in decided],
+            "look_on": [step.look_on for _, step in decided],
+        },
+    )
+
+
+async def requeue_by_state(connection: AsyncConnection, vpd: str, states: Sequence[str]) -> int:
+    """Requeue the completions in these states for the next file, after a change of policy."""
+    return (await connection.execute(_REQUEUE, {"vpd": vpd, "state": list(states)})).rowcount
+
+
+IS_ROLLING_BACK: Final = """(CAST(:is_planning AS boolean) AND EXISTS (SELECT FROM outbound.stages s
+    WHERE (s.vpd, s.stage, s.state) = (c.vpd, 'completions', 'rolling-back')) AND EXISTS (
+    SELECT FROM outbound.earlier_values e WHERE (e.vpd, e.cause, e.person_id, e.kind, e.key) =
+        (c.vpd, 'completions', c.person_id, 'completion', c.key)))"""
+"""SQL condition: completion ``c`` was sent under the stage, which is being rolled back."""
+
+MAY_BE_SENT: Final = f"""(NOT CAST(:is_planning AS boolean)
+    OR EXISTS (SELECT FROM outbound.stages WHERE vpd = :vpd AND stage = 'completions'))
+AND (NOT CAST(:is_planning AS boolean) OR {IS_ROLLING_BACK} OR EXISTS (
+    SELECT FROM (SELECT c.vpd, c.person_id,
+        (SELECT p.person FROM outbound.accounts p WHERE (p.vpd, p.person_id) = (c.vpd, c.person_id)) AS person) a
+    WHERE {build_stage_condition("completions", "a")}))"""
+"""SQL condition: records of completion ``c`` may go into a file. Others stay pending.
+
+The first part is evaluated only once, so a trust without the stage has none of its rows read.
+"""
+
+
+IS_SENDABLE: Final = (
+    f"c.file_no <= COALESCE((SELECT g.upto FROM outbound.gates g WHERE g.vpd = c.vpd AND g.stream = 'lms'), 0) "
+    f"AND {MAY_BE_SENT}"
+)
+"""SQL condition: the file that completion ``c`` came in is accounted for, and no plan holds it back."""
+_LOCK_PENDING: Final = text(
+    "SELECT c.person_id, c.key FROM outbound.completions c WHERE c.vpd = :vpd AND c.look_on <= :day "
+    f"AND (c.person_id, c.key) > (:person_id, :key) AND {IS_SENDABLE} "
+    "ORDER BY c.person_id, c.key LIMIT :rows FOR UPDATE OF c"
+)
+
+_UNDECIDED: Final = text(
+    "SELECT person_id, key FROM outbound.completions WHERE vpd = :vpd AND (person_id, key) > (:person_id, :key) "
+    "AND (look_on IS NOT NULL OR state IN ('waiting', 'withheld')) ORDER BY person_id, key LIMIT :rows"
+)
+
+# OFFSET 0 forces a lookup by key for each row, even before the table has statistics.
+_CASES: Final = text(f"""
+SELECT c.person_id, c.key, c.revision, c.content, c.withdrawn, c.barred, c.given_up, c.asked, c.state, c.code,
+    c.fault_column, c.approved_revision, COALESCE(a.own_person, a.person) AS person,
+    {IS_ROLLING_BACK} AS is_rolling_back,
+    {IS_OUTDATED_HISTORY} AS is_outdated_history,
+    EXISTS (SELECT FROM outbound.mirrors m WHERE (m.vpd, m.person_id, m.competence_id, m.completed_on) =
+        (c.vpd, c.person_id, c.content->>'competence_id', c.content->>'achieved_on') AND NOT m.ended) AS mirrored,
+    EXISTS (SELECT FROM outbound.completions o CROSS JOIN LATERAL (
+        SELECT i.change, i.state FROM outbound.items i WHERE (i.vpd, i.person_id, i.key) = (o.vpd, o.person_id, o.key)
+        ORDER BY i.file_number DESC, i.position DESC LIMIT 1) AS last
+        WHERE (o.vpd, o.person_id) = (c.vpd, c.person_id) AND o.key <> c.key AND (o.withdrawn OR o.barred)
+        AND o.state IN ('waiting', 'written', 'sent', 'confirmed') AND last.state <> 'rejected'
+        AND (last.change, last.state) <> ('withdrawal', 'confirmed')
+        AND o.content->>'competence_id' = c.content->>'competence_id'
+        AND o.content->>'achieved_on' >= c.content->>'achieved_on') AS after_another,
+    (SELECT jsonb_agg(to_jsonb(i) ORDER BY i.file_number, i.position) FROM outbound.items i
+        WHERE (i.vpd, i.person_id, i.key) = (c.vpd, c.person_id, c.key)) AS items
+FROM unnest(CAST(:person_id AS text[]), CAST(:key AS text[])) AS t(person_id, key)
+CROSS JOIN LATERAL (SELECT * FROM outbound.completions o
+    WHERE (o.vpd, o.person_id, o.key) = (:vpd, t.person_id, t.key) OFFSET 0) c
+LEFT JOIN outbound.accounts a ON (a.vpd, a.person_id) = (c.vpd, c.person_id)
+ORDER BY c.person_id, c.key
+""")
+
+_SAVE: Final = text(
+    "UPDATE outbound.completions c SET state = t.state, code = t.code, waits_for = t.waits_for, look_on = t.look_on, "
+    "fault_column = t.fault_column, asked = false "
+    "FROM unnest(CAST(:person_id AS text[]), CAST(:key AS text[]), CAST(:state AS text[]), "
+    "CAST(:code AS text[]), CAST(:waits_for AS text[]), CAST(:look_on AS date[]), "
+    "CAST(:fault_column AS text[])) "
+    "AS t(person_id, key, state, code, waits_for, look_on, fault_column) "
+    "WHERE (c.vpd, c.person_id, c.key) = (:vpd, t.person_id, t.key)"
+)
+
+_REQUEUE: Final = text(
+    "UPDATE outbound.completions SET look_on = '0001-01-01' WHERE vpd = :vpd AND state = ANY(CAST(:state AS text[]))"
+)
+
+
+async def record_sent(connection: AsyncConnection, vpd: str, keys: Sequence[tuple[str, str]]) -> None:
+    """Record that ESR did not have these completions, given as (person ID, key), before the stage."""
+    if keys:
+        await connection.execute(_RECORD, _to_parameters(vpd, keys))
+
+
+async def finish_rollback_of(connection: AsyncConnection, vpd: str, keys: Sequence[tuple[str, str]]) -> None:
+    """Make completions that have left ESR pending again, so that a later approval sends them."""
+    if keys:
+        await connection.execute(_FINISH, _to_parameters(vpd, keys))
+
+
+async def start_rollback(connection: AsyncConnection, vpd: str) -> None:
+    """Requeue the completions that were sent under the stage, so that the next file withdraws them."""
+    await connection.execute(_START, {"vpd": vpd})
+    await close_finished_rollback(connection, vpd)
+
+
+async def close_finished_rollback(connection: AsyncConnection, vpd: str) -> None:
+    """Remove the stage if its rollback has nothing left to withdraw."""
+    await connection.execute(_CLOSE, {"vpd": vpd})
+
+
+def _to_parameters(vpd: str, keys: Sequence[tuple[str, str]]) -> dict[str, object]:
+    return {"vpd": vpd, "person_id": [person_id for person_id, _ in keys], "key": [key for _, key in keys]}
+
+
+_KEYS: Final = "unnest(CAST(:person_id AS text[]), CAST(:key AS text[])) AS t(person_id, key)"
+
+_RECORD: Final = text(
+    "INSERT INTO outbound.earlier_values (vpd, cause, person_id, kind, key, value) "
+    f"SELECT :vpd, 'completions', t.person_id, 'completion', t.key, '{{}}' FROM {_KEYS} ON CONFLICT DO NOTHING"
+)
+
+_FINISH: Final = text(f"""
+WITH done AS (DELETE FROM outbound.earlier_values e USING {_KEYS}
+    WHERE (e.vpd, e.cause, e.person_id, e.kind, e.key) = (:vpd, 'completions', t.person_id, 'completion', t.key)
+    RETURNING e.person_id, e.key)
+UPDATE outbound.completions c SET look_on = '0001-01-01' FROM done
+WHERE (c.vpd, c.person_id, c.key) = (:vpd, done.person_id, done.key)
+""")
+
+_START: Final = text("""
+UPDATE outbound.completions SET look_on = '0001-01-01' WHERE (vpd, person_id, key) IN (
+    SELECT c.vpd, c.person_id, c.key FROM outbound.completions c
+    JOIN outbound.earlier_values e USING (vpd, person_id, key)
+    WHERE c.vpd = :vpd AND e.cause = 'completions' ORDER BY 1, 2, 3 FOR UPDATE OF c)
+""")
+
+_CLOSE: Final = text(
+    "DELETE FROM outbound.stages WHERE vpd = :vpd AND stage = 'completions' AND state = 'rolling-back' "
+    "AND NOT EXISTS (SELECT FROM outbound.earlier_values WHERE vpd = :vpd AND cause = 'completions')"
+)
+
+
+async def list_by_states(
+    connection: AsyncConnection, vpd: str, states: Sequence[str], after: CompletionKey, limit: int
+) -> Sequence[Row[Any]]:
+    """Return the next completions that are in one of these states."""
+    key = (COMPLETIONS.c.person_id, COMPLETIONS.c.key)
+    query = select(COMPLETIONS).where(COMPLETIONS.c.vpd == vpd, COMPLETIONS.c.state.in_(states))
+    return (await connection.execute(query.where(tuple_(*key) > tuple_(*after)).order_by(*key).limit(limit))).all()

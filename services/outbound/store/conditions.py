@@ -1,0 +1,123 @@
+"""SQL conditions that several stores share.
+
+Nothing is sent until its source file is complete and fully received, nor in plan mode before its stage is approved.
+"""
+
+from typing import Final
+
+from sqlalchemy import TextClause, text
+
+from services.outbound.model.plans import Stage
+
+FILE_BARRIER: Final = (
+    "{row}.file_no <= COALESCE((SELECT g.upto FROM outbound.gates g WHERE g.vpd = {row}.vpd AND g.stream = 'feed'), 0)"
+)
+"""SQL condition: the ESR file that a row derives from is fully accounted for."""
+
+ACCOUNT_BARRIER: Final = (
+    "a.file_no <= COALESCE((SELECT g.upto FROM outbound.gates g WHERE g.vpd = a.vpd AND g.stream = a.stream), 0)"
+)
+"""The same for an account, which may derive from a trust's own list of people."""
+
+
+def build_stage_condition(stage: Stage, account: str, is_planning: str = "CAST(:is_planning AS boolean)") -> str:
+    """Return the condition that ``stage`` may be written for the row of ``outbound.accounts`` named ``account``.
+
+    Someone who leaves an approved organisation stays covered once the bridge has written for them.
+    """
+    return (
+        f"(NOT {is_planning} OR EXISTS (SELECT FROM outbound.stages s WHERE s.vpd = {account}.vpd "
+        f"AND s.stage = '{stage}' AND s.state = 'approved' AND (s.organisations IS NULL "
+        f"OR {account}.person->>'organisation_id' = ANY(s.organisations) "
+        f"OR EXISTS (SELECT FROM outbound.earlier_values e WHERE (e.vpd, e.cause, e.person_id) = "
+        f"({account}.vpd, '{stage}', {account}.person_id)))))"
+    )
+
+
+def build_trust_condition(stage: Stage, vpd: str, is_planning: str = "CAST(:is_planning AS boolean)") -> str:
+    """Return the condition that ``stage`` may be written for at least some of the trust's people."""
+    return (
+        f"(NOT {is_planning} OR EXISTS (SELECT FROM outbound.stages s WHERE s.vpd = {vpd} "
+        f"AND s.stage = '{stage}' AND s.state = 'approved'))"
+    )
+
+
+def build_write_condition(stage: Stage, account: str) -> str:
+    """Return the condition that a sync pass may write: the stage is open, and the account is not being unlinked."""
+    return (
+        f"{build_stage_condition(stage, account)} AND {account}.person_id <> ALL(ARRAY("
+        "SELECT m.person_id FROM outbound.matches m WHERE m.vpd = :vpd AND m.state = 'returning'))"
+    )
+
+
+AWAITS_ADMISSION: Final = (
+    "(a.closes_on <= :day AND NOT CAST(a.seen->>'suspended' AS boolean) AND NOT a.released AND NOT a.lms_suspends)"
+)
+"""SQL condition: account ``a`` is due to be suspended, and that has not been admitted."""
+
+NEEDS_APPROVAL: Final = (
+    "(d.state = 'withdrawing' AND (d.ended = 'withdrawn' AND d.there OR d.withdrawals = '[]') "
+    "AND d.approved_revision < d.revision)"
+)
+"""SQL condition: delivery ``d`` would withdraw a record that ESR removed, and that has not been admitted.
+
+Earlier releases stored no ``withdrawals``.
+"""
+
+IS_DUE: Final = (
+    "d.state IN ('wanted', 'withdrawing') AND d.content <> '{{}}' "
+    "AND (COALESCE(d.content->>'achieved_on', '') <= {day} OR d.withdrawals <> '[]')"
+)
+"""SQL condition: delivery ``d`` has a copy to write or withdraw on ``day``, an ISO date.
+
+Training dated later waits, because an LMS would refuse it or certify too early. The copies it replaces do not.
+"""
+
+HAS_ACCOUNT: Final = "{row}.seen IS NOT NULL AND (COALESCE({row}.person->>'same_as', '') = '' OR d.withdrawals <> '[]')"
+"""SQL condition: delivery ``d`` has an account to go to. A merged record's training reaches the holder's as its own."""
+
+IS_READ: Final = "(o.training_read_for IS NOT DISTINCT FROM COALESCE(o.seen->>'lms_id', ''))"
+"""SQL condition: the training of account ``o`` was read, and the person has not been linked to another since."""
+
+LACKS_HISTORY: Final = """NOT COALESCE((
+    SELECT (h.completions || h.removed) @> {row}.awaited FROM outbound.training_history h
+    WHERE (h.vpd, h.person_id) = ({row}.vpd, {row}.person_id)), false)"""
+
+IS_AWAITING_HISTORY: Final = f"({{row}}.awaited_until IS NOT NULL AND {{row}}.awaited_until > :now AND {LACKS_HISTORY})"
+"""SQL condition: the account has completions that ``competency`` does not know yet, so its deliveries wait."""
+
+IS_LIVE: Final = (
+    "({row}.state IN ('wanted', 'refused') OR {row}.state = 'delivered' "
+    "AND ({row}.code = '' OR {row}.ended = '' AND ({row}.code <> 'cannot-withdraw' OR {row}.retired <> '[]')))"
+)
+"""Condition: the LMS should hold the row's content.
+
+A refused withdrawal is also ``delivered``, but has a code. So has a row that an earlier release sent to the sandbox.
+"""
+
+UNWANTED_COPIES: Final = """CASE WHEN d.state = 'withdrawn' OR d.retired = '[]'
+    THEN COALESCE(NULLIF(d.written, '[]'), jsonb_build_array(jsonb_build_object(
+        'certification', CASE WHEN d.kind = 'certification' THEN COALESCE(d.content->>'certification', '') ELSE '' END,
+        'completed_on', COALESCE(d.content->>'achieved_on', ''))))
+    ELSE (SELECT COALESCE(jsonb_agg(c), '[]') FROM jsonb_array_elements(d.written) c
+        WHERE d.retired @> jsonb_build_array(c)) END"""
+"""The copies that row ``d`` has left in the LMS, if it meets ``schema.UNWANTED_IN_LMS``."""
+
+
+IS_WAITING: Final = "state IN ('held', 'rejected')"
+
+
+def build_retry(table: str, key: str, code: str, where: str, change: str) -> TextClause:
+    """Return the SQL that requeues refused rows. They are locked in key order, as everywhere."""
+    return text(f"""
+WITH refused AS (
+    SELECT {key}, row_number() OVER (PARTITION BY {code} ORDER BY random()) AS place FROM {table}
+    WHERE vpd = :vpd AND {where} AND {code} = ANY(COALESCE(CAST(:codes AS text[]), ARRAY[{code}]))
+), chosen AS MATERIALIZED (
+    SELECT {key} FROM refused WHERE place <= COALESCE(CAST(:some AS bigint), place)
+), held AS MATERIALIZED (
+    SELECT {key} FROM {table} WHERE vpd = :vpd AND {where} AND ({key}) IN (SELECT {key} FROM chosen)
+    ORDER BY {key} FOR UPDATE
+)
+UPDATE {table} SET {change} WHERE vpd = :vpd AND ({key}) IN (SELECT {key} FROM held)
+""")

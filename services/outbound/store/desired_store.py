@@ -1,0 +1,357 @@
+"""Stores events as desired state, in which the highest revision wins.
+
+A record in a group gets its role in the same transaction. The sync passes read ``accounts.person`` and know nothing of
+groups. The record as published stays in ``own_person``.
+"""
+
+from collections.abc import Collection, Mapping, Sequence
+from typing import Any, Final
+
+import msgspec
+from sqlalchemy import Row, TextClause, select, text
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.outbound.model.keys import make_idnumber
+from services.outbound.rules.desired_state import suspension_date
+from services.outbound.rules.groups import AccountUse, Member, Role, assign_roles, list_related
+from services.outbound.rules.ownership import list_lms_owned
+from services.outbound.store.schema import ACCOUNTS, HIERARCHY, TRAINING_HISTORY
+from shared import events
+from shared.config import TrustConfig
+from shared.config.accounts import AccountPolicy
+from shared.db.bulk import build_bulk_insert
+from shared.events import Person, PersonEvent
+from shared.lms.writer_port import Account
+
+
+async def upsert_people(
+    connection: AsyncConnection, received: Sequence[events.PersonEvent], policies: Mapping[str, AccountPolicy]
+) -> None:
+    """Store each person's latest state, with the suspension date from the trust's policy."""
+    newest: dict[tuple[str, ...], events.PersonEvent] = {}
+    for event in sorted(received, key=lambda item: item.person.revision):
+        newest[event.vpd, event.person.person_id] = event
+    await upsert(
+        connection,
+        _ACCOUNTS,
+        {
+            key: {
+                "revision": event.person.revision,
+                "file_no": event.cause.file_no,
+                "stream": event.cause.stream or "feed",
+                "person": msgspec.json.encode(event.person).decode(),
+                "closes_on": suspension_date(event.person, policies[event.vpd]) if event.vpd in policies else None,
+            }
+            for key, event in newest.items()
+        },
+        ("vpd", "person_id"),
+    )
+
+
+async def upsert_hierarchies(connection: AsyncConnection, received: Sequence[events.HierarchyChanged]) -> None:
+    """Store the latest state of each organisation and position."""
+    newest: dict[tuple[str, ...], events.HierarchyChanged] = {}
+    for event in sorted(received, key=lambda item: item.revision):
+        newest[event.vpd, event.kind, event.key] = event
+    rows = {
+        key: {
+            "revision": event.revision,
+            "file_no": event.cause.file_no,
+            "said": msgspec.json.encode(event).decode(),
+        }
+        for key, event in newest.items()
+    }
+    await upsert(connection, _HIERARCHY, rows, ("vpd", "kind", "key"))
+
+
+async def upsert_training_history(
+    connection: AsyncConnection, received: Sequence[events.TrainingHistoryChanged]
+) -> None:
+    """Store each person's latest training history."""
+    rows: dict[tuple[str, ...], Mapping[str, Any]] = {
+        (event.vpd, event.person_id): {
+            "revision": event.revision,
+            "completions": msgspec.json.encode(event.completions).decode(),
+            "removed": msgspec.json.encode(event.removed).decode(),
+            "conflicts": msgspec.json.encode(event.conflicts).decode(),
+        }
+        for event in sorted(received, key=lambda item: item.revision)
+    }
+    await upsert(connection, _TRAINING_HISTORY, rows, ("vpd", "person_id"))
+
+
+async def upsert_mirrors(connection: AsyncConnection, received: Sequence[events.CompetenceMirrored]) -> None:
+    """Store ESR's own copies of completions, whether they arrive before or after the completion.
+
+    If ESR deletes its copy, a completion that was withheld because of it is reconsidered.
+    """
+    newest = {
+        (event.vpd, event.person_id, event.competence_id, event.completed_on): (event.revision, event.ended)
+        for event in sorted(received, key=lambda item: (item.revision, not item.ended))
+    }
+    if newest:
+        names = ("vpd", "person_id", "competence_id", "completed_on", "revision", "ended")
+        columns = zip(*(key + state for key, state in sorted(newest.items())), strict=True)
+        params = {name: list(column) for name, column in zip(names, columns, strict=True)}
+        await connection.execute(_MIRRORS, params)
+        await connection.execute(_RECHECK_COMPLETIONS, params)
+
+
+async def upsert(
+    connection: AsyncConnection,
+    statement: TextClause,
+    rows: Mapping[tuple[str, ...], Mapping[str, Any]],
+    keys: Sequence[str],
+) -> None:
+    """Run an array upsert with rows sorted by key, to prevent deadlocks between replicas."""
+    if not rows:
+        return
+    ordered = sorted(rows)
+    columns: dict[str, list[Any]] = {name: [key[index] for key in ordered] for index, name in enumerate(keys)}
+    for name in rows[ordered[0]]:
+        columns[name] = [rows[key][name] for key in ordered]
+    await connection.execute(statement, columns)
+
+
+_ACCOUNTS: Final = text("""
+INSERT INTO outbound.accounts AS held (vpd, person_id, revision, file_no, stream, person, closes_on, look_on, dirty,
+    jobs_dirty)
+SELECT vpd, person_id, revision, file_no, stream, CAST(person AS jsonb), closes_on, closes_on, true, true
+FROM unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[]), CAST(:revision AS bigint[]), CAST(:file_no AS bigint[]),
+    CAST(:stream AS text[]), CAST(:person AS text[]), CAST(:closes_on AS date[]))
+    AS t(vpd, person_id, revision, file_no, stream, person, closes_on)
+ON CONFLICT (vpd, person_id) DO UPDATE SET revision = GREATEST(held.revision + 1, excluded.revision),
+    own_person = CASE WHEN held.own_person IS NOT NULL THEN excluded.person END, file_no = excluded.file_no,
+    stream = excluded.stream, person = excluded.person, closes_on = excluded.closes_on, look_on = excluded.look_on,
+    dirty = true, jobs_dirty = true, refused = '', jobs_refused = '',
+    released = held.released AND (excluded.closes_on = held.closes_on) IS TRUE,
+    directory_name = CASE WHEN held.person->>'employee_number' IS DISTINCT FROM excluded.person->>'employee_number'
+        THEN '' ELSE held.directory_name END,
+    matched = CASE WHEN held.matched = 'asked' OR held.matched = 'new' AND held.seen IS NULL AND held.not_before IS NULL
+        THEN '' ELSE held.matched END
+WHERE COALESCE(CAST(held.own_person->>'revision' AS bigint), held.revision) < excluded.revision
+""")
+"""The row of a record in a group also changes with the other records, so its revision may be ahead of its own."""
+
+REDELIVER: Final = text(
+    "UPDATE outbound.deliveries SET state = 'wanted', code = '', there = false, written = '[]' "
+    "WHERE vpd = :vpd AND person_id = :person_id AND state IN ('delivered', 'refused') AND ended = ''"
+)
+"""Requeues deliveries that went to an account that is not the person's."""
+
+_HIERARCHY: Final = build_bulk_insert(
+    HIERARCHY,
+    ("vpd", "kind", "key", "revision", "file_no", "said"),
+    expressions={"dirty": "true", "refused": "''"},
+    on_conflict="update",
+    update_if="held.revision < excluded.revision",
+)
+
+_TRAINING_HISTORY: Final = build_bulk_insert(
+    TRAINING_HISTORY,
+    ("vpd", "person_id", "revision", "completions", "removed", "conflicts"),
+    on_conflict="update",
+    update_if="held.revision < excluded.revision",
+)
+
+_MIRROR_ROWS: Final = """unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[]), CAST(:competence_id AS text[]),
+    CAST(:completed_on AS text[]), CAST(:revision AS bigint[]), CAST(:ended AS boolean[]))
+    AS t(vpd, person_id, competence_id, completed_on, revision, ended)"""
+
+_MIRRORS: Final = text(
+    "INSERT INTO outbound.mirrors AS held (vpd, person_id, competence_id, completed_on, revision, ended) "
+    f"SELECT * FROM {_MIRROR_ROWS} ON CONFLICT (vpd, person_id, competence_id, completed_on) "
+    "DO UPDATE SET revision = excluded.revision, ended = excluded.ended "
+    "WHERE (held.revision, NOT held.ended) < (excluded.revision, NOT excluded.ended)"
+)
+
+_RECHECK_COMPLETIONS: Final = text(
+    "UPDATE outbound.completions SET look_on = '0001-01-01' WHERE (vpd, person_id, key) IN ("
+    f"SELECT c.vpd, c.person_id, c.key FROM {_MIRROR_ROWS} JOIN outbound.completions c USING (vpd, person_id) "
+    "WHERE t.ended AND c.state = 'held_by_esr' AND c.content->>'competence_id' = t.competence_id "
+    "AND c.content->>'achieved_on' = t.completed_on ORDER BY 1, 2, 3 FOR UPDATE OF c)"
+)
+
+Policies = Mapping[str, AccountPolicy]
+
+
+async def regroup_people(connection: AsyncConnection, received: Sequence[PersonEvent], policies: Policies) -> None:
+    """Decide again for the groups that these people are in, or have just left. Call it after ``upsert_people``."""
+    if not received:
+        return
+    keys = {make_idnumber(event.vpd, event.person.person_id) for event in received}
+    seeds = {
+        make_idnumber(event.vpd, event.person.person_id) for event in received if list_related(event.vpd, event.person)
+    }
+    seeds |= await find_grouped(connection, keys)
+    if seeds:
+        await regroup(connection, seeds, policies)
+
+
+async def regroup(connection: AsyncConnection, keys: Collection[str], policies: Policies) -> None:
+    """Decide again for these records and all that are related to them."""
+    rows = await lock_related(connection, keys)
+    members = [_to_member(row, policies.get(row.vpd, AccountPolicy())) for row in rows.values()]
+    roles = assign_roles(members)
+    for member in members:
+        row, role = rows[member.key], roles[member.key]
+        related = sorted(list_related(member.vpd, member.person))
+        if (role.holder, related) != (row.holder, row.related):
+            values = {"holder": role.holder, "related": related}
+            await connection.execute(_SAVE_GROUP, {"vpd": row.vpd, "person_id": row.person_id} | values)
+        fields = policies.get(row.vpd, AccountPolicy()).fields
+        if role.holder != row.holder and any(field.source == "manager" for field in fields):
+            await connection.execute(_REQUEUE_REPORTS, {"vpd": row.vpd, "person_id": row.person_id})
+        if role.person != msgspec.convert(row.person, Person):
+            await _save_person(connection, row, role, rows.get(role.current, row), policies.get(row.vpd))
+
+
+async def find_grouped(connection: AsyncConnection, keys: Collection[str]) -> set[str]:
+    """Return those of these records that have ever been in a group, and the records that link to any of them."""
+    return set(await connection.scalars(_GROUPED, _to_columns(keys)))
+
+
+async def lock_related(connection: AsyncConnection, keys: Collection[str]) -> dict[str, Row[Any]]:
+    """Lock and return, by key, these records and all that are related to them in either direction."""
+    wanted = set(keys)
+    while True:
+        rows = {
+            make_idnumber(row.vpd, row.person_id): row for row in await connection.execute(_LOCK, _to_columns(wanted))
+        }
+        reached = await find_grouped(connection, wanted)
+        for row in rows.values():
+            reached |= {*row.related, *list_related(row.vpd, msgspec.convert(row.own_person, Person))}
+        if reached <= wanted:
+            return rows
+        wanted |= reached  # if two replicas now deadlock, the database aborts one of them
+
+
+async def choose_holder(connection: AsyncConnection, holder: str, replaced: str, policies: Policies) -> None:
+    """Give a group the account of another of its records."""
+    rows = await lock_related(connection, [holder])
+    for row in rows.values():
+        if row.holder == replaced:
+            values = {"vpd": row.vpd, "person_id": row.person_id, "holder": holder, "related": row.related}
+            await connection.execute(_SAVE_GROUP, values)
+            await connection.execute(_REQUEUE_REPORTS, {"vpd": row.vpd, "person_id": row.person_id})
+    await regroup(connection, rows, policies)
+
+
+def _to_member(row: Row[Any], policy: AccountPolicy) -> Member:
+    account = None
+    if row.has_account:
+        is_usable = not row.is_suspended or (policy.reactivate_on_rehire and not row.is_locked_by_lms)
+        is_usable &= bool(row.is_suspended) or not row.observed.get("suspended")  # not if it was suspended by hand
+        account = AccountUse(
+            is_usable, row.completions or 0, row.observed.get("last_login") or "", row.matched == "linked"
+        )
+    return Member(row.vpd, msgspec.convert(row.own_person, Person), row.holder, account)
+
+
+async def _save_person(
+    connection: AsyncConnection, row: Row[Any], role: Role, current: Row[Any], policy: AccountPolicy | None
+) -> None:
+    borrowed = {*(row.borrowed_emails or ()), role.person.email.lower()} - {"", row.own_person.get("email", "").lower()}
+    values = {
+        "vpd": row.vpd,
+        "person_id": row.person_id,
+        "person": msgspec.json.encode(role.person).decode(),
+        "closes_on": policy and suspension_date(role.person, policy),
+        "borrowed_emails": sorted(borrowed),
+        "file_no": current.file_no,
+        "stream": current.stream,
+        # An operator merges a trust's own records one by one. Between trusts a rule does, so the guard applies.
+        "is_released": bool(role.person.same_as) and role.holder.startswith(make_idnumber(row.vpd, "")),
+    }
+    await connection.execute(_SAVE_PERSON, values)
+
+
+def _to_columns(keys: Collection[str]) -> dict[str, list[str]]:
+    parts = sorted(key.partition("-") for key in keys)
+    return {"keys": list(keys), "vpd": [part[0] for part in parts], "person_id": [part[2] for part in parts]}
+
+
+_KEYS: Final = "unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[])) AS t(vpd, person_id)"
+
+_GROUPED: Final = text(f"""
+SELECT t.vpd || '-' || t.person_id FROM {_KEYS}
+WHERE (SELECT a.own_person IS NOT NULL FROM outbound.accounts a WHERE (a.vpd, a.person_id) = (t.vpd, t.person_id))
+UNION ALL
+SELECT vpd || '-' || person_id FROM outbound.accounts WHERE related <> '{{}}' AND related && CAST(:keys AS text[])
+""")
+
+_LOCK: Final = text(f"""
+SELECT a.vpd, a.person_id, a.person, COALESCE(a.own_person, a.person) AS own_person, a.holder, a.related, a.file_no,
+    a.borrowed_emails, a.stream, a.matched,
+    a.seen IS NOT NULL OR a.not_before IS NOT NULL OR a.matched IN ('linked', 'handed-over') AS has_account,
+    CAST(a.seen->>'suspended' AS boolean) AS is_suspended,
+    a.lms_suspends OR a.matched = 'linked' AND a.closed_on IS NULL AS is_locked_by_lms,
+    COALESCE(NULLIF(a.seen->>'lms_id', ''), (SELECT m.lms_id FROM outbound.matches m
+        WHERE (m.vpd, m.person_id) = (a.vpd, a.person_id)), '') AS lms_id,
+    (SELECT jsonb_array_length(h.completions) FROM outbound.training_history h
+        WHERE (h.vpd, h.person_id) = (a.vpd, a.person_id)) AS completions,
+    COALESCE((SELECT o.account FROM outbound.observed_accounts o
+        WHERE (o.vpd, o.person_id) = (a.vpd, a.person_id)), '{{}}') AS observed
+FROM {_KEYS} CROSS JOIN LATERAL (
+    SELECT * FROM outbound.accounts a WHERE (a.vpd, a.person_id) = (t.vpd, t.person_id) FOR UPDATE) a
+""")
+
+_SAVE_GROUP: Final = text(
+    "UPDATE outbound.accounts SET holder = :holder, related = :related, own_person = COALESCE(own_person, person) "
+    "WHERE (vpd, person_id) = (:vpd, :person_id)"
+)
+
+_REQUEUE_REPORTS: Final = text("""
+UPDATE outbound.accounts SET dirty = true
+WHERE vpd = :vpd AND person->>'manager_person_id' = :person_id AND seen IS NOT NULL
+""")
+"""A profile field may name the manager's account."""
+
+_SAVE_PERSON: Final = text("""
+UPDATE outbound.accounts SET own_person = COALESCE(own_person, person), person = CAST(:person AS jsonb),
+    revision = revision + 1, file_no = :file_no, stream = :stream, closes_on = :closes_on, look_on = :closes_on,
+    dirty = true, jobs_dirty = true, refused = '', jobs_refused = '', directory_name = '',
+    borrowed_emails = :borrowed_emails,
+    released = :is_released OR released AND CAST(:closes_on AS date) IS NOT NULL,
+    matched = CASE WHEN matched = 'asked' OR matched = 'new' AND seen IS NULL AND not_before IS NULL
+        THEN '' ELSE matched END
+WHERE (vpd, person_id) = (:vpd, :person_id)
+""")
+"""The revision rises although the record's own has not, so that a sync pass in flight leaves the row pending."""
+
+_PAGE_SIZE: Final = 5_000
+
+
+async def requeue_page(connection: AsyncConnection, trust: TrustConfig, after: str) -> str | None:
+    """Requeue a page of accounts in key order. Return the last key, or None when there are no more."""
+    query = (
+        select(ACCOUNTS.c.person_id, ACCOUNTS.c.person, ACCOUNTS.c.seen)
+        .where(ACCOUNTS.c.vpd == trust.vpd, ACCOUNTS.c.person_id > after)
+        .order_by(ACCOUNTS.c.person_id)
+        .limit(_PAGE_SIZE)
+        .with_for_update()
+    )
+    rows = (await connection.execute(query)).all()
+    if not rows:
+        return None
+    days = [_suspension_day(row.person, trust.accounts) for row in rows]
+    values = {"vpd": trust.vpd, "person_id": [row.person_id for row in rows], "closes_on": days}
+    owned = [list_lms_owned(trust, msgspec.convert(row.seen, Account | None), is_linked=False) for row in rows]
+    await connection.execute(_REQUEUE, values | {"lms_suspends": ["suspended" in parts for parts in owned]})
+    return str(rows[-1].person_id)
+
+
+def _suspension_day(person: dict[str, object], policy: AccountPolicy) -> object:
+    return suspension_date(msgspec.convert(person, Person), policy)
+
+
+_REQUEUE: Final = text(
+    "UPDATE outbound.accounts a SET closes_on = t.closes_on, look_on = t.closes_on, dirty = true, jobs_dirty = true, "
+    "lms_suspends = t.lms_suspends, refused = '', released = a.released AND t.closes_on IS NOT NULL, "
+    "directory_name = '', "
+    "matched = CASE WHEN a.matched = 'asked' OR a.matched = 'new' AND a.seen IS NULL AND a.not_before IS NULL "
+    "THEN '' ELSE a.matched END "
+    "FROM unnest(CAST(:person_id AS text[]), CAST(:closes_on AS date[]), CAST(:lms_suspends AS boolean[])) "
+    "AS t(person_id, closes_on, lms_suspends) "
+    "WHERE a.vpd = :vpd AND a.person_id = t.person_id"
+)

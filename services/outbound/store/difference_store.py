@@ -1,0 +1,181 @@
+"""Stores the differences that checks have found, and their progress."""
+
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, Final
+
+import msgspec
+from sqlalchemy import Row, select, text
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.outbound.model.drift import PURGE_CODES, Difference, DifferenceCode, Drift
+from services.outbound.store import counter_store
+from services.outbound.store.schema import ACCEPTED_DIFFERENCES, COUNTERS, DIFFERENCES
+from shared.db.bulk import build_bulk_insert
+
+
+async def lock_for_people(connection: AsyncConnection, vpd: str, people: Sequence[str]) -> dict[str, Difference]:
+    """Lock and return these people's differences, by ID."""
+    return {row.id: _to_difference(row) for row in await connection.execute(_LOCK, {"vpd": vpd, "people": people})}
+
+
+async def replace_all(
+    connection: AsyncConnection, vpd: str, previous: Mapping[str, Difference], current: Mapping[str, Difference]
+) -> None:
+    """Replace ``previous`` with ``current``, writing only what has changed."""
+    await delete(connection, vpd, [difference for key, difference in previous.items() if key not in current])
+    await save(connection, vpd, [difference for key, difference in current.items() if previous.get(key) != difference])
+
+
+async def save(connection: AsyncConnection, vpd: str, differences: Sequence[Difference]) -> None:
+    """Insert or update differences."""
+    if not differences:
+        return
+    columns = {
+        "person_id": [difference.drift.person_id for difference in differences],
+        "id": [difference.drift.id for difference in differences],
+        "code": [difference.drift.code.value for difference in differences],
+        "change": [msgspec.json.encode(difference.drift).decode() for difference in differences],
+        "facts": [difference.drift.facts for difference in differences],
+        "state": [difference.state for difference in differences],
+        "found_at": [difference.found_at for difference in differences],
+        "is_approved": [difference.is_approved for difference in differences],
+        "run": [difference.run for difference in differences],
+        "refusal": [difference.refusal for difference in differences],
+    }
+    await connection.execute(_UPSERT, {"vpd": vpd} | columns)
+
+
+async def delete(connection: AsyncConnection, vpd: str, differences: Sequence[Difference]) -> None:
+    """Delete differences."""
+    if differences:
+        people = [difference.drift.person_id for difference in differences]
+        ids = [difference.drift.id for difference in differences]
+        await connection.execute(_DELETE, {"vpd": vpd, "people": people, "ids": ids})
+
+
+async def has_any(connection: AsyncConnection, vpd: str) -> bool:
+    """Return whether a trust has any difference, in whatever state."""
+    query = text("SELECT EXISTS (SELECT FROM outbound.differences WHERE vpd = :vpd)")
+    return bool(await connection.scalar(query, {"vpd": vpd}))
+
+
+async def load_repairs(
+    connection: AsyncConnection, vpd: str, run: int, codes: Iterable[DifferenceCode], after: Drift | None, limit: int
+) -> list[Difference]:
+    """Return the next page of differences that this run should act on. A refused repair is tried once per run."""
+    cursor = {"person_id": after.person_id if after else "", "id": after.id if after else ""}
+    params = {"vpd": vpd, "run": run, "codes": [code.value for code in codes], "limit": limit} | cursor
+    return [_to_difference(row) for row in await connection.execute(_REPAIRS, params)]
+
+
+async def load_unapproved(connection: AsyncConnection, vpd: str) -> list[Difference]:
+    """Return the repairs that have not been admitted."""
+    return [_to_difference(row) for row in await connection.execute(_UNAPPROVED, {"vpd": vpd})]
+
+
+async def load_purged(connection: AsyncConnection, vpd: str) -> list[Difference]:
+    """Return the purged training on which no operator has decided."""
+    return [_to_difference(row) for row in await connection.execute(_PURGED, {"vpd": vpd, "codes": PURGE_CODES})]
+
+
+async def approve_follow_ups(connection: AsyncConnection, vpd: str, run: int) -> None:
+    """Admit what a run has found in the accounts that it brought back. That shows only once the account is there."""
+    await connection.execute(_APPROVE_FOLLOW_UPS, {"vpd": vpd, "run": run})
+
+
+async def order_repairs(connection: AsyncConnection, vpd: str, ids: Sequence[str]) -> None:
+    """Have differences repaired, even if they had been accepted."""
+    await connection.execute(_ORDER_REPAIRS, {"vpd": vpd, "ids": ids})
+
+
+async def hold_repairs(connection: AsyncConnection, vpd: str, ids: Sequence[str]) -> None:
+    """Mark repairs as waiting for approval."""
+    await connection.execute(_HOLD_REPAIRS, {"vpd": vpd, "ids": ids})
+
+
+async def accept(connection: AsyncConnection, vpd: str, entries: Sequence[tuple[str, str, str]]) -> None:
+    """Accept entries, each a person ID, an ID and its facts."""
+    if entries:
+        columns = dict(zip(("person_id", "id", "facts"), map(list, zip(*entries, strict=True)), strict=True))
+        await connection.execute(_ACCEPT, {"vpd": vpd} | columns)
+
+
+async def list_checks(connection: AsyncConnection, vpd: str) -> set[str]:
+    """Return the comparisons that have run for a trust before, as ``Drift.check`` names them."""
+    query = select(COUNTERS.c.name).where(COUNTERS.c.vpd == vpd, COUNTERS.c.name.startswith(_CHECKED))
+    return {name.removeprefix(_CHECKED) for name in await connection.scalars(query)}
+
+
+async def add_checks(connection: AsyncConnection, vpd: str, checks: Iterable[str]) -> None:
+    """Record that comparisons have run."""
+    for check in checks:
+        await counter_store.set_counter(connection, vpd, _CHECKED + check, 1)
+
+
+async def count(connection: AsyncConnection, vpd: str, run: int) -> tuple[dict[str, int], dict[str, int]]:
+    """Count differences by state, and repairs by code. Repairs that other runs have started are omitted."""
+    states: dict[str, int] = {}
+    codes: dict[str, int] = {}
+    for row in await connection.execute(_COUNT, {"vpd": vpd, "run": run}):
+        states[row.state] = states.get(row.state, 0) + row.number
+        if row.state in ("found", "held", "queued", "repaired"):
+            codes[row.code] = codes.get(row.code, 0) + row.number
+    return states, codes
+
+
+def _to_difference(row: Row[*tuple[Any, ...]]) -> Difference:
+    change = msgspec.convert(row.change, Drift)
+    return Difference(change, row.state, row.found_at, row.is_approved, row.run, row.refusal)
+
+
+_SELECT: Final = "SELECT id, change, state, found_at, is_approved, run, refusal FROM outbound.differences d"
+
+_LOCK: Final = text(
+    f"{_SELECT} WHERE vpd = :vpd AND person_id = ANY(CAST(:people AS text[])) ORDER BY person_id, id FOR UPDATE"
+)
+
+_UPSERT: Final = build_bulk_insert(
+    DIFFERENCES,
+    ("person_id", "id", "code", "change", "facts", "state", "found_at", "is_approved", "run", "refusal"),
+    scalars=("vpd",),
+    on_conflict="update",
+    sort=True,
+)
+
+_DELETE: Final = text(
+    "DELETE FROM outbound.differences "
+    "WHERE vpd = :vpd AND person_id = ANY(CAST(:people AS text[])) AND id = ANY(CAST(:ids AS text[]))"
+)
+
+_IS_UNACCEPTED: Final = """NOT EXISTS (SELECT FROM outbound.accepted_differences x
+    WHERE (x.vpd, x.person_id, x.id, x.facts) = (d.vpd, d.person_id, d.id, d.facts))"""
+_REPAIRS: Final = text(f"""
+{_SELECT} WHERE vpd = :vpd AND (person_id, id) > (:person_id, :id) AND code = ANY(CAST(:codes AS text[]))
+    AND (state = 'found' AND is_approved OR state IN ('noted', 'undoing')
+        OR state = 'refused' AND run <> :run AND {_IS_UNACCEPTED})
+ORDER BY person_id, id LIMIT :limit
+""")
+
+_COUNT: Final = text(
+    "SELECT state, code, count(*) AS number FROM outbound.differences "
+    "WHERE vpd = :vpd AND (state NOT IN ('queued', 'repaired') OR run = :run) GROUP BY 1, 2 ORDER BY 2"
+)
+_CHECKED: Final = "checked "
+_UNAPPROVED: Final = text(f"{_SELECT} WHERE vpd = :vpd AND state IN ('found', 'held') AND NOT is_approved ORDER BY id")
+_PURGED: Final = text(f"""
+{_SELECT} WHERE vpd = :vpd AND state = 'conflict' AND code = ANY(CAST(:codes AS text[])) AND {_IS_UNACCEPTED}
+""")
+_APPROVE_FOLLOW_UPS: Final = text("""
+UPDATE outbound.differences SET is_approved = true WHERE vpd = :vpd AND state = 'found' AND person_id IN (
+    SELECT person_id FROM outbound.differences
+    WHERE vpd = :vpd AND run = :run AND code IN ('account-missing', 'idnumber-changed'))
+""")
+_THESE: Final = "vpd = :vpd AND id = ANY(CAST(:ids AS text[]))"
+_ORDER_REPAIRS: Final = text(f"""
+WITH unaccepted AS (DELETE FROM outbound.accepted_differences WHERE {_THESE})
+UPDATE outbound.differences SET state = 'found', is_approved = true, refusal = '' WHERE {_THESE}
+""")
+_HOLD_REPAIRS: Final = text(f"UPDATE outbound.differences SET state = 'held' WHERE {_THESE} AND state = 'found'")
+_ACCEPT: Final = build_bulk_insert(
+    ACCEPTED_DIFFERENCES, ("person_id", "id", "facts"), scalars=("vpd",), on_conflict="update"
+)

@@ -1,0 +1,85 @@
+"""Records what the LMS held before the bridge wrote to it. The first record of each value is the one that stays.
+
+A record is stored before its write is sent, so a crash can leave one too many but never one too few.
+"""
+
+from collections import defaultdict
+from collections.abc import Collection, Sequence
+from typing import Final
+
+import msgspec
+from sqlalchemy import text
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.outbound.model.changes import EarlierValue, ReplacedBy
+from services.outbound.store.schema import EARLIER_VALUES
+from shared.contracts.reconciliation import OverwriteQuery
+from shared.db.bulk import build_bulk_insert
+
+
+async def record(connection: AsyncConnection, vpd: str, cause: ReplacedBy, values: Sequence[EarlierValue]) -> None:
+    """Store the values that have no record yet."""
+    if values:
+        ordered = sorted(values, key=lambda value: (value.person_id, value.kind, value.key))
+        columns = {name: [getattr(value, name) for value in ordered] for name in ("person_id", "kind", "key")}
+        encoded = [msgspec.json.encode(value).decode() for value in ordered]
+        await connection.execute(_INSERT, {"vpd": vpd, "cause": cause, "value": encoded} | columns)
+
+
+async def load(
+    connection: AsyncConnection, vpd: str, cause: ReplacedBy, people: Collection[str]
+) -> defaultdict[str, list[EarlierValue]]:
+    """Return these people's records."""
+    values = defaultdict(list)
+    for row in await connection.execute(_LOAD, {"vpd": vpd, "cause": cause, "people": sorted(people)}):
+        values[row.person_id].append(msgspec.convert(row.value, EarlierValue))
+    return values
+
+
+async def list_overwritten(connection: AsyncConnection, vpd: str, query: OverwriteQuery) -> list[EarlierValue]:
+    """Return a page of the values that repairs have overwritten, in order of person."""
+    person_id, _, key = query.after.rpartition("/")
+    params = {
+        "vpd": vpd,
+        "person_id": person_id,
+        "key": key,
+        "only": query.only,
+        "day": str(query.day or ""),
+        "limit": query.limit,
+    }
+    return [msgspec.convert(value, EarlierValue) for value in await connection.scalars(_OVERWRITTEN, params)]
+
+
+async def list_people(connection: AsyncConnection, vpd: str, cause: ReplacedBy, limit: int) -> list[str]:
+    """Return the first people who have records, in order of ID."""
+    return list(await connection.scalars(_PEOPLE, {"vpd": vpd, "cause": cause, "limit": limit}))
+
+
+async def delete(connection: AsyncConnection, vpd: str, causes: Sequence[ReplacedBy], people: Collection[str]) -> None:
+    """Delete these people's records."""
+    await connection.execute(_DELETE, {"vpd": vpd, "causes": list(causes), "people": sorted(people)})
+
+
+_INSERT: Final = build_bulk_insert(
+    EARLIER_VALUES, ("person_id", "kind", "key", "value"), scalars=("vpd", "cause"), on_conflict="ignore"
+)
+
+_LOAD: Final = text(
+    "SELECT person_id, value FROM outbound.earlier_values WHERE vpd = :vpd AND cause = :cause "
+    "AND person_id = ANY(CAST(:people AS text[])) ORDER BY person_id, kind, key"
+)
+
+_PEOPLE: Final = text(
+    "SELECT DISTINCT person_id FROM outbound.earlier_values WHERE vpd = :vpd AND cause = :cause "
+    "ORDER BY person_id LIMIT :limit"
+)
+
+_DELETE: Final = text(
+    "DELETE FROM outbound.earlier_values WHERE vpd = :vpd AND cause = ANY(CAST(:causes AS text[])) "
+    "AND person_id = ANY(CAST(:people AS text[]))"
+)
+_OVERWRITTEN: Final = text("""
+SELECT value FROM outbound.earlier_values WHERE vpd = :vpd AND cause = 'repair'
+    AND (person_id, key) > (:person_id, :key) AND :only IN ('', person_id, key)
+    AND :day IN ('', value->>'overwritten_on') ORDER BY person_id, key LIMIT :limit
+""")

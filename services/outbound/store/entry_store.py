@@ -1,0 +1,221 @@
+"""The one list of accounts and training that need attention, and an operator's decisions about it.
+
+It joins four sources: differences that a check could not settle, copies that stayed in the LMS after ESR corrected or
+removed them, conflicts that ``competency`` found, and echoes that an upgrade marked. Only the first needs a driver that
+can read.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from datetime import date, datetime
+from typing import TYPE_CHECKING, Any, Final
+
+from sqlalchemy import Row, text
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.outbound.model.copies import Delivery
+from services.outbound.model.drift import DifferenceCode
+from services.outbound.store import decision_store, delivery_store, difference_store, run_store
+from services.outbound.store.conditions import IS_LIVE, UNWANTED_COPIES
+from services.outbound.store.decision_store import AuditedDecision
+from services.outbound.store.handover_store import IS_HANDED_OVER
+from services.outbound.store.schema import UNWANTED_IN_LMS
+from shared.common.json_types import Json
+from shared.errors import DecisionError
+from shared.events import ConflictCode
+
+if TYPE_CHECKING:  # slow to import, and the status of a folder does not need them
+    from shared.contracts.reconciliation import DifferenceDecision, DifferenceQuery
+
+
+EntryRow = Row[*tuple[Any, ...]]
+
+SUBJECT: Final = "differences"
+
+_ADVICE_BY_STATE: Final = {
+    "returned": "It came back after a repair, so another system may be changing it. Stop that, then repair it again.",
+    "refused": "The LMS rejected the repair. Fix the problem shown by the error code. It is tried again at each check.",
+    "found": "It will be repaired by the next reconciliation.",
+    "held": "The repair is waiting for approval.",
+    "queued": "The repair is queued.",
+    "watched": "It will be checked again, in case the LMS has not reported a change yet.",
+    "undoing": "The earlier value will be put back by the next reconciliation.",
+    "repaired": "",
+}
+
+_CONFLICT_ADVICE: Final = "Correct the record in ESR or in the LMS, or accept it."
+
+
+async def list_entries(connection: AsyncConnection, vpd: str, day: date, query: DifferenceQuery) -> list[Json]:
+    """Return a page of the entries in a view, in order of person and ID."""
+    person_id, _, entry_id = query.after.rpartition("/")
+    params = {"vpds": [vpd], "day": day, "view": query.view, "code": query.code, "limit": query.limit}
+    rows = await connection.execute(_PAGE, params | {"person_id": person_id, "id": entry_id})
+    entries = [_describe(row) for row in rows]
+    if not entries:
+        _check_code(query.code)
+    return entries
+
+
+async def count_entries(connection: AsyncConnection, vpds: Sequence[str], day: date) -> Sequence[EntryRow]:
+    """Count the entries that need attention, as rows of ``vpd``, ``code`` and ``number``."""
+    return (await connection.execute(text(COUNT_QUERY), {"vpds": list(vpds), "day": day})).all()
+
+
+async def decide(connection: AsyncConnection, vpd: str, now: datetime, decision: DifferenceDecision) -> Json:
+    """Accept or repair one entry, or all with a code. Raises DecisionError."""
+    params = {"vpds": [vpd], "day": now.date(), "id": decision.id, "code": decision.code}
+    rows = (await connection.execute(_CHOSEN, params)).all()
+    if not rows:
+        _check_code(decision.code)
+        raise DecisionError("no difference that needs attention has this ID or code. Copy it from the list")
+    if decision.id and len(rows) > 1:
+        raise DecisionError("several differences have an ID that starts like this. Give more of it")
+    if len(rows) != decision.expected:
+        raise DecisionError(f"the number of differences is not {decision.expected}. Check them again before you decide")
+    if decision.decision == "accept":
+        await difference_store.accept(connection, vpd, [(row.person_id, row.id, row.facts) for row in rows])
+        run = None
+    else:
+        run = await _repair(connection, vpd, now, rows)
+    details = {"code": rows[0].code, "differences": len(rows), "id": rows[0].id if decision.id else ""}
+    subject = rows[0].person_id if decision.id else SUBJECT
+    audited = AuditedDecision(subject, decision.decision, decision.who, decision.why, details)
+    await decision_store.record_decision(connection, vpd, audited, now)
+    return {"decision": decision.decision, "differences": len(rows), "run": run}
+
+
+async def prune_acceptances(connection: AsyncConnection, vpd: str, day: date) -> None:
+    """Forget acceptances whose entry has gone or changed, so that the same difference is reported if it recurs."""
+    await connection.execute(_PRUNE, {"vpd": vpd, "vpds": [vpd], "day": day})
+
+
+def _check_code(code: str) -> None:
+    """Reject a misspelt code, because an empty list would read as all clear."""
+    known = sorted({*DifferenceCode, *ConflictCode})
+    if code and code not in known:
+        raise DecisionError(f"there is no such code. The codes are: {', '.join(known)}")
+
+
+async def _repair(connection: AsyncConnection, vpd: str, now: datetime, rows: Sequence[EntryRow]) -> int:
+    if not all(map(_can_repair, rows)):
+        raise DecisionError("the bridge cannot repair this difference. Follow its advice, or accept it")
+    kept = {(vpd, row.source_person_id, row.key): _withdraw_copies for row in rows if row.source == "delivery"}
+    await delivery_store.change_deliveries(connection, kept)
+    await difference_store.order_repairs(connection, vpd, [row.id for row in rows])
+    return await run_store.request(connection, vpd, now)
+
+
+def _withdraw_copies(delivery: Delivery) -> Delivery:
+    if delivery.state != "withdrawn":  # ESR has sent it again in the meantime
+        return delivery
+    retired = delivery.retired | delivery.written
+    return replace(delivery, state="withdrawing", ended="withdrawn", retired=retired, withdrawals=delivery.written)
+
+
+def _can_repair(row: EntryRow) -> bool:
+    if row.source == "check":
+        return row.state in ("conflict", "returned", "refused")
+    return bool(row.code == DifferenceCode.COPY_KEPT)
+
+
+def _describe(row: EntryRow) -> Json:
+    if row.source == "competency":
+        meaning, advice = row.message, _CONFLICT_ADVICE
+    else:
+        code = DifferenceCode(row.code)
+        meaning, advice = code.meaning, _ADVICE_BY_STATE.get(row.state, code.advice)
+    names = ("id", "person_id", "code", "state", "kind", "reference", "completed_on", "lms_completed_on", "refusal")
+    return {name: getattr(row, name) for name in names} | {
+        "name": row.name or "",
+        "meaning": meaning,
+        "advice": advice,
+        "can_repair": _can_repair(row),
+        "cursor": f"{row.person_id}/{row.id}",
+    }
+
+
+_OF_TRUSTS: Final = "= ANY(CAST(:vpds AS text[]))"
+
+_FROM_CHECKS: Final = f"""
+SELECT vpd, 'check' AS source, id, facts, person_id, code, state, change->>'kind' AS kind,
+    change->>'reference' AS reference, change->>'completed_on' AS completed_on,
+    change->>'lms_completed_on' AS lms_completed_on, refusal, '' AS message,
+    change->>'source_person_id' AS source_person_id, change->>'source_key' AS key
+FROM outbound.differences WHERE vpd {_OF_TRUSTS} AND state NOT IN ('noted', 'ignored')
+"""
+
+_FROM_DELIVERIES: Final = f"""
+SELECT d.vpd, 'delivery', left(md5(concat_ws('/', d.person_id, d.key, c.certification, c.completed_on)), 16),
+    d.state, d.person_id, CASE WHEN d.state = 'withdrawn' THEN '{DifferenceCode.COPY_KEPT}'
+        ELSE '{DifferenceCode.COPY_NOT_WITHDRAWN}' END,
+    'conflict', CASE WHEN c.certification = '' THEN 'evidence' ELSE 'certification' END, r.reference, c.completed_on,
+    '', CASE WHEN d.state = 'withdrawn' THEN '' ELSE d.code END, '', d.person_id, d.key
+FROM (SELECT * FROM outbound.deliveries WHERE vpd {_OF_TRUSTS} AND {UNWANTED_IN_LMS}) d
+CROSS JOIN LATERAL jsonb_to_recordset({UNWANTED_COPIES}) AS c(certification text, completed_on text)
+CROSS JOIN LATERAL (SELECT COALESCE(NULLIF(c.certification, ''), d.key) AS reference) r
+WHERE COALESCE(CAST(NULLIF(d.content->>'expires_on', '') AS date) - CAST(d.content->>'achieved_on' AS date)
+        + CAST(NULLIF(c.completed_on, '') AS date) >= :day, true)
+    AND NOT {IS_HANDED_OVER}
+    AND NOT EXISTS (SELECT FROM outbound.deliveries n WHERE n.vpd = d.vpd AND n.person_id = d.person_id
+        AND {IS_LIVE.format(row="n")} AND n.kind = 'certification' AND n.content->>'certification' = c.certification
+        AND n.content->>'achieved_on' >= c.completed_on)
+    AND NOT EXISTS (SELECT FROM outbound.training_history h, jsonb_array_elements(h.completions) own
+        WHERE h.vpd = d.vpd AND h.person_id = d.person_id AND own->>'certification' = c.certification
+        AND own->>'completed_on' >= c.completed_on)
+    AND NOT EXISTS (SELECT FROM outbound.differences g WHERE (g.vpd, g.person_id) = (d.vpd, d.person_id)
+        AND g.code = '{DifferenceCode.COPY_GONE}' AND g.change->>'reference' = r.reference
+        AND g.change->>'completed_on' = c.completed_on)
+"""
+"""Copies that stayed, unless they have expired, are outdated or still wanted, or were seen to be gone.
+
+A copy is taken to be valid for as long as the delivery's latest content.
+"""
+
+_FROM_COMPETENCY: Final = f"""
+SELECT h.vpd, 'competency', left(md5(concat_ws('/', h.person_id, c->>'code', c->>'key')), 16), md5(CAST(c AS text)),
+    h.person_id, c->>'code', 'conflict', 'certification',
+    COALESCE(NULLIF(c->>'certification', ''), c->>'competence_id'), c->>'achieved_on', '', '', c->>'message', '', ''
+FROM outbound.training_history h, jsonb_array_elements(h.conflicts) c WHERE h.vpd {_OF_TRUSTS} AND h.conflicts <> '[]'
+"""
+
+_FROM_UPGRADE: Final = f"""
+SELECT s.vpd, 'upgrade', left(md5(concat_ws('/', s.person_id, 'echo', s.key)), 16), '', s.person_id,
+    '{DifferenceCode.ECHOED_TO_ESR}', 'conflict', 'certification', c.certification, s.achieved_on, '', '', '', '', ''
+FROM outbound.suspected_echoes s CROSS JOIN LATERAL (
+    SELECT content->>'certification' AS certification FROM outbound.completions
+    WHERE (vpd, person_id, key) = (s.vpd, s.person_id, s.key) AND NOT withdrawn AND NOT barred
+        AND content->>'achieved_on' = s.achieved_on LIMIT 1
+) c WHERE s.vpd {_OF_TRUSTS}
+"""
+
+_ENTRIES: Final = f"""WITH entries AS (
+    SELECT e.*, CASE WHEN e.state NOT IN ('conflict', 'returned', 'refused') THEN 'repairs'
+        WHEN x.id IS NULL THEN 'attention' ELSE 'accepted' END AS view
+    FROM ({_FROM_CHECKS} UNION ALL {_FROM_DELIVERIES} UNION ALL {_FROM_COMPETENCY} UNION ALL {_FROM_UPGRADE}) e
+    LEFT JOIN outbound.accepted_differences x ON (x.vpd, x.id, x.facts) = (e.vpd, e.id, e.facts)
+)"""
+
+_PAGE: Final = text(f"""{_ENTRIES}
+SELECT e.*, (SELECT d.content->>'competence_name' FROM outbound.deliveries d
+    WHERE (d.vpd, d.person_id, d.key) = (e.vpd, e.source_person_id, e.key)) AS name
+FROM entries e WHERE view = :view AND :code IN ('', code) AND (person_id, id) > (:person_id, :id)
+ORDER BY person_id, id LIMIT :limit
+""")
+
+COUNT_QUERY: Final = f"""{_ENTRIES}
+SELECT vpd, code, count(*) AS number FROM entries WHERE view = 'attention'
+    AND state IN ('conflict', 'returned', 'refused') GROUP BY 1, 2 ORDER BY 1, 2
+"""
+
+_CHOSEN: Final = text(f"""{_ENTRIES}
+SELECT DISTINCT ON (id) * FROM entries
+WHERE :id <> '' AND starts_with(id, :id) AND view <> 'repairs' OR code = :code AND view = 'attention' ORDER BY id
+""")
+
+_PRUNE: Final = text(f"""{_ENTRIES}
+DELETE FROM outbound.accepted_differences WHERE vpd = :vpd
+    AND id NOT IN (SELECT id FROM entries WHERE view = 'accepted')
+""")

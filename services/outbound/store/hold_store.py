@@ -1,0 +1,121 @@
+"""Stores held changes, the lists that were shown, and the day's count towards each limit."""
+
+from collections.abc import Collection, Sequence
+from datetime import date, datetime
+from typing import Final
+
+from sqlalchemy import ColumnElement, select, text
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.outbound.model.holds import HeldChange, Hold, HoldKind
+from services.outbound.store import counter_store
+from services.outbound.store.conditions import IS_WAITING
+from services.outbound.store.schema import GUARDS, HELD_CHANGES, HOLD_LISTS
+from shared.db.bulk import build_bulk_insert
+from shared.db.conditions import one_of
+from shared.db.locks import lock_for_transaction, make_outbound_key
+
+_COLUMNS: Final = ("key", "person_id", "fingerprint", "subject", "before", "after", "state", "since")
+
+
+async def lock_changes(connection: AsyncConnection, vpd: str, kind: HoldKind) -> dict[str, HeldChange]:
+    """Serialise the work on one kind until the transaction ends, and return its stored changes by key."""
+    await lock_for_transaction(connection, make_outbound_key(f"hold {kind}", vpd))
+    query = select(*(HELD_CHANGES.c[name] for name in _COLUMNS)).where(_is_of_kind(vpd, kind))
+    return {row.key: HeldChange(*row) for row in await connection.execute(query)}
+
+
+async def save_changes(
+    connection: AsyncConnection, vpd: str, kind: HoldKind, changes: Sequence[HeldChange], gone: Collection[str] = ()
+) -> None:
+    """Store changes, and delete those with a key in ``gone``."""
+    if gone:
+        await connection.execute(HELD_CHANGES.delete().where(_is_of_kind(vpd, kind), one_of(HELD_CHANGES.c.key, gone)))
+    if changes:
+        columns = {name: [getattr(change, name) for change in changes] for name in _COLUMNS}
+        await connection.execute(_UPSERT, {"vpd": vpd, "kind": kind.value} | columns)
+
+
+async def list_kinds(connection: AsyncConnection, vpd: str) -> list[HoldKind]:
+    """Return the kinds of which a trust has any stored change."""
+    query = select(HELD_CHANGES.c.kind).distinct().where(HELD_CHANGES.c.vpd == vpd)
+    return sorted(map(HoldKind, await connection.scalars(query)))
+
+
+async def list_waiting_keys(connection: AsyncConnection, vpd: str) -> set[str]:
+    """Return the keys of the suspensions and withdrawals that are on hold."""
+    kinds = (HoldKind.SUSPENSIONS, HoldKind.LMS_WITHDRAWALS, HoldKind.ESR_WITHDRAWALS)
+    query = select(HELD_CHANGES.c.key).where(
+        HELD_CHANGES.c.vpd == vpd, HELD_CHANGES.c.kind.in_(kinds), text(IS_WAITING)
+    )
+    return set(await connection.scalars(query))
+
+
+async def count_admitted(connection: AsyncConnection, vpd: str, kind: HoldKind, day: date, more: int = 0) -> int:
+    """Return how many changes have gone ahead without approval on a day, after adding ``more``."""
+    name = kind.replace("-", "_")
+    is_same_day = await counter_store.get_counter(connection, vpd, f"{name}_day") == day.toordinal()
+    count = more + (await counter_store.get_counter(connection, vpd, name) if is_same_day else 0)
+    if more:
+        await counter_store.set_counter(connection, vpd, f"{name}_day", day.toordinal())
+        await counter_store.set_counter(connection, vpd, name, count)
+    return count
+
+
+async def save_list(connection: AsyncConnection, vpd: str, hold: Hold, *, is_shown: bool) -> None:
+    """Remember which changes a hold has under its present checksum."""
+    if hold.changes:
+        params = {"vpd": vpd, "hold": hold.id, "checksum": hold.checksum, "is_shown": is_shown}
+        await connection.execute(_SAVE_LIST, params | {"digests": [change.digest for change in hold.changes]})
+
+
+async def load_list(connection: AsyncConnection, vpd: str, hold_id: str, checksum: str, count: int = 0) -> set[str]:
+    """Return the digests of the list with this checksum, or of the one that an operator saw with this count.
+
+    That is the last one shown. If none was shown, the count came from a report, so it is the first.
+    """
+    params = {"vpd": vpd, "hold": hold_id, "checksum": checksum, "count": count}
+    return set(await connection.scalar(_LOAD_LIST, params) or ())
+
+
+async def close_lists(connection: AsyncConnection, vpd: str, hold_id: str) -> None:
+    """Record a decision, after which a count no longer refers to the earlier lists."""
+    lists = HOLD_LISTS.c
+    await connection.execute(HOLD_LISTS.update().where(lists.vpd == vpd, lists.hold == hold_id).values(is_decided=True))
+
+
+async def record_guard_day(connection: AsyncConnection, vpd: str, now: datetime, waiting: int, accounts: int) -> bool:
+    """Record that suspensions are on hold today, and return whether that is the first time."""
+    params = {"vpd": vpd, "day": now.date(), "now": now, "waiting": waiting, "accounts": accounts}
+    return bool(await connection.scalar(_RECORD_DAY, params))
+
+
+async def close_guard_days(connection: AsyncConnection, vpd: str, now: datetime) -> None:
+    """Record that held suspensions were approved."""
+    query = GUARDS.update().where(GUARDS.c.vpd == vpd, GUARDS.c.released_at.is_(None))
+    await connection.execute(query.values(released_at=now))
+
+
+def _is_of_kind(vpd: str, kind: HoldKind) -> ColumnElement[bool]:
+    return (HELD_CHANGES.c.vpd == vpd) & (HELD_CHANGES.c.kind == kind.value)
+
+
+_UPSERT: Final = build_bulk_insert(HELD_CHANGES, _COLUMNS, scalars=("vpd", "kind"), on_conflict="update", sort=True)
+_SAVE_LIST: Final = text("""
+WITH old AS (DELETE FROM outbound.hold_lists WHERE vpd = :vpd AND hold = :hold AND checksum <> :checksum
+    AND COALESCE(shown_at, created_at) < now() - interval '30 days')
+INSERT INTO outbound.hold_lists AS held (vpd, hold, checksum, digests, created_at, shown_at)
+VALUES (:vpd, :hold, :checksum, :digests, clock_timestamp(), CASE WHEN :is_shown THEN clock_timestamp() END)
+ON CONFLICT (vpd, hold, checksum) DO UPDATE SET shown_at = COALESCE(excluded.shown_at, held.shown_at),
+    is_decided = false
+""")
+_LOAD_LIST: Final = text("""
+SELECT digests FROM outbound.hold_lists WHERE vpd = :vpd AND hold = :hold
+    AND (checksum = :checksum OR cardinality(digests) = :count AND NOT is_decided)
+ORDER BY shown_at DESC NULLS LAST, created_at LIMIT 1
+""")
+_RECORD_DAY: Final = text("""
+INSERT INTO outbound.guards (vpd, day, suspensions, accounts, held_at) VALUES (:vpd, :day, :waiting, :accounts, :now)
+ON CONFLICT (vpd, day) DO UPDATE SET suspensions = :waiting, accounts = :accounts, released_at = NULL
+RETURNING xmax = 0
+""")

@@ -1,0 +1,253 @@
+"""Queries for hierarchy items and job assignments that differ from their desired state."""
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import replace
+from typing import Any, Final
+
+import msgspec
+from sqlalchemy import Row, text
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.outbound.model.jobs import (
+    HierarchyRow,
+    JobHolder,
+    JobReferences,
+    JobsResult,
+    JobsRow,
+    ManagerJobs,
+    UnverifiedJob,
+)
+from services.outbound.model.keys import make_idnumber
+from services.outbound.rules.ownership import list_lms_owned
+from services.outbound.store import account_store
+from services.outbound.store.account_store import Transition
+from services.outbound.store.conditions import (
+    ACCOUNT_BARRIER,
+    FILE_BARRIER,
+    build_trust_condition,
+    build_write_condition,
+)
+from shared.config import TrustConfig
+from shared.events import HierarchyChanged, Person
+from shared.lms.writer_port import Account, HierarchyItem, JobAssignment
+
+
+async def load_pending_items(connection: AsyncConnection, trust: TrustConfig) -> list[HierarchyRow]:
+    """Return hierarchy items that may be out of date, organisations first."""
+    return [_to_hierarchy_row(row) for row in await connection.execute(_ITEMS, _build_params(trust))]
+
+
+async def find_existing_items(
+    connection: AsyncConnection, vpd: str, names: Collection[str], *, is_forecast: bool = False
+) -> set[str]:
+    """Return those of these items, each ``<kind>/<idnumber>``, that exist in ESR and in the LMS."""
+    keys = [name.partition(f"/{vpd}-") for name in sorted(names)]
+    params = {"vpd": vpd, "kind": [key[0] for key in keys], "key": [key[2] for key in keys], "is_forecast": is_forecast}
+    return set(await connection.scalars(_KNOWN_ITEMS, params)) if keys else set()
+
+
+async def load_references(
+    connection: AsyncConnection, vpd: str, jobs: Iterable[Mapping[str, JobAssignment]], *, is_forecast: bool = False
+) -> JobReferences:
+    """Return what these jobs can refer to now or, with ``is_forecast``, once the pending changes have been made.
+
+    Leavers cannot be managers, although their jobs stay in the LMS.
+    """
+    all_jobs = [job for own in jobs for job in own.values()]
+    names = {
+        f"{kind}/{key}" for job in all_jobs for kind in ("organisation", "position") if (key := getattr(job, kind))
+    }
+    people = sorted({job.manager.removeprefix(f"{vpd}-") for job in all_jobs if job.manager})
+    managers = {}
+    for row in (
+        await connection.execute(_MANAGERS, {"vpd": vpd, "people": people, "is_forecast": is_forecast})
+        if people
+        else ()
+    ):
+        desired = (make_idnumber(vpd, key) for key in row.assignments)
+        held = tuple(key for key in desired if key in row.jobs or row.is_forecast)
+        managers[make_idnumber(vpd, row.person_id)] = ManagerJobs(make_idnumber(vpd, row.holder_id), held)
+    return JobReferences(await find_existing_items(connection, vpd, names, is_forecast=is_forecast), managers)
+
+
+async def save_item_results(
+    connection: AsyncConnection, vpd: str, results: Sequence[tuple[HierarchyRow, HierarchyItem | None, str]]
+) -> None:
+    """Store each item's accepted state or refusal code, and requeue the jobs that depend on it."""
+    if not results:
+        return
+    ordered = sorted(results, key=lambda result: (result[0].event.kind, result[0].event.key))
+    await connection.execute(
+        _SAVE_ITEMS,
+        {
+            "vpd": vpd,
+            "kind": [row.event.kind for row, _, _ in ordered],
+            "key": [row.event.key for row, _, _ in ordered],
+            "revision": [row.event.revision for row, _, _ in ordered],
+            "seen": [msgspec.json.encode(item).decode() if item else None for _, item, _ in ordered],
+            "refused": [code for _, _, code in ordered],
+        },
+    )
+    prefix = len(vpd) + 1
+    await account_store.requeue_dependents(
+        connection, vpd, [f"{row.event.kind}/{vpd}-{row.event.key}" for row, _, _ in ordered]
+    )
+    accepted_keys = [
+        item.idnumber[prefix:] for _, item, _ in ordered if item is not None and item.kind == "organisation"
+    ]
+    ended_keys = [row.event.key for row, _, _ in ordered if not row.event.active]
+    if accepted_keys:
+        await connection.execute(_REQUEUE_CHILDREN, {"vpd": vpd, "keys": accepted_keys})
+    if ended_keys:
+        await connection.execute(_REQUEUE_ORPHANS, {"vpd": vpd, "keys": ended_keys})
+
+
+async def load_pending_people(connection: AsyncConnection, trust: TrustConfig) -> list[JobsRow]:
+    """Return people with an account whose jobs may be out of date."""
+    return [_to_jobs_row(trust, row) for row in await connection.execute(_PEOPLE, _build_params(trust))]
+
+
+async def load_people(connection: AsyncConnection, trust: TrustConfig, people: Sequence[str]) -> list[JobsRow]:
+    """Return these people's jobs, whether or not they have an account."""
+    rows = await connection.execute(_BY_PERSON, {"vpd": trust.vpd, "people": people})
+    return [_to_jobs_row(trust, row) for row in rows]
+
+
+async def load_all_items(connection: AsyncConnection, vpd: str) -> list[HierarchyRow]:
+    """Return all of a trust's hierarchy items."""
+    return [_to_hierarchy_row(row) for row in await connection.execute(_ALL_ITEMS, {"vpd": vpd})]
+
+
+def _build_params(trust: TrustConfig) -> dict[str, object]:
+    return {"vpd": trust.vpd, "rows": trust.lms.rows, "is_planning": trust.is_planning}
+
+
+def _to_hierarchy_row(row: Row[Any]) -> HierarchyRow:
+    seen = msgspec.convert(row.seen, HierarchyItem | None)
+    return HierarchyRow(msgspec.convert(row.said, HierarchyChanged), seen, row.refused)
+
+
+def _to_jobs_row(trust: TrustConfig, row: Row[Any]) -> JobsRow:
+    account, is_linked = msgspec.convert(row.seen, Account | None), row.matched == "linked"
+    return JobsRow(
+        row.person_id,
+        row.revision,
+        row.file_no,
+        msgspec.convert(row.person, Person),
+        account is not None and account.suspended,
+        {
+            key: msgspec.convert(job, UnverifiedJob if "is_unverified" in job else JobAssignment)
+            for key, job in row.jobs.items()
+        },
+        row.jobs_refused,
+        is_linked,
+        "jobs" in list_lms_owned(trust, account, is_linked=is_linked),
+        row.has_been_grouped,
+    )
+
+
+async def find_other_holders(connection: AsyncConnection, vpd: str, jobs: Mapping[str, str]) -> list[JobHolder]:
+    """Return the jobs (given as person ID by idnumber) that the LMS holds for someone else."""
+    prefix = len(vpd) + 1
+    holders: list[JobHolder] = []
+    for row in await connection.execute(_HOLDERS, {"vpd": vpd, "jobs": sorted(jobs)}):
+        person = msgspec.convert(row.person, Person)
+        claimed = set() if person.same_as else {job.assignment_id for job in person.jobs}
+        for key, job in msgspec.convert(row.jobs, dict[str, JobAssignment]).items():
+            if jobs.get(key, row.person_id) != row.person_id:
+                holders.append(JobHolder(row.person_id, job, row.file_no if key[prefix:] in claimed else None))
+    return holders
+
+
+async def save_job_results(connection: AsyncConnection, vpd: str, results: Sequence[JobsResult]) -> None:
+    """Store people's jobs as accepted, and requeue the people they manage if any changed."""
+    await account_store.apply(
+        connection, vpd, Transition.SAVE_JOBS, {item.person_id: replace(item, moved=()) for item in results}
+    )
+    moved = {name for result in results for job in result.moved for name in (job.idnumber, f"manager/{job.account}")}
+    if managers := [result.person_id for result in results if result.moved]:
+        moved.update(await connection.scalars(_OTHER_MANAGER_NAMES, {"vpd": vpd, "person_id": managers}))
+    await account_store.requeue_dependents(connection, vpd, sorted(moved))
+
+
+_ITEMS: Final = text(
+    "SELECT h.said, h.seen, h.refused FROM outbound.hierarchy h "
+    f"WHERE h.vpd = :vpd AND h.dirty AND {FILE_BARRIER.format(row='h')} "
+    f"AND {build_trust_condition('accounts', ':vpd')} "
+    "ORDER BY h.kind, h.key LIMIT :rows"
+)
+
+
+_REQUEUE_ORPHANS: Final = text(
+    "UPDATE outbound.hierarchy h SET dirty = true WHERE h.vpd = :vpd AND h.kind = 'organisation' "
+    "AND h.said->>'parent' = ANY(CAST(:keys AS text[])) AND h.seen->>'parent' <> ''"
+)
+
+_SAVE_ITEMS: Final = text(
+    "UPDATE outbound.hierarchy h SET seen = COALESCE(CAST(t.seen AS jsonb), h.seen), "
+    "refused = CASE WHEN h.revision = t.revision THEN t.refused ELSE h.refused END, "
+    "dirty = h.dirty AND h.revision <> t.revision "
+    "FROM unnest(CAST(:kind AS text[]), CAST(:key AS text[]), CAST(:revision AS bigint[]), CAST(:seen AS text[]), "
+    "CAST(:refused AS text[])) AS t(kind, key, revision, seen, refused) "
+    "WHERE h.vpd = :vpd AND (h.kind, h.key) = (t.kind, t.key)"
+)
+
+_REQUEUE_CHILDREN: Final = text(
+    "UPDATE outbound.hierarchy h SET dirty = true WHERE h.vpd = :vpd AND h.kind = 'organisation' "
+    "AND h.said->>'parent' = ANY(CAST(:keys AS text[])) AND h.seen->>'parent' = ''"
+)
+
+_SELECT_PEOPLE: Final = (
+    "SELECT a.person_id, a.revision, a.file_no, a.person, a.seen, a.matched, a.jobs, a.jobs_refused, "
+    "a.own_person IS NOT NULL AS has_been_grouped FROM outbound.accounts a WHERE a.vpd = :vpd"
+)
+
+_PEOPLE: Final = text(
+    f"{_SELECT_PEOPLE} AND a.jobs_dirty AND a.seen IS NOT NULL AND {ACCOUNT_BARRIER} "
+    f"AND {build_write_condition('accounts', 'a')} ORDER BY a.person_id LIMIT :rows"
+)
+
+_BY_PERSON: Final = text(f"{_SELECT_PEOPLE} AND a.person_id = ANY(CAST(:people AS text[])) ORDER BY a.person_id")
+
+_ALL_ITEMS: Final = text("SELECT said, seen, refused FROM outbound.hierarchy WHERE vpd = :vpd ORDER BY kind, key")
+
+
+_OTHER_MANAGER_NAMES: Final = text(
+    "SELECT 'manager/' || unnest(related) FROM outbound.accounts "
+    "WHERE vpd = :vpd AND person_id = ANY(CAST(:person_id AS text[]))"
+)
+
+_HOLDERS: Final = text(
+    "SELECT a.person_id, a.file_no, a.person, a.jobs FROM outbound.accounts a "
+    "WHERE a.vpd = :vpd AND a.jobs ?| CAST(:jobs AS text[])"
+)
+
+
+_KNOWN_ITEMS: Final = text("""
+SELECT h.kind || '/' || h.vpd || '-' || h.key FROM outbound.hierarchy h
+JOIN unnest(CAST(:kind AS text[]), CAST(:key AS text[])) AS t(kind, key) USING (kind, key)
+WHERE h.vpd = :vpd AND (h.seen IS NOT NULL OR :is_forecast AND h.dirty AND h.said->>'name' <> '')
+    AND COALESCE(CAST(h.said->>'active' AS boolean), true)
+""")
+_MANAGERS: Final = text("""
+SELECT m.person_id, a.person_id AS holder_id, ARRAY(SELECT jsonb_object_keys(a.jobs)) AS jobs,
+    ARRAY(SELECT job->>'assignment_id' FROM jsonb_array_elements(a.person->'jobs') job) AS assignments,
+    :is_forecast AND a.jobs_dirty AS is_forecast
+FROM outbound.accounts m CROSS JOIN LATERAL (SELECT * FROM outbound.accounts a WHERE a.vpd = m.vpd
+    AND a.person_id = COALESCE(NULLIF(m.person->>'same_as', ''), m.person_id) LIMIT 1) a
+WHERE m.vpd = :vpd AND m.person_id = ANY(CAST(:people AS text[])) AND a.person->>'state' = 'employee'
+    AND (NOT CAST(a.seen->>'suspended' AS boolean)
+        OR :is_forecast AND a.dirty AND a.matched IN ('new', 'own', 'linked'))
+""")
+
+
+async def resend_hierarchy(connection: AsyncConnection, vpd: str) -> None:
+    """Send all organisations and positions again."""
+    await connection.execute(_RESEND_HIERARCHY, {"vpd": vpd})
+
+
+_RESEND_HIERARCHY: Final = text("""
+UPDATE outbound.hierarchy SET dirty = true, seen = seen || '{"full_name": "", "parent": ""}'
+WHERE vpd = :vpd AND seen IS NOT NULL
+""")
+"""Without a name an item differs, and without a parent it is sent again once its parent has been."""

@@ -1,0 +1,199 @@
+"""Queries for account matches, and for the LMS accounts that matched nobody when the site was last listed."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+from datetime import datetime
+from typing import Any, Final
+
+import msgspec
+from sqlalchemy import select, text
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.outbound.model.matches import StoredMatch
+from services.outbound.store import account_store
+from services.outbound.store.account_store import Transition
+from services.outbound.store.desired_store import REDELIVER
+from services.outbound.store.schema import IS_QUESTION, MATCHES, UNMATCHED_ACCOUNTS
+from shared.db.bulk import build_bulk_insert
+from shared.identity import Evidence
+from shared.lms.writer_port import Candidate
+
+
+async def load_matches(connection: AsyncConnection, vpd: str, people: Sequence[str]) -> dict[str, StoredMatch]:
+    """Return the stored matches of these people."""
+    rows = await connection.execute(_BY_PERSON, {"vpd": vpd, "person_id": sorted(set(people))})
+    return {row.person_id: _row_to_match(row) for row in rows}
+
+
+async def list_by_state(connection: AsyncConnection, vpd: str, state: str, rows: int | None) -> list[StoredMatch]:
+    """Return the matches in a state, oldest first."""
+    return [
+        _row_to_match(row) for row in await connection.execute(_BY_STATE, {"vpd": vpd, "state": state, "rows": rows})
+    ]
+
+
+async def list_questions(connection: AsyncConnection, vpd: str, rows: int | None) -> list[StoredMatch]:
+    """Return the matches that wait for an operator, oldest first."""
+    return [_row_to_match(row) for row in await connection.execute(_QUESTIONS, {"vpd": vpd, "rows": rows})]
+
+
+async def list_asked(connection: AsyncConnection, vpd: str, reason: str) -> list[str]:
+    """Return the people who have an open question for one reason."""
+    query = select(MATCHES.c.person_id).where(
+        MATCHES.c.vpd == vpd, MATCHES.c.state == "asked", MATCHES.c.reason == reason
+    )
+    return list(await connection.scalars(query))
+
+
+async def load_claims(connection: AsyncConnection, vpd: str) -> dict[str, StoredMatch]:
+    """Return the matches that hold or exclude an account, without their candidates."""
+    return {row.person_id: _row_to_match(row) for row in await connection.execute(_CLAIMS, {"vpd": vpd})}
+
+
+async def find_owners(connection: AsyncConnection, vpd: str, lms_ids: Sequence[str]) -> dict[str, str]:
+    """Return a mapping of LMS ID to person ID for the accounts that are linked, or are to be linked next."""
+    if not any(lms_ids):
+        return {}
+    rows = await connection.execute(_OWNERS, {"vpd": vpd, "lms_id": sorted(set(lms_ids) - {""})})
+    return {row.lms_id: row.person_id for row in rows}
+
+
+async def save_matches(connection: AsyncConnection, vpd: str, matches: Sequence[StoredMatch], now: datetime) -> None:
+    """Store matches, replacing the people's earlier ones."""
+    if matches:
+        ordered = sorted(matches, key=lambda match: match.person_id)
+        values = {"vpd": vpd, "now": now, "matches": msgspec.json.encode(ordered).decode()}
+        await connection.execute(_UPSERT_MATCHES, values)
+
+
+async def requeue_account(connection: AsyncConnection, vpd: str, person_id: str, matched: str, *, reset: bool) -> None:
+    """Requeue a person's account. ``reset`` discards state that belonged to another person's account."""
+    transition = Transition.UNLINK if reset else Transition.REMATCH
+    await account_store.apply(connection, vpd, transition, [person_id], matched=matched)
+    if reset:
+        await connection.execute(REDELIVER, {"vpd": vpd, "person_id": person_id})
+
+
+async def finish_unlink(connection: AsyncConnection, vpd: str, stored_match: StoredMatch, now: datetime) -> None:
+    """Forget an account that has been given back. Then link the next account, or ask which is the person's."""
+    values = {"vpd": vpd, "person_id": stored_match.person_id, "now": now}
+    state = await connection.scalar(_FINISH_UNLINK, values)
+    if state is not None:
+        await requeue_account(connection, vpd, stored_match.person_id, "asked" if state == "asked" else "", reset=True)
+
+
+async def cancel_relink(connection: AsyncConnection, vpd: str, stored_match: StoredMatch, now: datetime) -> bool:
+    """Keep the person's present account. Returns False if an operator has decided something else meanwhile."""
+    values = {"vpd": vpd, "person_id": stored_match.person_id, "next_lms_id": stored_match.next_lms_id, "now": now}
+    values["evidence"] = msgspec.json.encode(stored_match.evidence).decode()
+    return (await connection.execute(_CANCEL_RELINK, values)).rowcount > 0
+
+
+def _row_to_match(row: Any) -> StoredMatch:  # noqa: ANN401 - a row
+    return StoredMatch(
+        person_id=row.person_id,
+        revision=row.revision,
+        state=row.state,
+        reason=row.reason,
+        candidates=tuple(msgspec.convert(row.candidates, list[Candidate])),
+        lms_id=row.lms_id,
+        idnumber_before=row.idnumber_before,
+        excluded=tuple(row.excluded),
+        next_lms_id=row.next_lms_id,
+        evidence=msgspec.convert(row.evidence, dict[str, Evidence]),
+    )
+
+
+_COLUMNS: Final = (
+    "person_id, revision, state, reason, candidates, lms_id, idnumber_before, excluded, next_lms_id, evidence"
+)
+
+_BY_PERSON: Final = text(
+    f"SELECT {_COLUMNS} FROM outbound.matches WHERE vpd = :vpd AND person_id = ANY(CAST(:person_id AS text[]))"
+)
+
+_BY_STATE: Final = text(
+    f"SELECT {_COLUMNS} FROM outbound.matches WHERE vpd = :vpd AND state = :state ORDER BY changed_at, person_id "
+    "LIMIT :rows"
+)
+
+_QUESTIONS: Final = text(
+    f"SELECT {_COLUMNS} FROM outbound.matches WHERE vpd = :vpd AND {IS_QUESTION} ORDER BY changed_at, person_id "
+    "LIMIT :rows"
+)
+
+_CLAIMS: Final = text(
+    "SELECT person_id, revision, state, reason, CAST('[]' AS jsonb) AS candidates, lms_id, idnumber_before, excluded, "
+    "next_lms_id, CAST('{}' AS jsonb) AS evidence FROM outbound.matches "
+    "WHERE vpd = :vpd AND (lms_id <> '' OR excluded <> '{}')"
+)
+
+
+_OWNERS: Final = text(
+    "SELECT lms_id, person_id FROM outbound.matches "
+    "WHERE vpd = :vpd AND lms_id <> '' AND lms_id = ANY(CAST(:lms_id AS text[])) UNION ALL "
+    "SELECT next_lms_id, person_id FROM outbound.matches "
+    "WHERE vpd = :vpd AND state = 'returning' AND next_lms_id = ANY(CAST(:lms_id AS text[]))"
+)
+
+_UPSERT_MATCHES: Final = text(f"""
+INSERT INTO outbound.matches (vpd, changed_at, {_COLUMNS})
+SELECT :vpd, :now, {_COLUMNS} FROM jsonb_populate_recordset(CAST(NULL AS outbound.matches), CAST(:matches AS jsonb))
+ON CONFLICT (vpd, person_id) DO UPDATE SET (changed_at, {_COLUMNS})
+    = (excluded.changed_at, {", ".join(f"excluded.{name}" for name in _COLUMNS.split(", "))})
+""")
+
+
+_CANCEL_RELINK: Final = text("""
+UPDATE outbound.matches SET state = CASE WHEN lms_id <> '' THEN 'linked' ELSE 'new' END, next_lms_id = '',
+    evidence = CAST(:evidence AS jsonb), changed_at = :now
+WHERE vpd = :vpd AND person_id = :person_id AND (state, reason, next_lms_id) = ('returning', 'decided', :next_lms_id)
+""")
+
+_FINISH_UNLINK: Final = text("""
+UPDATE outbound.matches SET lms_id = next_lms_id, next_lms_id = '', idnumber_before = '', changed_at = :now,
+    state = CASE WHEN next_lms_id <> '' THEN 'chosen' WHEN reason = 'evidence-changed' THEN 'new' ELSE 'asked' END,
+    reason = CASE WHEN next_lms_id <> '' THEN 'decided' ELSE reason END,
+    excluded = CASE WHEN lms_id IN ('', next_lms_id) OR reason = 'evidence-changed' THEN excluded
+        ELSE array_append(excluded, lms_id) END
+WHERE vpd = :vpd AND person_id = :person_id AND state = 'returning' RETURNING state
+""")
+"""Reads the next account from the row, because an operator may have chosen it while the unlink was running."""
+
+
+async def replace_unmatched(connection: AsyncConnection, vpd: str, accounts: Sequence[tuple[Candidate, str]]) -> None:
+    """Replace a trust's unmatched accounts. Each comes with the ID of a leaver whose account it may be, or ""."""
+    await connection.execute(UNMATCHED_ACCOUNTS.delete().where(UNMATCHED_ACCOUNTS.c.vpd == vpd))
+    if accounts:
+        values = {
+            "vpd": vpd,
+            "lms_id": [account.lms_id for account, _ in accounts],
+            "account": [msgspec.json.encode(replace(account, fields={})).decode() for account, _ in accounts],
+            "person_id": [person_id for _, person_id in accounts],
+        }
+        await connection.execute(_INSERT_UNMATCHED, values)
+
+
+async def load_unmatched_page(
+    connection: AsyncConnection, vpd: str, after: str, limit: int | None
+) -> list[tuple[Candidate, str]]:
+    """Return unmatched accounts by LMS ID, except those linked since and the candidates of open questions."""
+    rows = await connection.execute(_UNMATCHED_PAGE, {"vpd": vpd, "after": after, "limit": limit})
+    return [(msgspec.convert(row.account, Candidate), row.person_id) for row in rows]
+
+
+async def load_unmatched(connection: AsyncConnection, vpd: str, lms_ids: Sequence[str]) -> dict[str, Candidate]:
+    """Return those of these accounts that matched nobody, by LMS ID."""
+    query = UNMATCHED_ACCOUNTS.select().where(UNMATCHED_ACCOUNTS.c.vpd == vpd, UNMATCHED_ACCOUNTS.c.lms_id.in_(lms_ids))
+    return {row.lms_id: msgspec.convert(row.account, Candidate) for row in await connection.execute(query)}
+
+
+_INSERT_UNMATCHED: Final = build_bulk_insert(UNMATCHED_ACCOUNTS, ("lms_id", "account", "person_id"), scalars=("vpd",))
+
+_UNMATCHED_PAGE: Final = text("""
+SELECT account, person_id FROM outbound.unmatched_accounts
+WHERE vpd = :vpd AND (length(lms_id), lms_id) > (length(CAST(:after AS text)), :after) AND lms_id NOT IN (
+    SELECT lms_id FROM outbound.matches WHERE vpd = :vpd UNION ALL
+    SELECT jsonb_array_elements(candidates)->>'lms_id' FROM outbound.matches WHERE vpd = :vpd AND state = 'asked')
+ORDER BY length(lms_id), lms_id LIMIT :limit
+""")

@@ -1,0 +1,110 @@
+"""Stores what the LMS holds. A read replaces the stored state only once it is complete.
+
+Pages are staged as they arrive, so memory stays bounded and no connection is held while the LMS responds. One
+statement then merges them, and writes only the people whose state has changed.
+"""
+
+from collections.abc import AsyncIterator, Sequence
+from typing import Final, Literal
+
+import msgspec
+from sqlalchemy import TextClause, select, text
+from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
+
+from services.outbound.model.keys import make_idnumber
+from services.outbound.store.schema import OBSERVED_ACCOUNTS
+from shared.db.conditions import one_of
+from shared.lms.writer_port import Candidate, ObservedTraining
+
+ListingPart = Literal["accounts", "training"]
+
+
+async def store_listing(
+    engine: AsyncEngine,
+    vpd: str,
+    part: ListingPart,
+    pages: AsyncIterator[Sequence[Candidate]] | AsyncIterator[Sequence[ObservedTraining]],
+    people: Sequence[str] | None = None,
+) -> None:
+    """Replace the observed state of all people, or of ``people``. If reading fails, it is left as it was."""
+    scope = {"vpd": vpd}
+    async with engine.begin() as connection:
+        await connection.execute(_CLEAR_PAGES, scope)  # left by a process that died
+    try:
+        number = 0
+        async for page in pages:
+            number += 1
+            async with engine.begin() as connection:
+                await connection.execute(
+                    _STAGE, scope | {"number": number, "items": msgspec.json.encode(page).decode()}
+                )
+        async with engine.begin() as connection:
+            await connection.execute(_MERGE[part], scope | {"prefix": make_idnumber(vpd, ""), "people": people})
+    except BaseException:
+        async with engine.begin() as connection:
+            await connection.execute(_CLEAR_PAGES, scope)
+        raise
+
+
+def _build_merge(table: str, column: str, aggregate: str) -> TextClause:
+    return text(f"""
+WITH pages AS (DELETE FROM outbound.observed_pages WHERE vpd = :vpd RETURNING items), listed AS MATERIALIZED (
+    SELECT substr(item->>'idnumber', length(CAST(:prefix AS text)) + 1) AS person_id, {aggregate} AS value
+    FROM pages p, jsonb_array_elements(p.items) AS item
+    WHERE starts_with(item->>'idnumber', :prefix) AND NOT EXISTS (
+        SELECT FROM settings.erased_people e WHERE e.vpd = :vpd
+        AND e.person_id = substr(item->>'idnumber', length(CAST(:prefix AS text)) + 1)) GROUP BY 1
+), changed AS MATERIALIZED (
+    SELECT person_id, listed.value FROM listed FULL JOIN (
+        SELECT person_id, {column} AS value FROM outbound.{table}
+        WHERE vpd = :vpd AND (CAST(:people AS text[]) IS NULL OR person_id = ANY(:people))
+    ) stored USING (person_id) WHERE listed.value IS DISTINCT FROM stored.value
+), deleted AS (
+    DELETE FROM outbound.{table}
+    WHERE vpd = :vpd AND person_id = ANY(ARRAY(SELECT person_id FROM changed WHERE value IS NULL))
+)
+INSERT INTO outbound.{table} (vpd, person_id, {column}) SELECT :vpd, person_id, value FROM changed
+WHERE value IS NOT NULL ON CONFLICT (vpd, person_id) DO UPDATE SET {column} = excluded.{column}
+""")
+
+
+_MERGE: Final = {
+    # If two accounts share an idnumber, the active one matters.
+    "accounts": _build_merge(
+        "observed_accounts", "account", "jsonb_agg(item ORDER BY item->>'suspended', item->>'lms_id') -> 0"
+    ),
+    "training": _build_merge(
+        "observed_training",
+        "records",
+        "jsonb_agg(item ORDER BY item->>'reference' COLLATE \"C\", item->>'completed_on' COLLATE \"C\")",
+    ),
+}
+
+_STAGE: Final = text(
+    "INSERT INTO outbound.observed_pages (vpd, number, items) "
+    "VALUES (:vpd, :number, CAST(CAST(:items AS text) AS jsonb))"
+)
+
+_CLEAR_PAGES: Final = text("DELETE FROM outbound.observed_pages WHERE vpd = :vpd")
+
+
+async def load_observed_accounts(connection: AsyncConnection, vpd: str, people: Sequence[str]) -> dict[str, Candidate]:
+    """Return these people's accounts as they were last read."""
+    query = select(OBSERVED_ACCOUNTS).where(
+        OBSERVED_ACCOUNTS.c.vpd == vpd, one_of(OBSERVED_ACCOUNTS.c.person_id, people)
+    )
+    return {row.person_id: msgspec.convert(row.account, Candidate) for row in await connection.execute(query)}
+
+
+async def load_observed_training(
+    connection: AsyncConnection, vpd: str, people: Sequence[str]
+) -> dict[str, list[ObservedTraining]]:
+    """Return these people's observed training."""
+    rows = await connection.execute(_OBSERVED_TRAINING, {"vpd": vpd, "people": people})
+    return {row.person_id: msgspec.convert(row.records, list[ObservedTraining]) for row in rows}
+
+
+_OBSERVED_TRAINING: Final = text(
+    "SELECT person_id, records FROM outbound.observed_training "
+    "WHERE vpd = :vpd AND person_id = ANY(CAST(:people AS text[]))"
+)

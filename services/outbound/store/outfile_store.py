@@ -1,0 +1,265 @@
+"""Queries for completion files, their records, and the delivery of any file."""
+
+import hashlib
+from collections.abc import Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any, Final
+
+import msgspec
+from sqlalchemy import select, text, tuple_, update
+from sqlalchemy.dialects.postgresql import insert
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.outbound.model.esr_records import CompletionContent
+from services.outbound.store.schema import DELIVERED, ITEMS, OUTFILES
+from shared.db.conditions import one_of
+from shared.events import Change
+from shared.network.transport.sent_files import SentFileMarker
+
+
+@dataclass(frozen=True, slots=True)
+class OutFile:
+    """A completion file.
+
+    ``number`` comes from the trust's file counter, and ``current_run`` is in UK local time.
+    """
+
+    vpd: str
+    number: int
+    name: str
+    current_run: datetime
+    sha256: str = ""
+    delivered_at: datetime | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class NewRecord:
+    """The stored fields of a record that is about to be written."""
+
+    person_id: str
+    key: str
+    reference: str
+    change: Change
+    replaces: str
+    content: CompletionContent
+    person: dict[str, str]
+    person_revision: int
+
+
+@dataclass(frozen=True, slots=True)
+class SentRecord:
+    """A record in a delivered file."""
+
+    position: int
+    reference: str
+    person_id: str
+    key: str
+    change: Change
+    replaces: str
+    content: CompletionContent
+
+
+async def latest_file(connection: AsyncConnection, vpd: str) -> OutFile | None:
+    """Return the trust's newest completion file."""
+    query = select(*_FILE_COLUMNS).where(OUTFILES.c.vpd == vpd).order_by(OUTFILES.c.number.desc()).limit(1)
+    row = (await connection.execute(query)).first()
+    return OutFile(*row) if row else None
+
+
+async def add_file(connection: AsyncConnection, file: OutFile, content: bytes, *, records: int, day: int) -> None:
+    """Store a new file. ``day`` (yyyymmdd) is its cut-off, or 0 for none."""
+    await connection.execute(
+        insert(OUTFILES).values(
+            vpd=file.vpd,
+            number=file.number,
+            name=file.name,
+            current_run=file.current_run,
+            content=content,
+            sha256=hashlib.sha256(content).hexdigest(),
+            records=records,
+            day=day,
+        )
+    )
+
+
+async def add_recovered(connection: AsyncConnection, vpd: str, sent_file: SentFileMarker, timestamp: datetime) -> bool:
+    """Record, without content, a sent file that the database lacks. Return False if it already exists."""
+    row = insert(OUTFILES).values(
+        vpd=vpd,
+        number=sent_file.number,
+        name=sent_file.name,
+        current_run=sent_file.current_run,
+        delivered_at=timestamp,
+        announced=True,
+    )
+    return bool((await connection.execute(row.on_conflict_do_nothing())).rowcount)
+
+
+async def add_records(
+    connection: AsyncConnection, file: OutFile, first: int, records: Sequence[NewRecord], timestamp: datetime
+) -> None:
+    """Store records at consecutive positions in the file, starting at ``first``."""
+    if not records:
+        return
+    await connection.execute(
+        insert(ITEMS),
+        [
+            {
+                "vpd": file.vpd,
+                "sent_file": file.name,
+                "position": position,
+                "file_number": file.number,
+                "reference": record.reference,
+                "person_id": record.person_id,
+                "key": record.key,
+                "change": record.change,
+                "replaces": record.replaces,
+                "content": msgspec.to_builtins(record.content),
+                "person": record.person,
+                "person_revision": record.person_revision,
+                "state": "written",
+                "written_at": timestamp,
+            }
+            for position, record in enumerate(records, start=first)
+        ],
+    )
+
+
+async def trusts_with_pending_files(connection: AsyncConnection) -> set[str]:
+    """Return the trusts with files that are undelivered or not fully published."""
+    return set(await connection.scalars(select(OUTFILES.c.vpd).distinct().where(~OUTFILES.c.announced)))
+
+
+async def list_pending(connection: AsyncConnection, vpd: str) -> list[OutFile]:
+    """Return the trust's files that are undelivered or not fully published, oldest first."""
+    query = select(*_FILE_COLUMNS).where(OUTFILES.c.vpd == vpd, ~OUTFILES.c.announced).order_by(OUTFILES.c.number)
+    return [OutFile(*row) for row in await connection.execute(query)]
+
+
+async def load_content(connection: AsyncConnection, file: OutFile) -> bytes:
+    """Load a file's content."""
+    query = select(OUTFILES.c.content).where(OUTFILES.c.vpd == file.vpd, OUTFILES.c.number == file.number)
+    return bytes(await connection.scalar(query) or b"")
+
+
+async def remote_delivery_time(connection: AsyncConnection, file: OutFile, folder: str) -> datetime | None:
+    """Return when a file's remote delivery was recorded. ``folder`` is the deliverer's key for the target."""
+    params = {"vpd": file.vpd, "folder": folder, "name": file.name, "sha256": file.sha256}
+    delivered_at: datetime | None = await connection.scalar(_ARRIVED, params)
+    return delivered_at
+
+
+async def mark_delivered(connection: AsyncConnection, file: OutFile, timestamp: datetime) -> None:
+    """Record when a file was delivered, unless that is already recorded."""
+    await connection.execute(_update_file(file).where(OUTFILES.c.delivered_at.is_(None)).values(delivered_at=timestamp))
+
+
+async def mark_next_sent(
+    connection: AsyncConnection, file: OutFile, timestamp: datetime, rows: int
+) -> list[SentRecord]:
+    """Mark the next records of a delivered file as sent at ``timestamp``, and return them in file order."""
+    params: dict[str, Any] = {"vpd": file.vpd, "file": file.name}
+    first = await connection.scalar(_FIRST, params)
+    if first is None:
+        return []
+    params |= {"moment": timestamp, "first": first, "end": first + rows}
+    records = [
+        SentRecord(**{**row, "content": msgspec.convert(row["content"], CompletionContent)})
+        for row in (await connection.execute(_TAKE, params)).mappings()
+    ]
+    keys: dict[str, Any] = {
+        "person_id": [record.person_id for record in records],
+        "key": [record.key for record in records],
+    }
+    await connection.execute(_SENT, {"vpd": file.vpd, **keys})
+    return sorted(records, key=lambda record: record.position)
+
+
+async def mark_published(connection: AsyncConnection, file: OutFile) -> None:
+    """Record that all of a file's records have been published."""
+    await connection.execute(_update_file(file).values(announced=True))
+
+
+async def purge_content(connection: AsyncConnection, vpd: str, before: datetime) -> int:
+    """Delete the content of files delivered before a time, keeping names and checksums. Return how many."""
+    result = await connection.execute(
+        update(OUTFILES)
+        .where(OUTFILES.c.vpd == vpd, OUTFILES.c.announced, OUTFILES.c.delivered_at < before)
+        .where(OUTFILES.c.content.is_not(None))
+        .values(content=None)
+    )
+    return result.rowcount
+
+
+def _update_file(file: OutFile) -> Any:  # noqa: ANN401 - an update
+    return update(OUTFILES).where(OUTFILES.c.vpd == file.vpd, OUTFILES.c.number == file.number)
+
+
+_FILE_COLUMNS: Final = (
+    OUTFILES.c.vpd,
+    OUTFILES.c.number,
+    OUTFILES.c.name,
+    OUTFILES.c.current_run,
+    OUTFILES.c.sha256,
+    OUTFILES.c.delivered_at,
+)
+
+_ARRIVED: Final = text(
+    "SELECT delivered_at FROM outbound.delivered WHERE (vpd, folder, name, sha256) = (:vpd, :folder, :name, :sha256)"
+)
+
+_FIRST: Final = text(
+    "SELECT min(position) FROM outbound.items WHERE vpd = :vpd AND sent_file = :file AND sent_at IS NULL"
+)
+
+_TAKE: Final = text(
+    "UPDATE outbound.items SET sent_at = :moment, state = CASE WHEN state = 'written' THEN 'sent' ELSE state END "
+    "WHERE vpd = :vpd AND sent_file = :file AND position >= :first AND position < :end AND sent_at IS NULL "
+    "RETURNING position, reference, person_id, key, change, replaces, content"
+)
+"""Selects by a range of positions, because a join would be planned badly before the table is analysed."""
+
+_SENT: Final = text(
+    "UPDATE outbound.completions c SET state = 'sent' FROM unnest(CAST(:person_id AS text[]), CAST(:key AS text[])) "
+    "AS t(person_id, key) WHERE (c.vpd, c.person_id, c.key) = (:vpd, t.person_id, t.key) AND c.state = 'written'"
+)
+
+
+async def list_unconfirmed(
+    connection: AsyncConnection, vpd: str, after: tuple[str, int], limit: int
+) -> list[tuple[str, SentRecord, datetime]]:
+    """Return the next sent records without a confirmation, each with its file and when that was sent."""
+    key = (ITEMS.c.sent_file, ITEMS.c.position)
+    query = select(ITEMS).where(ITEMS.c.vpd == vpd, ITEMS.c.state == "sent", ITEMS.c.sent_at.is_not(None))
+    rows = await connection.execute(query.where(tuple_(*key) > tuple_(*after)).order_by(*key).limit(limit))
+    return [(row.sent_file, msgspec.convert(row._asdict(), SentRecord), row.sent_at) for row in rows]
+
+
+async def find_delivered(
+    connection: AsyncConnection, vpd: str, folder: str, files: Sequence[tuple[str, str]]
+) -> set[tuple[str, str]]:
+    """Return the (name, SHA-256) pairs in ``files`` that have already been delivered."""
+    names, checksums = [name for name, _ in files], [sha256 for _, sha256 in files]
+    rows = await connection.execute(_FIND_DELIVERED, {"vpd": vpd, "folder": folder, "name": names, "sha256": checksums})
+    return {(row.name, row.sha256) for row in rows}
+
+
+async def list_delivered(connection: AsyncConnection, vpd: str, names: Sequence[str]) -> set[tuple[str, str]]:
+    """Return the (name, SHA-256) of every delivery of these files, to any folder."""
+    query = select(DELIVERED.c.name, DELIVERED.c.sha256).where(DELIVERED.c.vpd == vpd, one_of(DELIVERED.c.name, names))
+    return {(row.name, row.sha256) for row in await connection.execute(query)}
+
+
+async def record_delivery(
+    connection: AsyncConnection, vpd: str, folder: str, name: str, sha256: str, size: int, now: datetime
+) -> None:
+    """Record that a file was delivered completely."""
+    row = insert(DELIVERED).values(vpd=vpd, folder=folder, name=name, sha256=sha256, size=size, delivered_at=now)
+    await connection.execute(row.on_conflict_do_nothing())
+
+
+_FIND_DELIVERED: Final = text(
+    "SELECT d.name, d.sha256 FROM outbound.delivered d JOIN unnest(CAST(:name AS text[]), CAST(:sha256 AS text[])) "
+    "AS f(name, sha256) ON (d.vpd, d.folder, d.name, d.sha256) = (:vpd, :folder, f.name, f.sha256)"
+)

@@ -1,0 +1,129 @@
+"""Reports the outcome of reconciliation: a run's summary, and the issues that it leaves."""
+
+from datetime import datetime
+from typing import Final
+
+from sqlalchemy import text
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.outbound.model.drift import Run, RunResult
+from services.outbound.model.holds import HoldKind
+from services.outbound.store import decision_store, difference_store, entry_store, run_store
+from services.outbound.store.entry_store import COUNT_QUERY
+from services.outbound.store.schema import OPEN_RUN
+from shared.common.counts import format_count
+from shared.common.json_types import Json
+from shared.contracts.issues import IssueKind
+
+
+async def describe_reconciliation(connection: AsyncConnection, vpd: str, now: datetime) -> Json:
+    """Return the latest result, any run in progress, and what is waiting for an operator now."""
+    running = await run_store.get_open(connection, vpd, is_dry_run=False)
+    attention = await _count_attention(connection, vpd, now)
+    states, _ = await difference_store.count(connection, vpd, 0)
+    return {
+        "latest": await describe_latest(connection, vpd, sum(attention.values())),
+        "running": running and _describe(running, sum(attention.values())),
+        "held": states.get("held", 0),
+        "rejection": await _find_rejection(connection, vpd, states.get("held", 0)),
+        "needs_attention": attention,
+    }
+
+
+async def describe_latest(connection: AsyncConnection, vpd: str, needs_attention: int) -> Json | None:
+    """Return the latest result, for a caller that has already counted the entries that need attention."""
+    latest = await run_store.get_latest(connection, vpd)
+    return _describe(latest, needs_attention) if latest else None
+
+
+async def describe_run(connection: AsyncConnection, vpd: str, number: int, now: datetime) -> Json | None:
+    """Return a run's result, or None if there is no such run."""
+    run = await run_store.get(connection, vpd, number)
+    if run is None:
+        return None
+    description = _describe(run, sum((await _count_attention(connection, vpd, now)).values()))
+    if run.finished_at is None:
+        description["error"] = await connection.scalar(_LMS_ERROR, {"vpd": vpd}) or run.code
+    return description
+
+
+def format_summary(result: RunResult, needs_attention: int) -> str:
+    """Return a result as one line, such as ``2 accounts and 9 training records checked; 1 repaired``."""
+    parts = {"account": result.accounts, "training record": result.training}
+    checked = [format_count(number, noun) for noun, number in parts.items() if number is not None]
+    unverified = [f"{noun}s" for noun, number in parts.items() if number is None]
+    clauses = [f"{' and '.join(checked)} checked"] if checked else []
+    clauses += [f"{' and '.join(unverified)} not verified"] if unverified else []
+    clauses += [f"{result.states.get('repaired', 0):,} repaired"] if checked else []
+    clauses += [f"{result.states[state]:,} {words}" for state, words in _STATE_WORDS.items() if state in result.states]
+    clauses.append(format_count(needs_attention, "needs attention", "need attention"))
+    return "; ".join(clauses)
+
+
+_STATE_WORDS: Final = {
+    "found": "to repair",
+    "held": "waiting for approval",
+    "queued": "queued for repair",
+    "watched": "to check again",
+}
+
+
+async def _find_rejection(connection: AsyncConnection, vpd: str, held: int) -> Json | None:
+    """Return the latest decision if it rejected at least as many repairs as are on hold now."""
+    decisions = await decision_store.list_decisions(connection, vpd, HoldKind.REPAIRS, limit=1) if held else []
+    return next(
+        (item for item in decisions if item["decision"] == "reject" and item["details"]["repairs"] >= held), None
+    )
+
+
+async def _count_attention(connection: AsyncConnection, vpd: str, now: datetime) -> dict[str, int]:
+    return {row.code: row.number for row in await entry_store.count_entries(connection, [vpd], now.date())}
+
+
+def _describe(run: Run, needs_attention: int) -> Json:
+    result = run.result
+    has_result = run.state in ("repairing", "done")
+    return {
+        "number": run.number,
+        "dry_run": run.is_dry_run,
+        "state": run.state,
+        "requested_at": run.requested_at.isoformat(),
+        "finished_at": run.finished_at and run.finished_at.isoformat(),
+        "error": run.code,
+        "summary": format_summary(result, needs_attention) if has_result else "the LMS has not been read completely",
+        "accounts": _describe_part(result.accounts, result.accounts_reason),
+        "training": _describe_part(result.training, result.training_reason),
+        "repaired": result.states.get("repaired", 0),
+        "queued": result.states.get("queued", 0),
+        "to_repair": result.states.get("found", 0),
+        "held": result.states.get("held", 0),
+        "to_check_again": result.states.get("watched", 0),
+        "needs_attention": needs_attention,
+        "limit": result.limit,
+        "repairs": result.codes,
+    }
+
+
+def _describe_part(checked: int | None, reason: str) -> Json:
+    return {"verified": checked is not None, "checked": checked or 0, "reason": reason}
+
+
+_LMS_ERROR: Final = text("SELECT code FROM outbound.sites WHERE vpd = :vpd")
+
+RECONCILIATION_ISSUES: Final = f"""
+SELECT vpd, '{IssueKind.LMS_DIFFERS}', '', count(*) FROM outbound.differences d
+WHERE vpd = ANY(CAST(:vpds AS text[])) AND state = 'found' AND NOT EXISTS (
+    SELECT FROM outbound.reconciliations
+    WHERE vpd = d.vpd AND {OPEN_RUN} AND NOT is_dry_run AND code = '' AND requested_at > :long_ago
+) GROUP BY 1
+UNION ALL
+SELECT t.vpd, '{IssueKind.LMS_UNCHECKED}', r.code, 1 FROM unnest(CAST(:vpds AS text[])) AS t(vpd) CROSS JOIN LATERAL (
+    SELECT state, code FROM outbound.reconciliations WHERE vpd = t.vpd AND NOT {OPEN_RUN} ORDER BY number DESC LIMIT 1
+) r WHERE r.state = 'failed'
+UNION ALL
+SELECT vpd, '{IssueKind.DIFFERENCES}', code, number FROM ({COUNT_QUERY}) counted
+"""
+"""Differences that have not been repaired, failed checks and the entries to decide.
+
+Differences that a healthy run is about to repair are not an issue.
+"""

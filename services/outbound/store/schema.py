@@ -1,0 +1,614 @@
+"""The tables of ``outbound``: desired state, accepted state, pending decisions and files sent."""
+
+from typing import Final
+
+from sqlalchemy import (
+    BigInteger,
+    Boolean,
+    Column,
+    Date,
+    DateTime,
+    Identity,
+    Index,
+    Integer,
+    LargeBinary,
+    MetaData,
+    Table,
+    Text,
+    false,
+    text,
+)
+from sqlalchemy.dialects.postgresql import ARRAY, JSONB
+
+from shared.db import tables
+
+SCHEMA: Final = "outbound"
+METADATA: Final = MetaData(schema=SCHEMA)
+
+OUTBOX: Final = tables.outbox(METADATA)
+LINE_FATES: Final = tables.line_fates(METADATA)
+NIGHTS: Final = tables.nights(METADATA)
+NIGHT_RUNS: Final = tables.night_runs(METADATA)
+RETELLINGS: Final = tables.retellings(METADATA)
+GATES: Final = tables.gates(METADATA)
+WAITING: Final = tables.waiting(METADATA)
+HEARD: Final = tables.heard(METADATA)
+
+USES_ADDRESS: Final = (
+    "person->>'email' <> '' AND person->>'state' IN ('applicant', 'employee', 'non_staff') "
+    "AND COALESCE(person->>'same_as', '') = ''"
+)
+"""SQL condition: the person counts as a user of their e-mail address. Leavers and duplicate records do not."""
+
+CANNOT_SIGN_IN: Final = (
+    "warnings ~ 'A10[457]' AND seen->>'auth' = 'manual' AND seen->>'suspended' = 'false' "
+    "AND strpos(seen->>'email', '@no-mail.invalid') > 0"
+)
+"""SQL condition: an open account can be sent no password, as its address is missing, invalid or shared."""
+
+HAS_LEAVING_DATE: Final = (
+    "(person->>'termination_date' <> '' OR person->'leaving' IS NOT NULL) AND NOT CAST(seen->>'suspended' AS boolean)"
+)
+"""SQL condition: the account is active, and its owner has left or may have a day on which they will."""
+
+ACCOUNTS: Final = Table(
+    "accounts",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("person_id", Text, primary_key=True),
+    Column("revision", BigInteger, nullable=False),
+    Column("file_no", BigInteger, nullable=False, comment="effects wait until this file is accounted for"),
+    Column("person", JSONB, nullable=False),
+    Column("seen", JSONB, comment="the account as the LMS last accepted it"),
+    Column("dirty", Boolean, nullable=False),
+    Column("refused", Text, nullable=False, server_default="", comment="the LMS's code, until the person changes"),
+    Column("stream", Text, nullable=False, server_default="feed", comment="which kind of file it rests on"),
+    Column("look_on", Date, comment="business day on which the account may have to change by itself"),
+    Column("closes_on", Date, comment="first day on which the account should be closed"),
+    Column("closed_on", Date, comment="business day on which it was last closed"),
+    Column(
+        "released",
+        Boolean,
+        nullable=False,
+        server_default=false(),
+        comment="closing was released by an operator, or had passed the guard and was refused",
+    ),
+    Column("not_before", DateTime(timezone=True), comment="an outcome is unknown; it can be looked up from then on"),
+    Column("matched", Text, nullable=False, server_default="", comment="new, linked, asked; empty: not looked at yet"),
+    Column("warnings", Text, nullable=False, server_default="", comment="codes of substituted values, blank-separated"),
+    Column("directory_name", Text, nullable=False, server_default=""),
+    Column("jobs", JSONB, nullable=False, server_default="{}", comment="job assignments as the LMS accepted them"),
+    Column("jobs_refused", Text, nullable=False, server_default=""),
+    Column("jobs_dirty", Boolean, nullable=False, server_default=false()),
+    Column("refers_to", ARRAY(Text), nullable=False, server_default="{}", comment="what the jobs name"),
+    Column("training_read_for", Text, comment="the LMS ID of the account whose training was read"),
+    Column("awaited", JSONB, comment="its own completions, which competency must know first"),
+    Column("awaited_until", DateTime(timezone=True), comment="when its deliveries stop waiting for them"),
+    Column(
+        "uncleared", JSONB, nullable=False, server_default="{}", comment="values that ESR cleared and the LMS still has"
+    ),
+    Column("taken", JSONB, nullable=False, server_default="{}", comment="values that another account holds"),
+    Column("lms_suspends", Boolean, nullable=False, server_default=false(), comment="the LMS owns its suspension"),
+    Column("login_messages", Text, nullable=False, server_default="", comment="kinds still to send, blank-separated"),
+    Column("own_person", JSONB, comment="the record as published, if it has ever had links"),
+    Column("holder", Text, nullable=False, server_default="", comment="key of the group's account"),
+    Column("related", ARRAY(Text), nullable=False, server_default="{}", comment="keys it links to"),
+    Column("borrowed_emails", ARRAY(Text), comment="from other records, in lower case"),
+    Column("handover", JSONB, comment="who has the account since a merger, and its state before"),
+    Column("inherited", JSONB, comment="whose account it was before a merger, and its training"),
+    Column("kept_open_since", Date, comment="its suspension waits for a merger"),
+    Column("suspended_by", Text, nullable=False, server_default="", comment="administrator, if the bridge found it so"),
+    Index("accounts_related", "related", postgresql_using="gin", postgresql_where=text("related <> '{}'")),
+    Index("accounts_uncleared", "vpd", "person_id", postgresql_where=text("uncleared <> '{}'")),
+    Index("accounts_dirty", "vpd", "file_no", postgresql_where=text("dirty")),
+    Index("accounts_look_on", "look_on", postgresql_where=text("look_on IS NOT NULL")),
+    Index("accounts_jobs_dirty", "vpd", "file_no", postgresql_where=text("jobs_dirty AND seen IS NOT NULL")),
+    Index("accounts_refers_to", "refers_to", postgresql_using="gin", postgresql_where=text("refers_to <> '{}'")),
+    Index("accounts_leaving", "vpd", postgresql_where=text(HAS_LEAVING_DATE)),
+    Index("accounts_closed_on", "vpd", "closed_on"),
+    Index("accounts_jobs", "jobs", postgresql_using="gin"),
+    Index("accounts_same_as", "vpd", text("(person->>'same_as')"), postgresql_where=text("person->>'same_as' <> ''")),
+    Index("accounts_address", "vpd", text("lower(btrim(person->>'email'))"), postgresql_where=text(USES_ADDRESS)),
+    Index("accounts_cannot_sign_in", "vpd", postgresql_where=text(CANNOT_SIGN_IN)),
+    Index("accounts_refused", "vpd", "refused", postgresql_where=text("refused <> ''")),
+    Index("accounts_jobs_refused", "vpd", "jobs_refused", postgresql_where=text("jobs_refused <> ''")),
+)
+
+REFUSED_LEARNING: Final = (
+    "(state = 'refused' OR state = 'wanted' AND code <> '') AND code NOT IN ('account-suspended', 'unknown-account')"
+)
+"""SQL condition: the LMS refused an achievement for a reason other than its account.
+
+Account-related refusals are retried with the account. A retried achievement is ``wanted`` and keeps its code until the
+LMS responds.
+"""
+
+UNWANTED_IN_LMS: Final = (
+    "(state = 'withdrawn' AND there "
+    "OR state IN ('delivered', 'superseded') AND (code = 'cannot-withdraw' OR ended <> '' AND code <> ''))"
+)
+"""SQL condition: a copy stayed in the LMS after ESR corrected or removed it, by policy or after a refusal."""
+
+DELIVERIES: Final = Table(
+    "deliveries",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("person_id", Text, primary_key=True),
+    Column("key", Text, primary_key=True),
+    Column("revision", BigInteger, nullable=False),
+    Column("file_no", BigInteger, nullable=False),
+    Column("kind", Text, nullable=False, comment="certification or evidence"),
+    Column("content", JSONB, nullable=False),
+    # The state can also be "withdrawing" (it has ended, and copies are still to be withdrawn), "held" (that
+    # waits for approval) or "superseded".
+    Column("state", Text, nullable=False, comment="wanted, delivered, refused or withdrawn"),
+    Column("code", Text, nullable=False, server_default=""),
+    Column(
+        "there", Boolean, nullable=False, server_default=false(), comment="the LMS held it when it was last changed"
+    ),
+    Column("retired", JSONB, nullable=False, server_default="[]", comment="copies that must not be in the LMS"),
+    Column("written", JSONB, nullable=False, server_default="[]", comment="copies that the LMS accepted"),
+    Column("withdrawals", JSONB, nullable=False, server_default="[]", comment="retired copies still to withdraw"),
+    Column(
+        "ended", Text, nullable=False, server_default="", comment="superseded, withdrawn or reported; empty if live"
+    ),
+    Column(
+        "approved_revision",
+        BigInteger,
+        nullable=False,
+        server_default="-1",
+        comment="the revision whose withdrawal passed the guard",
+    ),
+    Index("deliveries_held", "vpd", "person_id", postgresql_where=text("state = 'held'")),
+    Index("deliveries_due", "vpd", "file_no", postgresql_where=text("state IN ('wanted', 'withdrawing')")),
+    Index("deliveries_of_people", "vpd", "person_id", postgresql_where=text("state IN ('wanted', 'withdrawing')")),
+    Index("deliveries_refused", "vpd", "code", postgresql_where=text(REFUSED_LEARNING)),
+    Index("deliveries_unwanted", "vpd", "person_id", postgresql_where=text(UNWANTED_IN_LMS)),
+)
+
+TRAINING_HISTORY: Final = Table(
+    "training_history",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("person_id", Text, primary_key=True),
+    Column("revision", BigInteger, nullable=False),
+    Column("completions", JSONB, nullable=False, comment="the LMS's own completions"),
+    Column("removed", JSONB, nullable=False, comment="own completions that the LMS removed or re-dated"),
+    Column("conflicts", JSONB, nullable=False),
+    Index("training_history_conflicts", "vpd", "person_id", postgresql_where=text("conflicts <> '[]'")),
+)
+"""Each person's latest ``TrainingHistoryChanged``."""
+
+COMPLETION_CASES: Final = (
+    "(waits_for = 'operator' OR state = 'unsendable' "
+    "OR state = 'rejected' AND NOT asked AND code NOT IN ('B206', 'B208', 'B209', 'B211', 'B213'))"
+)
+"""SQL condition: ESR does not hold a completion, and will not until something is corrected.
+
+A refusal counts from ESR's confirmation, not from the next cut-off, which sets ``waits_for``. Future dates, leavers and
+records that ESR already holds are excluded.
+"""
+
+WITHDRAWAL_HELD: Final = "(code = 'O105' AND withdrawn AND NOT barred)"
+"""SQL condition: a completion's withdrawal from ESR waits for approval."""
+
+COMPLETIONS: Final = Table(
+    "completions",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("person_id", Text, primary_key=True),
+    Column("key", Text, primary_key=True),
+    Column("revision", BigInteger, nullable=False),
+    Column("file_no", BigInteger, nullable=False),
+    Column("content", JSONB, nullable=False),
+    # The states written, sent, confirmed, rejected and overdue mirror the latest item. held_by_esr means that ESR
+    # obtained the completion from another source.
+    Column("state", Text, nullable=False, comment="where it stands; see services.outbound.towards_esr.terms"),
+    Column("code", Text, nullable=False, server_default=""),
+    Column("content_revision", BigInteger, nullable=False, server_default="0", comment="of the content"),
+    Column("withdrawn", Boolean, nullable=False, server_default=false(), comment="the LMS took it back"),
+    Column("barred", Boolean, nullable=False, server_default=false(), comment="an operator withdrew it"),
+    Column("given_up", BigInteger, comment="revision that an operator gave up"),
+    Column("asked", Boolean, nullable=False, server_default=false(), comment="an operator wants it sent again"),
+    Column("waits_for", Text, nullable=False, server_default="", comment="answer, person, content, day or operator"),
+    Column("look_on", Date, comment="business day from which it has to be decided on again"),
+    Column("fault_column", Text, nullable=False, server_default="", comment="that makes it unsendable"),
+    Column(
+        "approved_revision",
+        BigInteger,
+        nullable=False,
+        server_default="-1",
+        comment="the revision whose withdrawal passed the guard",
+    ),
+    Index("completions_held", "vpd", "person_id", postgresql_where=text(WITHDRAWAL_HELD)),
+    Index("completions_due", "vpd", "person_id", "key", postgresql_where=text("look_on IS NOT NULL")),
+    Index("completions_cases", "vpd", "person_id", "key", postgresql_where=text("waits_for = 'operator'")),
+    Index("completions_stopped", "vpd", "person_id", "key", postgresql_where=text(COMPLETION_CASES)),
+)
+
+ITEMS: Final = Table(
+    "items",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("sent_file", Text, primary_key=True),
+    Column("position", Integer, primary_key=True),
+    Column("file_number", BigInteger, nullable=False, comment="of the file: items are in order of number and position"),
+    Column("reference", Text, nullable=False),
+    Column("person_id", Text, nullable=False),
+    Column("key", Text, nullable=False),
+    Column("change", Text, nullable=False, comment="new, correction, resend or withdrawal"),
+    Column("replaces", Text, nullable=False, server_default=""),
+    Column("content", JSONB, nullable=False, comment="of the achievement, as sent"),
+    Column("person", JSONB, nullable=False, server_default="{}", comment="the columns that name the person, as sent"),
+    Column("person_revision", BigInteger, nullable=False, server_default="0"),
+    Column("state", Text, nullable=False, comment="written, sent, confirmed or rejected"),
+    Column("code", Text, nullable=False, server_default=""),
+    Column("esr_record_id", Text, nullable=False, server_default=""),
+    Column("answer_revision", BigInteger, nullable=False, server_default="-1"),
+    Column("overdue_since", DateTime(timezone=True), comment="when its answer was due, once it was told to be late"),
+    Column("written_at", DateTime(timezone=True), nullable=False),
+    Column("sent_at", DateTime(timezone=True)),
+    Index("items_by_reference", "vpd", "reference", "sent_file", unique=True),
+    Index("items_by_completion", "vpd", "person_id", "key"),
+    Index("items_refused", "vpd", "code", postgresql_where=text("state = 'rejected'")),
+)
+"""One record in one completion file, never reused. A reference appears at most once in a file."""
+
+MIRRORS: Final = Table(
+    "mirrors",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("person_id", Text, primary_key=True),
+    Column("competence_id", Text, primary_key=True),
+    Column("completed_on", Text, primary_key=True, comment="day of a completion that ESR holds by itself"),
+    Column("revision", BigInteger, nullable=False, server_default="0", comment="the newest word that was heard"),
+    Column("ended", Boolean, nullable=False, server_default=false(), comment="ESR holds it no longer"),
+)
+
+OUTFILES: Final = Table(
+    "outfiles",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("number", BigInteger, primary_key=True, comment="sequence of the counter cmp"),
+    Column("name", Text, nullable=False),
+    Column("current_run", DateTime, nullable=False, comment="UK local time; the next file's window begins here"),
+    Column("content", LargeBinary, comment="never rebuilt; dropped when it was delivered archive_days ago"),
+    Column("delivered_at", DateTime(timezone=True), comment="when it stood where ESR collects"),
+    Column("announced", Boolean, nullable=False, server_default=false(), comment="each of its items was told of"),
+    Column("sha256", Text, nullable=False, server_default=""),
+    Column("records", Integer, nullable=False, server_default="0"),
+    Column("day", Integer, nullable=False, server_default="0", comment="of the cut-off (yyyymmdd); 0: on demand"),
+    Column("answer", Text, nullable=False, server_default="", comment="ESR's status of the whole file"),
+    Column("answer_code", Text, nullable=False, server_default=""),
+    Column("answer_no", BigInteger, nullable=False, server_default="0", comment="number of the file that answered"),
+    Index("outfiles_to_do", "vpd", "number", postgresql_where=text("NOT announced")),
+    Index("outfiles_by_name", "vpd", "name", unique=True),
+)
+
+COUNTERS: Final = Table(
+    "counters",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("name", Text, primary_key=True),
+    Column("value", BigInteger, nullable=False),
+)
+
+DELIVERED: Final = Table(
+    "delivered",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("folder", Text, primary_key=True, comment="esr or lms, and the folder on the other side"),
+    Column("name", Text, primary_key=True),
+    Column("sha256", Text, primary_key=True),
+    Column("size", BigInteger, nullable=False),
+    Column("delivered_at", DateTime(timezone=True), nullable=False),
+)
+"""Files delivered to remote systems. Rows are never deleted."""
+
+HIERARCHY: Final = Table(
+    "hierarchy",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("kind", Text, primary_key=True, comment="organisation or position"),
+    Column("key", Text, primary_key=True),
+    Column("revision", BigInteger, nullable=False),
+    Column("file_no", BigInteger, nullable=False),
+    Column("said", JSONB, nullable=False),
+    Column("seen", JSONB, comment="the item as the LMS last accepted it"),
+    Column("dirty", Boolean, nullable=False),
+    Column("refused", Text, nullable=False, server_default=""),
+    Index("hierarchy_dirty", "vpd", postgresql_where=text("dirty")),
+    Index("hierarchy_refused", "vpd", "refused", postgresql_where=text("refused <> ''")),
+)
+
+EARLIER_VALUES: Final = Table(
+    "earlier_values",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("cause", Text, primary_key=True, comment="link, or the stage that was applied"),
+    Column("person_id", Text, primary_key=True),
+    Column("kind", Text, primary_key=True, comment="account, job or training"),
+    Column("key", Text, primary_key=True),
+    Column("value", JSONB, nullable=False),
+)
+"""What the LMS held before the bridge first wrote to it, so that a link or a stage can be reverted."""
+
+DECISIONS: Final = Table(
+    "decisions",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("number", BigInteger, Identity(always=True), primary_key=True),
+    Column("subject", Text, nullable=False, comment="a person ID, or suspensions"),
+    Column("decision", Text, nullable=False),
+    Column("who", Text, nullable=False),
+    tables.credential_column(),
+    Column("why", Text, nullable=False),
+    Column("decided_at", DateTime(timezone=True), nullable=False),
+    Column("details", JSONB, nullable=False),
+    Index("decisions_by_subject", "vpd", "subject"),
+)
+"""Decisions made by rules and operators. Append-only."""
+
+GUARDS: Final = Table(
+    "guards",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("day", Date, primary_key=True),
+    Column("suspensions", Integer, nullable=False, comment="accounts that wait to be closed"),
+    Column("accounts", Integer, nullable=False, comment="open accounts"),
+    Column("held_at", DateTime(timezone=True), nullable=False),
+    Column("released_at", DateTime(timezone=True)),
+)
+
+SUSPENSION_APPROVALS: Final = Table(
+    "suspension_approvals",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("person_id", Text, primary_key=True),
+    Column("last_day", Text, nullable=False, comment="the termination date that was approved; empty if ESR has none"),
+    Column("day", Date, nullable=False, comment="the day of the suspension, as forecast then"),
+)
+"""Only the previous release uses it. Its rows were copied to ``held_changes``."""
+
+ERASED_SUSPENSIONS: Final = Table(
+    "erased_suspensions",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("person_id", Text, primary_key=True),
+)
+"""Erased people whose accounts the bridge suspended. Otherwise a rehire would take that for an administrator's."""
+
+HELD_CHANGES: Final = Table(
+    "held_changes",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("kind", Text, primary_key=True),
+    Column("key", Text, primary_key=True),
+    *(Column(name, Text, nullable=False, server_default="") for name in ("person_id", "fingerprint", "subject")),
+    *(Column(name, Text, nullable=False, server_default="") for name in ("before", "after")),
+    Column("state", Text, nullable=False, comment="held, rejected, approved or scheduled"),
+    Column("since", DateTime(timezone=True)),
+)
+
+HOLD_LISTS: Final = Table(
+    "hold_lists",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("hold", Text, primary_key=True),
+    Column("checksum", Text, primary_key=True),
+    Column("digests", ARRAY(Text), nullable=False),
+    Column("created_at", DateTime(timezone=True), nullable=False),
+    Column("shown_at", DateTime(timezone=True)),
+    Column("is_decided", Boolean, nullable=False, server_default=false(), comment="a later decision has been made"),
+)
+"""The lists that a hold has had, so that a decision covers the changes that were shown and no others."""
+
+POLICIES: Final = Table(
+    "policies",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("fingerprint", Text, nullable=False, comment="of the settings accounts were last derived by"),
+    Column("link_rules", Integer, nullable=False, server_default="0", comment="version that its links were checked by"),
+)
+
+SITES: Final = Table(
+    "sites",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("kept_by", Text, nullable=False, server_default="", comment="the process that worked there last"),
+    Column("kept_until", DateTime(timezone=True), comment="others leave the site to it until then"),
+    Column("waits_until", DateTime(timezone=True), comment="nobody speaks to the site before"),
+    Column("code", Text, nullable=False, server_default="", comment="why it waits"),
+    Column("failures", Integer, nullable=False, server_default="0", comment="in a row"),
+    Column("findings", JSONB, nullable=False, server_default="[]"),
+    Column("tried_with", Text, nullable=False, server_default="", comment="salted digest of settings and secrets"),
+    Column(
+        "calls_until", DateTime(timezone=True), comment="the calls made so far are allowed for by then; none: at work"
+    ),
+    Column("news_at", DateTime(timezone=True), comment="when it is asked for news next"),
+    Column("looked_on", Date, comment="business day on which missing accounts were looked for"),
+    Column("problems", JSONB, nullable=False, server_default="[]", comment="the plugin's last report on its site"),
+    Column("pending_since", DateTime(timezone=True), comment="since when it has always had work due"),
+)
+"""The state of each trust's LMS, shared by all processes. Timestamps use the database's clock."""
+
+SITE_MEMORY: Final = Table(
+    "site_memory",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("driver", Text, primary_key=True),
+    Column("key", Text, primary_key=True, comment="chapter and key"),
+    Column("said", JSONB, nullable=False),
+)
+"""State that drivers store for sites that cannot be queried."""
+
+OBSERVED_ACCOUNTS: Final = Table(
+    "observed_accounts",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("person_id", Text, primary_key=True),
+    Column("account", JSONB, nullable=False),
+)
+"""Each account with one of the trust's idnumbers, as of the last complete read."""
+
+OBSERVED_TRAINING: Final = Table(
+    "observed_training",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("person_id", Text, primary_key=True),
+    Column("records", JSONB, nullable=False),
+)
+"""The training in each of those accounts, as of the last complete read."""
+
+OBSERVED_PAGES: Final = Table(
+    "observed_pages",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("number", Integer, primary_key=True),
+    Column("items", JSONB, nullable=False),
+)
+"""The pages of a read that is in progress."""
+
+OPEN_RUN: Final = "state IN ('requested', 'repairing')"
+"""SQL condition: a reconciliation has not finished."""
+
+RECONCILIATIONS: Final = Table(
+    "reconciliations",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("number", BigInteger, Identity(always=True), primary_key=True),
+    Column("is_dry_run", Boolean, nullable=False),
+    Column("state", Text, nullable=False, comment="requested, repairing, done or failed"),
+    Column("requested_at", DateTime(timezone=True), nullable=False),
+    Column("finished_at", DateTime(timezone=True)),
+    Column("rounds", Integer, nullable=False, server_default="0", comment="of repairs"),
+    Column("failures", Integer, nullable=False, server_default="0", comment="attempts in a row that did not finish"),
+    Column("code", Text, nullable=False, server_default="", comment="why the last attempt failed"),
+    Column("unapproved", Integer, nullable=False, server_default="0", comment="repairs that needed no approval"),
+    Column("repaired_on", Date, comment="business day of those repairs"),
+    Column("result", JSONB, nullable=False, server_default="{}"),
+    Index("reconciliations_open", "vpd", postgresql_where=text(OPEN_RUN)),
+)
+
+DIFFERENCES: Final = Table(
+    "differences",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("person_id", Text, primary_key=True),
+    Column("id", Text, primary_key=True),
+    Column("code", Text, nullable=False),
+    Column("change", JSONB, nullable=False),
+    Column("facts", Text, nullable=False, comment="digest of the details that a decision depends on"),
+    Column("state", Text, nullable=False),
+    Column("found_at", DateTime(timezone=True), nullable=False),
+    Column("is_approved", Boolean, nullable=False, comment="the repair has passed the guard"),
+    Column("run", BigInteger, nullable=False, comment="that last tried to repair it"),
+    Column("refusal", Text, nullable=False, comment="the LMS's code"),
+)
+"""Differences between the LMS and its desired state. See ``reconciliation.tracking``."""
+
+ACCEPTED_DIFFERENCES: Final = Table(
+    "accepted_differences",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("person_id", Text, primary_key=True),
+    Column("id", Text, primary_key=True),
+    Column("facts", Text, nullable=False),
+)
+"""Entries that an operator has accepted. The reasons are in ``decisions``."""
+
+SUSPECTED_ECHOES: Final = Table(
+    "suspected_echoes",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("person_id", Text, primary_key=True),
+    Column("key", Text, primary_key=True),
+    Column("achieved_on", Text, nullable=False),
+)
+"""Completions that an earlier release may have sent to ESR although they came from there. Filled once, on upgrade."""
+
+IS_QUESTION: Final = "(state = 'asked' OR state = 'linked' AND reason = 'doubtful-link')"
+
+MATCHES: Final = Table(
+    "matches",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("person_id", Text, primary_key=True),
+    Column("revision", BigInteger, nullable=False),
+    Column("state", Text, nullable=False, comment="asked, linked, new, returning"),
+    Column("reason", Text, nullable=False),
+    Column("candidates", JSONB, nullable=False, comment="accounts as the LMS held them when it was asked"),
+    Column("lms_id", Text, nullable=False, server_default="", comment="the account that is linked"),
+    Column("idnumber_before", Text, nullable=False, server_default="", comment="what it was called, to undo a link"),
+    Column("excluded", ARRAY(Text), nullable=False, server_default="{}", comment="accounts said not to be theirs"),
+    Column("changed_at", DateTime(timezone=True), nullable=False),
+    Column("next_lms_id", Text, nullable=False, server_default="", comment="to link after an unlink"),
+    Column("evidence", JSONB, nullable=False, server_default="{}", comment="by candidate"),
+    Index("matches_asked", "vpd", postgresql_where=text("state = 'asked'")),
+    Index("matches_doubtful", "vpd", postgresql_where=text("reason = 'doubtful-link'")),
+    Index("matches_linked", "vpd", "lms_id", unique=True, postgresql_where=text("lms_id <> ''")),
+)
+"""One more state, ``chosen``, comes before ``linked``: the link is decided, but the LMS has not confirmed it."""
+
+UNMATCHED_ACCOUNTS: Final = Table(
+    "unmatched_accounts",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("lms_id", Text, primary_key=True),
+    Column("account", JSONB, nullable=False, comment="as last listed, without profile fields"),
+    Column("person_id", Text, nullable=False, comment="a leaver whose account it may be, or empty"),
+)
+
+STAGES: Final = Table(
+    "stages",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("stage", Text, primary_key=True, comment="accounts, training or completions"),
+    Column("state", Text, nullable=False, comment="approved or rolling-back"),
+    Column("organisations", ARRAY(Text), comment="whose people are covered; none: everyone"),
+    Column("changed_at", DateTime(timezone=True), nullable=False),
+)
+"""The stages that an operator has approved. They matter only while the trust is in plan mode."""
+
+OPEN_PLAN: Final = "state IN ('requested', 'matched')"
+"""SQL condition: a plan has been requested and is not finished."""
+
+PLANS: Final = Table(
+    "plans",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("number", BigInteger, Identity(always=True), primary_key=True),
+    Column("state", Text, nullable=False, comment="see shared.contracts.plan.PlanState"),
+    Column("requested_at", DateTime(timezone=True), nullable=False),
+    Column("finished_at", DateTime(timezone=True)),
+    Column("failures", Integer, nullable=False, server_default="0"),
+    Column("code", Text, nullable=False, server_default="", comment="why the last attempt failed"),
+    Column("approval", JSONB(none_as_null=True), comment="the stage to approve if the plan has not changed"),
+    Column("gaps", JSONB, nullable=False, server_default="{}", comment="what it could not know"),
+    Index("plans_open", "vpd", postgresql_where=text(OPEN_PLAN)),
+)
+
+ITEM_COLUMNS: Final = ("stage", "kind", "person_id", "organisation_id", "subject", "before", "after")
+
+PLAN_ITEMS: Final = Table(
+    "plan_items",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("plan", BigInteger, primary_key=True),
+    Column("position", Integer, primary_key=True),
+    *(Column(name, Text, nullable=False) for name in ITEM_COLUMNS),
+)
+"""The changes that a plan lists. Only the trust's latest plan keeps them, because they hold personal values."""
+
+PLAN_TOTALS: Final = Table(
+    "plan_totals",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("plan", BigInteger, primary_key=True),
+    Column("stage", Text, primary_key=True),
+    Column("organisation_id", Text, primary_key=True),
+    Column("kind", Text, primary_key=True),
+    Column("items", Integer, nullable=False),
+    Column("digest", Text, nullable=False),
+)
+"""The number and digest of a plan's items, by which two plans are compared."""

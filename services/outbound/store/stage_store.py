@@ -1,0 +1,201 @@
+"""Queries for the approved stages: whom they cover, their progress and rollback, and what a plan cannot know yet."""
+
+from collections.abc import Collection, Sequence
+from datetime import date, datetime
+from typing import Final
+
+import msgspec
+from sqlalchemy import Row, select, text
+from sqlalchemy.dialects.postgresql import insert
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.outbound.model.changes import ReplacedBy
+from services.outbound.model.plans import PlanGaps, Scope, Stage, StoredStage
+from services.outbound.store.completion_store import MAY_BE_SENT
+from services.outbound.store.conditions import (
+    ACCOUNT_BARRIER,
+    FILE_BARRIER,
+    IS_AWAITING_HISTORY,
+    IS_DUE,
+    LACKS_HISTORY,
+    build_stage_condition,
+)
+from services.outbound.store.schema import COMPLETION_CASES, REFUSED_LEARNING, STAGES
+from shared.config import TrustConfig
+from shared.errors import DecisionError
+from shared.lms.files.plausible import FIRST_PLAUSIBLE_DAY
+from shared.lms.writer_port import ObservedTraining
+
+
+async def load_stages(connection: AsyncConnection, vpd: str) -> dict[Stage, StoredStage]:
+    """Return the stages that are approved or being rolled back."""
+    return {
+        row.stage: StoredStage(row.state, None if row.organisations is None else frozenset(row.organisations))
+        for row in await connection.execute(select(STAGES).where(STAGES.c.vpd == vpd))
+    }
+
+
+async def save_stage(
+    connection: AsyncConnection, vpd: str, stage: Stage, state: str, scope: Collection[str] | None, now: datetime
+) -> None:
+    """Store a stage's state and scope."""
+    values = {"state": state, "organisations": None if scope is None else sorted(scope), "changed_at": now}
+    row = insert(STAGES).values(vpd=vpd, stage=stage, **values)
+    await connection.execute(row.on_conflict_do_update(index_elements=["vpd", "stage"], set_=values))
+
+
+async def resolve_scope(connection: AsyncConnection, vpd: str, organisation: str) -> Scope:
+    """Return an organisation and those beneath it, or None for an empty ID. Raises DecisionError if it is unknown."""
+    if not organisation:
+        return None
+    params = {"vpd": vpd, "organisation": organisation}
+    if not await connection.scalar(_IS_KNOWN, params):
+        raise DecisionError("ESR has sent no organisation with this ID. Use an ID from the plan's items")
+    return frozenset(await connection.scalars(_SUBTREE, params))
+
+
+async def count_progress(connection: AsyncConnection, trust: TrustConfig, stage: Stage, day: date) -> tuple[int, int]:
+    """Count an approved stage's records that are still to be written, and those that were refused.
+
+    Records that wait for an operator's decision are in neither count.
+    """
+    syncs_jobs = trust.lms.jobs_driver is not None and bool(trust.accounts.hierarchies)
+    params = {"vpd": trust.vpd, "is_planning": True, "day": day, "jobs": syncs_jobs}
+    remaining, refused = (await connection.execute(_PROGRESS[stage], params)).one()
+    return remaining, refused
+
+
+async def count_to_restore(connection: AsyncConnection, vpd: str, stage: Stage) -> int:
+    """Count the records that a stage's rollback has not restored yet."""
+    return int(await connection.scalar(_TO_RESTORE, {"vpd": vpd, "stage": stage}) or 0)
+
+
+_IS_KNOWN: Final = text("""
+SELECT EXISTS (SELECT FROM outbound.hierarchy WHERE (vpd, kind, key) = (:vpd, 'organisation', :organisation))
+    OR EXISTS (SELECT FROM outbound.accounts WHERE vpd = :vpd AND person->>'organisation_id' = :organisation)
+""")
+
+_SUBTREE: Final = text("""
+WITH RECURSIVE subtree(key) AS (SELECT CAST(:organisation AS text) UNION
+    SELECT h.key FROM outbound.hierarchy h JOIN subtree s ON h.said->>'parent' = s.key
+    WHERE h.vpd = :vpd AND h.kind = 'organisation')
+SELECT key FROM subtree
+""")
+
+_TO_RESTORE: Final = text("SELECT count(*) FROM outbound.earlier_values WHERE vpd = :vpd AND cause = :stage")
+
+_PROGRESS: Final = {
+    "accounts": text(f"""
+SELECT count(*) FILTER (WHERE a.matched <> 'asked'
+        AND (a.dirty OR CAST(:jobs AS boolean) AND a.jobs_dirty AND a.seen IS NOT NULL)),
+    count(*) FILTER (WHERE a.refused <> '' OR a.jobs_refused <> '')
+FROM outbound.accounts a WHERE a.vpd = :vpd AND {build_stage_condition("accounts", "a")}
+"""),
+    "training": text(f"""
+SELECT count(*) FILTER (WHERE {IS_DUE.format(day="to_char(CAST(:day AS date), 'YYYY-MM-DD')")}),
+    count(*) FILTER (WHERE {REFUSED_LEARNING})
+FROM outbound.deliveries d WHERE d.vpd = :vpd AND d.person_id IN (
+    SELECT o.person_id FROM outbound.accounts o
+    WHERE o.vpd = :vpd AND o.seen IS NOT NULL AND COALESCE(o.person->>'same_as', '') = ''
+        AND {build_stage_condition("training", "o")})
+"""),
+    "completions": text(f"""
+SELECT count(*) FILTER (WHERE c.look_on <= :day AND c.state = 'waiting'), count(*) FILTER (WHERE {COMPLETION_CASES})
+FROM outbound.completions c WHERE c.vpd = :vpd AND {MAY_BE_SENT}
+"""),
+}
+
+
+async def list_stages_to_roll_back(connection: AsyncConnection, vpd: str) -> list[ReplacedBy]:
+    """Return the stages that are being rolled back in the LMS, training first."""
+    return list(await connection.scalars(_ROLLING_BACK, {"vpd": vpd}))
+
+
+async def finish_rollback(connection: AsyncConnection, vpd: str, stage: ReplacedBy) -> None:
+    """Remove a stage's approval."""
+    await connection.execute(_FINISH_ROLLBACK, {"vpd": vpd, "stage": stage})
+
+
+_ROLLING_BACK: Final = text(
+    "SELECT stage FROM outbound.stages WHERE vpd = :vpd AND state = 'rolling-back' "
+    "AND stage IN ('accounts', 'training') ORDER BY stage DESC"
+)
+
+_FINISH_ROLLBACK: Final = text(
+    "DELETE FROM outbound.stages WHERE vpd = :vpd AND stage = :stage AND state = 'rolling-back'"
+)
+
+
+async def find_gaps(
+    connection: AsyncConnection, vpd: str, now: datetime, *, can_link: bool, can_withdraw: bool
+) -> PlanGaps:
+    """Count the people about whom the bridge does not know everything yet."""
+    counts = (await connection.execute(_GAPS, {"vpd": vpd, "now": now})).one()._asdict()
+    linked = counts.pop("linked")
+    return PlanGaps(**counts, unreadable_history=0 if can_link else linked, can_withdraw_training=can_withdraw)
+
+
+async def list_only_linked(connection: AsyncConnection, vpd: str) -> list[str]:
+    """Return the people who are linked to an account that the bridge has not written to."""
+    return list(await connection.scalars(_LINKED, {"vpd": vpd}))
+
+
+async def list_doubtful_dates(
+    connection: AsyncConnection, vpd: str, today: date
+) -> list[tuple[str, str, ObservedTraining]]:
+    """Return the observed completions whose dates may be impossible, each with its person and organisation."""
+    params = {"vpd": vpd, "first": FIRST_PLAUSIBLE_DAY.isoformat(), "today": today.isoformat()}
+    return [
+        (*row[:2], msgspec.convert(row.record, ObservedTraining))
+        for row in await connection.execute(_DOUBTFUL_DATES, params)
+    ]
+
+
+_IS_ONLY_LINKED: Final = "a.matched = 'linked' AND a.seen IS NULL"
+
+_LINKED: Final = text(
+    f"SELECT a.person_id FROM outbound.accounts a WHERE a.vpd = :vpd AND {_IS_ONLY_LINKED} ORDER BY 1"
+)
+
+
+_DOUBTFUL_DATES: Final = text("""
+SELECT o.person_id, COALESCE(a.person->>'organisation_id', '') AS organisation_id, record
+FROM outbound.observed_training o JOIN outbound.accounts a USING (vpd, person_id),
+    jsonb_array_elements(o.records) record
+WHERE o.vpd = :vpd AND record @> '{"kind": "certification", "is_removed": false}'
+    AND (record->>'completed_on' NOT BETWEEN :first AND :today
+        OR NULLIF(record->>'expires_on', '') < record->>'completed_on')
+ORDER BY o.person_id, record->>'reference', record->>'completed_on'
+""")
+
+_GAPS: Final = text(f"""
+SELECT count(*) FILTER (WHERE NOT {ACCOUNT_BARRIER} OR a.person_id IN (
+        SELECT d.person_id FROM outbound.deliveries d WHERE d.vpd = :vpd AND NOT {FILE_BARRIER.format(row="d")}))
+        AS awaiting_files,
+    count(*) FILTER (WHERE {IS_AWAITING_HISTORY.format(row="a")}) AS awaiting_history,
+    count(*) FILTER (WHERE {_IS_ONLY_LINKED} AND a.awaited_until <= :now AND {LACKS_HISTORY.format(row="a")})
+        AS overdue_history,
+    count(*) FILTER (WHERE {_IS_ONLY_LINKED}) AS linked,
+    EXISTS (SELECT FROM outbound.stages WHERE (vpd, stage, state) = (:vpd, 'completions', 'rolling-back'))
+        AS is_withdrawing,
+    (SELECT bool_and(kind = 'evidence') FROM outbound.deliveries WHERE vpd = :vpd) IS TRUE AS has_only_evidence
+FROM outbound.accounts a WHERE a.vpd = :vpd
+""")
+"""``linked`` counts the accounts that a site without links cannot find by their key yet."""
+
+
+_PEOPLE: Final = text("""
+SELECT a.person_id, COALESCE(a.person->>'organisation_id', '') AS organisation_id,
+    concat_ws(' ', a.person->>'first_name', a.person->>'last_name') AS name
+FROM outbound.matches m JOIN outbound.accounts a USING (vpd, person_id)
+WHERE m.vpd = :vpd AND m.person_id > :after AND (m.state = 'asked' OR m.state = 'linked' AND a.seen IS NULL)
+    AND a.handover IS NULL
+ORDER BY m.person_id LIMIT :rows
+""")
+
+
+async def list_matched_people(
+    connection: AsyncConnection, vpd: str, after: str, limit: int
+) -> Sequence[Row[str, str, str]]:
+    """Return the ID, organisation and name of the next people with a question, or a link that is not written to."""
+    return (await connection.execute(_PEOPLE, {"vpd": vpd, "after": after, "rows": limit})).all()

@@ -1,0 +1,145 @@
+"""Finds the suspensions that are due, and forecasts the coming ones from the leaving dates already known."""
+
+from collections.abc import Iterable, Iterator, Sequence
+from datetime import date, timedelta
+from itertools import groupby
+from math import ceil
+from typing import Any, Final, NamedTuple
+
+from sqlalchemy import Row, text
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.outbound.model.holds import HeldChange, HoldState
+from services.outbound.rules.admission import compute_suspension_limit
+from services.outbound.store.conditions import ACCOUNT_BARRIER, AWAITS_ADMISSION, build_stage_condition
+from services.outbound.store.schema import HAS_LEAVING_DATE
+from shared.config import TrustConfig
+
+
+class SuspensionDay(NamedTuple):
+    """The number of suspensions on a coming day, and of those that are not approved in advance."""
+
+    vpd: str
+    day: date
+    suspensions: int
+    unapproved: int
+
+
+async def load_due(connection: AsyncConnection, trust: TrustConfig, day: date) -> list[HeldChange]:
+    """Return the suspensions that have not been admitted, and those approved in advance as they stand now."""
+    params = {"vpd": trust.vpd, "day": day, "is_planning": trust.is_planning}
+    return [_to_change(row, row.proposed) for row in await connection.execute(_DUE, params)]
+
+
+async def load_upcoming(
+    connection: AsyncConnection, trust: TrustConfig, today: date, first: date, last: date
+) -> dict[date, list[HeldChange]]:
+    """Return the suspensions of some days. Each is ``scheduled``, or else ``held``."""
+    days: dict[date, list[HeldChange]] = {}
+    for row in await connection.execute(_PEOPLE, _build_params([trust], today, last) | {"first": first}):
+        days.setdefault(row.day, []).append(_to_change(row, "scheduled" if row.is_approved else "held"))
+    return days
+
+
+async def count_upcoming(
+    connection: AsyncConnection, trusts: Sequence[TrustConfig], today: date, last: date
+) -> list[SuspensionDay]:
+    """Count the suspensions of each day after today, in order of trust and day."""
+    params = _build_params(trusts, today, last) | {"first": today + timedelta(days=1)}
+    return [SuspensionDay(*row) for row in await connection.execute(_DAYS, params)]
+
+
+async def count_active(
+    connection: AsyncConnection, vpd: str, *, closed_on: date | None = None, limit: int | None = None
+) -> int:
+    """Count the active accounts, up to ``limit``. Those suspended on ``closed_on`` count too."""
+    return int(await connection.scalar(_ACTIVE, {"vpd": vpd, "closed_on": closed_on, "limit": limit}) or 0)
+
+
+def _to_change(row: Row[Any], state: HoldState) -> HeldChange:
+    """``subject`` is the person's state in ESR, and ``after`` ends with the day of the suspension."""
+    after = "suspended" if row.day in (None, date.min) else f"suspended from {row.day}"
+    return HeldChange(row.person_id, row.person_id, row.fingerprint, row.state, "active", after, state)
+
+
+def _build_params(trusts: Sequence[TrustConfig], today: date, last: date) -> dict[str, object]:
+    suspending = [trust for trust in trusts if trust.accounts.suspend_on_termination]
+    return {
+        "vpds": [trust.vpd for trust in suspending],
+        "grace": [trust.accounts.suspend_after_days for trust in suspending],
+        "day": today,
+        "last": last,
+    }
+
+
+_LAST_DAY: Final = "COALESCE(a.person->'leaving'->>'last_day', a.person->>'termination_date', '')"
+_FINGERPRINT: Final = f"""CASE WHEN a.person->>'same_as' <> '' THEN 'merged'
+    WHEN a.person->>'state' NOT IN ('employee', 'non_staff', 'leaver') THEN a.person->>'state'
+    WHEN {_LAST_DAY} <> '' THEN {_LAST_DAY}
+    WHEN a.person->>'state' <> 'leaver' THEN 'from ' || COALESCE(a.person->'leaving'->>'leaver_from', '')
+    WHEN h.fingerprint BETWEEN 'from 1' AND to_char(CAST(:day AS date), '"from" YYYY-MM-DD') THEN h.fingerprint
+    ELSE 'leaver' END"""
+"""The termination date. Without one, the leaving date is known only as the day on which the person becomes a leaver."""
+_STORED: Final = "LEFT JOIN outbound.held_changes h ON (h.vpd, h.kind, h.key) = (a.vpd, 'suspensions', a.person_id)"
+_DUE: Final = text(f"""
+SELECT a.person_id, a.person->>'state' AS state, a.closes_on AS day, {_FINGERPRINT} AS fingerprint,
+    CASE WHEN NOT ({ACCOUNT_BARRIER} AND {build_stage_condition("accounts", "a")}) THEN 'unsettled'
+        WHEN {AWAITS_ADMISSION} THEN 'new' ELSE 'upcoming' END AS proposed
+FROM outbound.accounts a {_STORED}
+WHERE a.vpd = :vpd AND NOT CAST(a.seen->>'suspended' AS boolean) AND a.person_id = ANY(ARRAY(
+    SELECT person_id FROM outbound.accounts a WHERE vpd = :vpd AND (dirty OR look_on <= :day) AND {AWAITS_ADMISSION}
+    UNION SELECT key FROM outbound.held_changes WHERE vpd = :vpd AND kind = 'suspensions'))
+ORDER BY a.person_id
+""")
+_SUSPENSION_DAY: Final = f"""CASE WHEN a.person->>'state' = 'leaver' THEN a.closes_on
+    WHEN a.person->>'state' IN ('employee', 'non_staff') THEN GREATEST(
+        CAST(NULLIF(a.person->'leaving'->>'leaver_from', '') AS date),
+        CAST(NULLIF({_LAST_DAY}, '') AS date) + 1 + t.grace) END"""
+"""What ``suspension_date`` will return once the person is a leaver. GREATEST skips nulls."""
+_UPCOMING: Final = f"""
+SELECT a.vpd, a.person_id, a.person->>'state' AS state, {_SUSPENSION_DAY} AS day, {_FINGERPRINT} AS fingerprint,
+    ((h.state, h.fingerprint) = ('scheduled', {_FINGERPRINT})) IS TRUE AS is_approved
+FROM unnest(CAST(:vpds AS text[]), CAST(:grace AS integer[])) AS t(vpd, grace)
+JOIN outbound.accounts a ON a.vpd = t.vpd {_STORED}
+WHERE {HAS_LEAVING_DATE} AND NOT a.lms_suspends AND COALESCE(a.person->>'same_as', '') = ''
+    AND {_SUSPENSION_DAY} BETWEEN :first AND :last
+"""
+_PEOPLE: Final = text(f"{_UPCOMING} ORDER BY a.person_id")
+_DAYS: Final = text(
+    f"SELECT vpd, day, count(*), count(*) FILTER (WHERE NOT is_approved) "
+    f"FROM ({_UPCOMING}) u GROUP BY 1, 2 ORDER BY 1, 2"
+)
+_ACTIVE: Final = text("""
+SELECT count(*) FROM (SELECT FROM outbound.accounts
+    WHERE vpd = :vpd AND (NOT CAST(seen->>'suspended' AS boolean) OR closed_on = :closed_on) LIMIT :limit) active
+""")
+
+NOTICE_DAYS: Final = 14
+"""Operators are notified this long before a day whose suspensions would be held."""
+
+
+def forecast_limits(
+    trust: TrustConfig, days: Iterable[SuspensionDay], active: int
+) -> Iterator[tuple[SuspensionDay, int, int]]:
+    """Yield each day with its active accounts and its limit, assuming that the earlier suspensions go ahead."""
+    for day in days:
+        yield day, active, compute_suspension_limit(trust.accounts, active)
+        active -= day.suspensions
+
+
+async def find_days_to_be_held(
+    connection: AsyncConnection, trusts: Sequence[TrustConfig], today: date
+) -> list[SuspensionDay]:
+    """Return the next days whose unapproved suspensions are over the limit."""
+    by_vpd, held = {trust.vpd: trust for trust in trusts}, []
+    counts = await count_upcoming(connection, trusts, today, today + timedelta(days=NOTICE_DAYS))
+    for vpd, group in groupby(counts, key=lambda day: day.vpd):
+        days, policy = list(group), by_vpd[vpd].accounts
+        most = max(day.unapproved for day in days)
+        if most > policy.max_suspensions_always:
+            # This runs at every poll, so accounts are counted only until there are enough to allow the busiest day.
+            enough = ceil((most + 1) * 100 / policy.max_suspensions_percent) if policy.max_suspensions_percent else 0
+            limit = enough + sum(day.suspensions for day in days)
+            active = await count_active(connection, vpd, limit=limit)
+            held += [day for day, _, allowed in forecast_limits(by_vpd[vpd], days, active) if day.unapproved > allowed]
+    return held

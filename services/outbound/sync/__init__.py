@@ -1,0 +1,1 @@
+"""Loads what an LMS holds, executes changes there, and records the results."""

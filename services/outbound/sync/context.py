@@ -1,0 +1,49 @@
+"""One trust's LMS, as every step of a sync pass needs it."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from services.outbound.lms.directory import Directory
+from services.outbound.lms.drivers import LmsDrivers
+from services.outbound.model.changes import SiteAbilities
+from services.outbound.model.mergers import NO_MERGER, MergerPartners
+from shared.config import TrustConfig
+from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.lms.linking_port import SupportsLinks, SupportsLoginMessages
+from shared.lms.writer_port import AccountSearchCriteria, Candidate
+
+
+@dataclass(frozen=True, slots=True)
+class SyncContext:
+    """A trust with its database and its drivers."""
+
+    work: UnitOfWorkFactory
+    trust: TrustConfig
+    site: LmsDrivers
+    directory: Directory | None = None
+    partners: MergerPartners = NO_MERGER
+
+    async def fetch_abilities(self) -> SiteAbilities:
+        """Return what the site can do. Messages take the same plugin as links."""
+        driver: object = self.site.accounts
+        can_link = isinstance(driver, SupportsLinks) and await driver.can_link()
+        return SiteAbilities(can_link, can_link and isinstance(driver, SupportsLoginMessages))
+
+    async def read_accounts(self, keys: Sequence[str]) -> dict[str, Candidate]:
+        """Return the accounts with these keys as the LMS holds them now. A driver that cannot read returns none."""
+        found = await self.site.accounts.find_candidates([AccountSearchCriteria(key) for key in keys]) if keys else []
+        return {
+            key: candidate
+            for key, candidates in zip(keys, found, strict=True)
+            for candidate in reversed(candidates)
+            if candidate.idnumber == key
+        }
+
+
+class SyncWorker:
+    """The base of the classes that work on one trust's LMS."""
+
+    def __init__(self, context: SyncContext) -> None:
+        self._context = context
+        self._work, self._trust, self._site = context.work, context.trust, context.site
+        self._vpd, self._accounts = context.trust.vpd, context.site.accounts

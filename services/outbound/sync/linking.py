@@ -1,0 +1,358 @@
+"""Matches people to pre-existing LMS accounts, and links them or refers the match to an operator."""
+
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import replace
+
+import structlog
+
+from services.outbound.matching.lost_accounts import is_similar
+from services.outbound.matching.matcher import (
+    Claimant,
+    explain_candidates,
+    get_link_settings,
+    has_bridge_idnumber,
+    match_conflict,
+)
+from services.outbound.model.accounts import AccountResult, AccountRow, MatchState
+from services.outbound.model.changes import AccountChange, build_link_change
+from services.outbound.model.drift import DifferenceCode
+from services.outbound.model.keys import make_idnumber
+from services.outbound.model.matches import (
+    CONFLICT_REASONS,
+    DOUBTFUL_LINK,
+    Match,
+    MatchAttempt,
+    MatchReason,
+    StoredMatch,
+)
+from services.outbound.rules.reversal import decide_reattachment
+from services.outbound.store import account_store, decision_store, match_store, people_store
+from services.outbound.store.account_store import Transition
+from services.outbound.store.decision_store import AuditedDecision
+from services.outbound.store.people_store import AccountSelection
+from services.outbound.sync.context import SyncContext, SyncWorker
+from services.outbound.sync.execute import execute
+from services.outbound.sync.survey import SiteSurvey, build_criteria
+from shared import events
+from shared.db.unit_of_work import UnitOfWork
+from shared.errors import LmsUnavailableError
+from shared.events.terms import NO_CAUSE
+from shared.identity import Evidence, list_to_confirm
+from shared.lms.writer_port import Account, AccountSearchCriteria, Candidate, OperationResult
+
+IDNUMBER_RESTORED = "idnumber-changed"
+"""Marks an account whose idnumber has just been restored, until its step is done."""
+
+_MATCHED_BY_STATE = {"asked": "asked", "returning": "asked", "chosen": "", "linked": "linked", "new": "new"}
+"""The value of ``accounts.matched`` for each state of a match. A chosen link stays queued until it is confirmed."""
+
+log = structlog.get_logger(__name__)
+
+
+class AccountLinker(SyncWorker):
+    """Matches one trust's people to its LMS accounts."""
+
+    def __init__(self, context: SyncContext) -> None:
+        super().__init__(context)
+        self._survey: SiteSurvey | None = None
+
+    async def run(self) -> int:
+        """Match a batch of the people who have no account yet, and return their number. Writes only links."""
+        vpd, batch_size = self._vpd, self._trust.lms.rows
+        survey, self._survey = self._survey, None
+        async with self._work.reading() as connection:
+            rows = await people_store.load_page(
+                connection, self._trust, self._work.clock.now(), AccountSelection.UNMATCHED
+            )
+            if not rows:
+                return 0
+            stored = await match_store.load_matches(connection, vpd, [row.person_id for row in rows])
+        if survey is None or survey.is_expired:
+            survey = SiteSurvey(self._context)
+        decided = {key: match for key, match in stored.items() if match.is_decided}
+        undecided = [row for row in rows if row.person_id not in decided]
+        matches = await survey.match(undecided, stored)
+        changes = decided | {
+            row.person_id: _to_stored_match(self._to_attempt(row, match, survey), stored.get(row.person_id))
+            for row, match in zip(undecided, matches, strict=True)
+        }
+        saved = await self._save_unless_changed(rows, stored, changes)
+        await self._confirm_links([row for row in rows if row.person_id in saved], saved, survey)
+        self._survey = survey if len(rows) == batch_size else None
+        return len(rows)
+
+    async def refresh(self) -> Collection[Candidate]:
+        """Read the site again, and match again everyone without an account whom no operator has decided.
+
+        A rule's link that no longer holds is taken back. Returns the accounts that were read.
+        """
+        vpd = self._vpd
+        async with self._work.engine.begin() as connection:
+            await account_store.requeue_undecided(connection, vpd)
+        async with self._work.engine.begin() as connection:
+            links = {link.person_id: link for link in await people_store.list_unwritten_links(connection, vpd)}
+            rows = list((await people_store.lock_unwritten(connection, vpd, list(links))).values())
+        by_rule = {key for key, link in links.items() if link.reason in ("all-agree", DOUBTFUL_LINK)}
+        survey = SiteSurvey(self._context, by_rule)
+        changes = {}
+        for row, match in zip(rows, await survey.match(rows, links, is_forced=True), strict=True):
+            link = links[row.person_id]
+            if row.person_id in by_rule and match.lms_id != link.lms_id:
+                changes[row.person_id] = replace(link, state="returning", reason="evidence-changed")
+            elif (account := survey.accounts.get(link.lms_id)) and account != link.candidate(link.lms_id):
+                changes[row.person_id] = _with_account(row, link, account, survey)
+        await self._save_unless_changed([row for row in rows if row.person_id in changes], links, changes)
+        self._survey = survey
+        while await self.run():
+            pass
+        return survey.accounts.values()
+
+    async def refer_conflicts(self, refused: Sequence[tuple[AccountRow, Account, OperationResult]]) -> set[str]:
+        """Refer user name and e-mail conflicts to an operator, and return the people dealt with.
+
+        If an operator has already said that the other account is someone else's, the person gets a generated value.
+        """
+        refused = [entry for entry in refused if entry[0].matched != "own"]
+        criteria = [
+            replace(build_criteria(self._vpd, row), username=desired.username, email=desired.email)
+            for row, desired, _ in refused
+        ]
+        candidate_lists = await self._accounts.find_candidates(criteria)
+        async with self._work.reading() as connection:
+            stored = await match_store.load_matches(connection, self._vpd, [row.person_id for row, *_ in refused])
+        attempts, answered = [], []
+        for (row, _, result), search, matches_found in zip(refused, criteria, candidate_lists, strict=True):
+            match = match_conflict(search, CONFLICT_REASONS[result.code], matches_found)
+            earlier = stored.get(row.person_id)
+            if earlier and earlier.rules_out(match.among):
+                answered.append(AccountResult(row.person_id, row.revision, matched=MatchState.OWN, done=False))
+                continue
+            # Refer even if no account is found: an LMS may hide who has the e-mail address.
+            among = [candidate for candidate in matches_found if candidate.lms_id in match.among]
+            attempts.append(self._explain(row, match, among))
+        await self.save_matches(attempts)
+        async with self._work.engine.begin() as connection:
+            await account_store.save_results(connection, self._vpd, answered)
+        return {row.person_id for row, *_ in refused}
+
+    async def recover_missing(self, lost: Sequence[tuple[AccountRow, AccountChange]]) -> list[AccountResult]:
+        """Search for accounts that are no longer found by their idnumber.
+
+        If it was changed, as directory logins can do, it is restored and the step is retried. If the account is
+        missing, it is referred to an operator unless it only needed suspending.
+        """
+        results: list[AccountResult] = []
+        attempts: list[MatchAttempt] = []
+        previous_accounts = [row.seen or step.account for row, step in lost]
+        candidate_lists = await self._accounts.find_candidates(
+            [self._criteria_from_account(row, seen) for (row, _), seen in zip(lost, previous_accounts, strict=True)]
+        )
+        for (row, step), seen, candidates in zip(lost, previous_accounts, candidate_lists, strict=True):
+            # The LMS ID alone is not enough: a restored or rebuilt site may have reassigned it.
+            similar = [candidate for candidate in candidates if is_similar(seen, candidate)]
+            is_first_attempt = row.refused != IDNUMBER_RESTORED  # only once, to avoid an endless loop
+            exists = (
+                is_first_attempt and bool(seen.lms_id) and any(candidate.lms_id == seen.lms_id for candidate in similar)
+            )
+            if any(drift.code is DifferenceCode.IDNUMBER_CHANGED for drift in row.drift):  # that repair is on hold
+                results.append(AccountResult(row.person_id, row.revision, refused="unknown-account"))
+            elif exists and await self._reattach(row.person_id, seen):
+                results.append(AccountResult(row.person_id, row.revision, refused=IDNUMBER_RESTORED, done=False))
+                log.warning("account idnumber was changed in LMS, restored", vpd=self._vpd)
+            elif similar or step.operation != "suspend":
+                match = Match("ask", "account-gone", among=tuple(candidate.lms_id for candidate in similar))
+                attempts.append(self._explain(row, match, similar))
+            else:
+                results.append(AccountResult(row.person_id, row.revision, step.account))
+        await self.save_matches(attempts)
+        return results
+
+    async def save_matches(self, attempts: Sequence[MatchAttempt]) -> None:
+        """Store and publish questions that arose while accounts were being written."""
+        async with self._work.unit() as uow:
+            results = [
+                AccountResult(attempt.person_id, attempt.revision, matched=MatchState.ASKED) for attempt in attempts
+            ]
+            await account_store.save_results(uow.connection, self._vpd, results)
+            people = [attempt.person_id for attempt in attempts]
+            stored = await match_store.load_matches(uow.connection, self._vpd, people)
+            questions = [
+                self._hide_other_trusts(_to_stored_match(attempt, stored.get(attempt.person_id)))
+                for attempt in attempts
+                if attempt.person_id not in stored or stored[attempt.person_id].state != "returning"
+            ]
+            await match_store.save_matches(uow.connection, self._vpd, questions, self._work.clock.now())
+            for question in questions:
+                publish_match(uow, self._vpd, question)
+
+    async def _reattach(self, person_id: str, seen: Account) -> bool:
+        return (await execute(self._context, [decide_reattachment(person_id, seen, seen.lms_id)]))[0].is_successful
+
+    def _to_attempt(self, row: AccountRow, match: Match, survey: SiteSurvey) -> MatchAttempt:
+        """Apply a match. Of those who should have no account, only leavers are linked, and nobody is asked about."""
+        is_leaver = row.person.state == "leaver" and not row.person.same_as
+        if row.is_leaver(self._work.clock.today()) and not (is_leaver and match.verdict == "link"):
+            match = Match("new", "no-candidate")
+        candidates = [survey.accounts[lms_id] for lms_id in (match.lms_id, *match.among) if lms_id]
+        return MatchAttempt(row.person_id, row.revision, match, candidates)
+
+    async def _confirm_links(
+        self, rows: Sequence[AccountRow], matches: Mapping[str, StoredMatch], survey: SiteSurvey
+    ) -> None:
+        """Check the chosen accounts and store their links in the LMS. A link that fails becomes a question."""
+        vpd = self._vpd
+        rows = [row for row in rows if matches[row.person_id].state == "chosen"]
+        if not rows:
+            return
+        unread = [row for row in rows if matches[row.person_id].lms_id not in survey.accounts]
+        is_listed = await survey.read_accounts(unread)
+        can_link = (await self._context.fetch_abilities()).can_link
+        changes, links = {}, []
+        for row in rows:
+            match = matches[row.person_id]
+            account = survey.accounts.get(match.lms_id) or (None if is_listed else match.candidate(match.lms_id))
+            if account is None:
+                changes[row.person_id] = _reopen(match, "account-not-found")
+                continue
+            chosen, match = match, _with_account(row, match, account, survey)
+            if not survey.is_claimable(account) and account.idnumber != make_idnumber(vpd, row.person_id):
+                changes[row.person_id] = _reopen(match, "belongs-to-another")
+            elif match.reason == "decided" and has_unconfirmed(chosen, account.lms_id, match.evidence[account.lms_id]):
+                changes[row.person_id] = _reopen(match, "not-confirmed")
+            elif account.idnumber in survey.former:  # it keeps the old trust's key until it is taken over
+                changes[row.person_id] = (
+                    replace(match, state="linked") if can_link else _reopen(match, "cannot-hand-over")
+                )
+            else:
+                changes[row.person_id] = replace(match, state="linked")
+                links.append(changes[row.person_id])
+        if links and can_link:
+            changes |= await self._store_links(links)
+        await self._save_unless_changed(rows, matches, changes)
+
+    async def _store_links(self, links: Sequence[StoredMatch]) -> dict[str, StoredMatch]:
+        """Store links in the LMS, and return those that it refused as questions."""
+        vpd, refused = self._vpd, {}
+        results = await execute(self._context, [build_link_change(vpd, link.person_id, link.lms_id) for link in links])
+        for link, result in zip(links, results, strict=True):
+            if result.status == "unknown":
+                raise LmsUnavailableError("the LMS did not confirm a link")
+            if not result.is_successful:
+                refused[link.person_id] = _reopen(link, "link-refused")
+                log.warning("LMS refused a link", vpd=vpd, code=result.code)
+        return refused
+
+    def _hide_other_trusts(self, match: StoredMatch) -> StoredMatch:
+        """Leave out the accounts of other trusts on the site. They cannot be linked, and their details are private."""
+        visible = (self._vpd, *self._context.partners.old_trusts)
+        hidden = {
+            account.lms_id
+            for account in match.candidates
+            if has_bridge_idnumber(account) and account.idnumber.partition("-")[0] not in visible
+        }
+        if match.state != "asked" or not hidden:
+            return match
+        return replace(
+            match,
+            candidates=tuple(account for account in match.candidates if account.lms_id not in hidden),
+            evidence={lms_id: evidence for lms_id, evidence in match.evidence.items() if lms_id not in hidden},
+        )
+
+    def _to_claimant(self, row: AccountRow) -> Claimant:
+        return Claimant(make_idnumber(self._vpd, row.person_id), row.person, row.directory_name)
+
+    def _explain(self, row: AccountRow, match: Match, candidates: Sequence[Candidate]) -> MatchAttempt:
+        evidence = explain_candidates(self._to_claimant(row), candidates, get_link_settings(self._trust.accounts))
+        return MatchAttempt(row.person_id, row.revision, replace(match, evidence=evidence), candidates)
+
+    async def _save_unless_changed(
+        self, rows: Sequence[AccountRow], before: Mapping[str, StoredMatch], after: Mapping[str, StoredMatch]
+    ) -> dict[str, StoredMatch]:
+        """Store and return the people's matches. Anyone whom ESR or an operator has changed since stays queued."""
+        vpd, people = self._vpd, [row.person_id for row in rows]
+        async with self._work.unit() as uow:
+            locked = await people_store.lock_unwritten(uow.connection, vpd, people)
+            current = await match_store.load_matches(uow.connection, vpd, people)
+            owners = await match_store.find_owners(uow.connection, vpd, [match.lms_id for match in after.values()])
+            saved = {}
+            for row in rows:
+                key, match = row.person_id, after[row.person_id]
+                if key in locked and locked[key].revision == row.revision and current.get(key) == before.get(key):
+                    is_free = owners.get(match.lms_id, key) == key
+                    saved[key] = self._hide_other_trusts(match if is_free else _reopen(match, "belongs-to-another"))
+            changed = [
+                match
+                for key, match in saved.items()
+                if match != current.get(key) and (match.state != "new" or key in current)
+            ]
+            await match_store.save_matches(uow.connection, vpd, changed, self._work.clock.now())
+            for match in changed:
+                publish_match(uow, vpd, match)
+            links = [
+                AuditedDecision(match.person_id, "link", "rule", match.reason, {"lms_id": match.lms_id})
+                for match in changed
+                if match.state == "chosen"
+            ]
+            await decision_store.record_decisions(uow.connection, vpd, links, self._work.clock.now())
+            matched = {key: _MATCHED_BY_STATE[match.state] for key, match in saved.items()}
+            await account_store.apply(uow.connection, vpd, Transition.MATCH, matched)
+        return saved
+
+    def _criteria_from_account(self, row: AccountRow, seen: Account) -> AccountSearchCriteria:
+        """Build search criteria from the account as last seen, ignoring later changes in ESR."""
+        return replace(
+            build_criteria(self._vpd, row),
+            username=seen.username, email=seen.email, first_name=seen.first_name, last_name=seen.last_name,
+        )  # fmt: skip
+
+
+def publish_match(uow: UnitOfWork, vpd: str, match: StoredMatch) -> None:
+    """Publish a question or a link."""
+    person_id, revision = match.person_id, match.revision
+    if match.state == "asked":
+        event: events.Event = events.PersonMatchNeeded(
+            vpd=vpd,
+            cause=NO_CAUSE,
+            person_id=person_id,
+            revision=revision,
+            reason=match.reason,
+            candidates=len(match.candidates),
+        )
+        uow.emit(event, person_id, revision, match.reason)
+    elif match.state == "chosen":
+        event = events.PersonLinked(
+            vpd=vpd, cause=NO_CAUSE, person_id=person_id, revision=revision, decided_by=match.reason
+        )
+        uow.emit(event, person_id, revision)
+
+
+def has_unconfirmed(match: StoredMatch, lms_id: str, evidence: Evidence) -> bool:
+    """Whether the account has a contradiction that was not known when an operator chose it."""
+    return not list_to_confirm(evidence) <= list_to_confirm(match.evidence.get(lms_id, Evidence()))
+
+
+def _with_account(row: AccountRow, match: StoredMatch, account: Candidate, survey: SiteSurvey) -> StoredMatch:
+    """Return the match with this account as a candidate, as it is now."""
+    if match.candidate(account.lms_id) != account or account.lms_id not in match.evidence:
+        others = [other for other in match.candidates if other.lms_id != account.lms_id]
+        evidence = {**match.evidence, account.lms_id: survey.explain(row, account)}
+        match = replace(match, candidates=(account, *others), evidence=evidence)
+    return replace(match, idnumber_before=account.lms_idnumber)
+
+
+def _to_stored_match(attempt: MatchAttempt, earlier: StoredMatch | None) -> StoredMatch:
+    match = attempt.match
+    return StoredMatch(
+        attempt.person_id,
+        attempt.revision,
+        {"ask": "asked", "link": "chosen", "new": "new"}[match.verdict],
+        match.reason,
+        tuple(attempt.candidates),
+        match.lms_id,
+        excluded=earlier.excluded if earlier else (),
+        evidence=match.evidence,
+    )
+
+
+def _reopen(match: StoredMatch, reason: MatchReason) -> StoredMatch:
+    return replace(match, state="asked", reason=reason, lms_id="", idnumber_before="")

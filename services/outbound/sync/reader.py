@@ -1,0 +1,152 @@
+"""Reads what an account's desired state depends on besides ESR: the directory, and values that the LMS owns."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from datetime import date
+
+from services.outbound.matching.lost_accounts import SearchResult, classify_candidates
+from services.outbound.model.accounts import AccountResult, AccountRow, MatchState, Suspension
+from services.outbound.model.keys import is_stand_in_address, make_idnumber
+from services.outbound.rules.account_values import build_desired_account, is_suspended_by_lms, list_owned_by_lms
+from services.outbound.rules.accounts import AccountDecision, decide_account
+from services.outbound.rules.desired_state import needs_directory_lookup
+from services.outbound.rules.ownership import refresh_lms_values
+from services.outbound.rules.taken_values import list_taken
+from services.outbound.store import account_store, people_store
+from services.outbound.sync.context import SyncWorker
+from shared.lms.writer_port import Account, Accounts, AccountSearchCriteria, Candidate
+
+
+class AccountReader(SyncWorker):
+    """Brings account rows up to date and decides their changes. It writes nothing to the LMS."""
+
+    async def add_usernames(self, rows: Sequence[AccountRow]) -> list[AccountRow]:
+        """Return the rows with their user names from the directory. A name that was found is not looked up again."""
+        policy, directory = self._trust.accounts, self._context.directory
+        missing = [row for row in rows if not row.directory_name and needs_directory_lookup(row.person, policy)]
+        if not missing or directory is None:
+            return list(rows)
+        usernames = await directory.find_usernames([row.person.employee_number for row in missing])
+        found = {
+            row.person_id: AccountResult(row.person_id, row.revision, done=False, directory_name=name)
+            for row in missing
+            if (name := usernames.get(row.person.employee_number))
+        }
+        async with self._work.engine.begin() as connection:
+            await account_store.save_results(connection, self._vpd, list(found.values()))
+        return [
+            replace(row, directory_name=item.directory_name or "") if (item := found.get(row.person_id)) else row
+            for row in rows
+        ]
+
+    async def decide(self, rows: Sequence[AccountRow]) -> dict[str, AccountDecision]:
+        """Decide each person's changes, after reading the LMS's current values where those matter.
+
+        An update sends every value, so a stale copy of one that the LMS owns would overwrite it.
+        """
+        trust, day, abilities = self._trust, self._work.clock.today(), await self._context.fetch_abilities()
+        own = [
+            (row, build_desired_account(trust, replace(row, taken={}), day)[0])
+            for row in rows
+            if row.matched == MatchState.OWN
+        ]
+        taken = await find_taken_values(self._accounts, own, day)
+        rows = [replace(row, taken=taken.get(row.person_id, {})) if row.taken or taken else row for row in rows]
+        rows = await self._check_kept_accounts([await self._check_suspension(row, day) for row in rows], day)
+        decisions = {row.person_id: decide_account(trust, row, abilities, day) for row in rows}
+        stale = {row.seen.idnumber: row for row in rows if row.seen and self._needs_read(decisions[row.person_id])}
+        for key, observed in (await self._context.read_accounts(list(stale))).items():
+            decisions[stale[key].person_id] = decide_account(trust, self._apply(stale[key], observed), abilities, day)
+        return decisions
+
+    async def _check_suspension(self, row: AccountRow, day: date) -> AccountRow:
+        """Notice that the LMS has reactivated an account which only it may reactivate."""
+        if row.seen is None or row.is_leaver(day) or not is_suspended_by_lms(self._trust, row):
+            return row
+        current = await self._accounts.find_account(row.seen.idnumber)
+        if current is None or current.suspended:
+            return row
+        return replace(row, seen=replace(row.seen, suspended=False), suspended_by="", is_refreshed=True)
+
+    async def _check_kept_accounts(self, rows: list[AccountRow], day: date) -> list[AccountRow]:
+        """Mark the merged records' accounts that must stay open, and those that an administrator has suspended.
+
+        The person must keep an open account, and an undo of the merge must reopen only what the merge closed.
+        """
+        closing = {
+            row.seen.idnumber: row.holder
+            for row in rows
+            if row.seen and not row.seen.suspended and row.holder not in ("", row.seen.idnumber)
+        }
+        observed = await self._context.read_accounts(sorted({*closing, *closing.values()}))
+        open_keys = {key for key, account in observed.items() if not account.suspended}
+        needed = set()
+        for key, holder in closing.items():
+            is_visible = holder in observed or holder.startswith(make_idnumber(self._vpd, ""))
+            if key in open_keys and is_visible and holder not in open_keys and await self._stays_closed(holder, day):
+                needed.add(key)
+        for index, row in enumerate(rows):
+            if row.seen and row.seen.idnumber in needed:
+                rows[index] = replace(row, is_only_open_account=True)
+            elif row.seen and row.seen.idnumber in (closing.keys() & observed.keys()) - open_keys and not row.refused:
+                seen = replace(row.seen, suspended=True)
+                rows[index] = replace(row, seen=seen, suspended_by=Suspension.ADMINISTRATOR, is_refreshed=True)
+        return rows
+
+    async def _stays_closed(self, key: str, day: date) -> bool:
+        """Whether a suspended or missing account should be open, but the bridge will not reactivate it."""
+        vpd, _, person_id = key.partition("-")
+        async with self._work.reading() as connection:
+            rows = await people_store.load_accounts(connection, vpd, [person_id])
+        return any(
+            not row.is_leaver(day)
+            and (
+                not row.seen.suspended
+                or is_suspended_by_lms(self._trust, row)
+                or not self._trust.accounts.reactivate_on_rehire
+            )
+            for row in rows
+            if row.seen
+        )
+
+    def _needs_read(self, decision: AccountDecision) -> bool:
+        row, desired = decision.row, decision.desired
+        if desired.suspended:
+            return False
+        has_work_email = bool(row.person.email) and not row.person.has_home_email
+        keeps_values = list_owned_by_lms(self._trust, row) or is_stand_in_address(desired.email) or not has_work_email
+        return bool(keeps_values) and desired != row.seen
+
+    def _apply(self, row: AccountRow, observed: Candidate) -> AccountRow:
+        if row.seen is None:
+            return row
+        seen = refresh_lms_values(row.seen, observed, list_owned_by_lms(self._trust, row))
+        if "suspended" in list_owned_by_lms(self._trust, row):
+            seen = replace(seen, suspended=observed.suspended)
+        return replace(row, seen=seen, is_refreshed=True)
+
+
+async def find_taken_values(
+    driver: Accounts, rows: Sequence[tuple[AccountRow, Account]], day: date
+) -> dict[str, Mapping[str, str]]:
+    """Return the taken values by person ID. Each row comes with the account that it would have if none were taken."""
+    if not rows:
+        return {}
+    holders = await driver.find_candidates(
+        [AccountSearchCriteria(account.idnumber, account.username, account.email) for _, account in rows]
+    )
+    return {
+        row.person_id: list_taken(row, account, candidates, day)
+        for (row, account), candidates in zip(rows, holders, strict=True)
+    }
+
+
+async def search_lost_accounts(driver: Accounts, lost: Sequence[Account]) -> list[SearchResult]:
+    """Search for each account by the values that were last written to it."""
+    if not lost:
+        return []
+    criteria = [
+        AccountSearchCriteria(account.idnumber, account.username, account.email, account.first_name, account.last_name)
+        for account in lost
+    ]
+    return [classify_candidates(*pair) for pair in zip(lost, await driver.find_candidates(criteria), strict=True)]
