@@ -57,7 +57,8 @@ class TrustHolds:
             kinds = await hold_store.list_kinds(connection, self._trust.vpd)
         for kind in kinds:
             async with self._work.unit() as uow:
-                await self._refresh(uow, kind)
+                if waiting := (await self._refresh(uow, kind)).changes:
+                    await SOURCES[kind](kind, uow, self._trust, self._work.clock.now()).announce(len(waiting))
 
     async def show(self, hold_id: str, *, includes_new: bool = False, is_shown: bool = True) -> Hold:
         """Return a hold, which may be empty. ``includes_new`` adds the changes that the limit has not sorted yet."""

@@ -19,6 +19,7 @@ from services.outbound.store.schema import (
     IS_QUESTION,
     REFUSED_LEARNING,
     SITES,
+    WITHDRAWAL_HELD,
 )
 from shared.common.clock import LONDON
 from shared.common.json_types import Json
@@ -326,8 +327,10 @@ UNION ALL
 SELECT vpd, '{IssueKind.MATCHES}', '', count(*) FROM outbound.matches
 WHERE vpd = ANY(CAST(:vpds AS text[])) AND {IS_QUESTION} GROUP BY 1
 UNION ALL
-SELECT vpd, replace(kind, 'erasures', '{IssueKind.ERASURES_HELD}'), '', count(*) FROM outbound.held_changes
-WHERE vpd = ANY(CAST(:vpds AS text[])) AND {IS_WAITING} AND kind NOT IN ('purged-training', 'resets') GROUP BY 1, 2
+SELECT vpd, replace(kind, 'erasures', '{IssueKind.ERASURES_HELD}'), '', count(*) FROM outbound.held_changes h
+WHERE vpd = ANY(CAST(:vpds AS text[])) AND {IS_WAITING} AND kind NOT IN ('purged-training', 'resets')
+    AND (kind <> 'esr-withdrawals' OR EXISTS (SELECT FROM outbound.completions c WHERE {WITHDRAWAL_HELD}
+        AND (c.vpd, c.person_id, c.person_id || '/' || c.key) = (h.vpd, h.person_id, h.key))) GROUP BY 1, 2
 UNION ALL {RECONCILIATION_ISSUES}
 """)
 """A hold's kind is that of its issue. Purged training is among the differences, and resets are the site's problems."""

@@ -77,7 +77,7 @@ class AccountSync(SyncWorker):
         if kept_open := await self.keep_open():  # the rows may include leavers who have arrived during this pass
             return kept_open
         self._are_addresses_checked = False
-        if any(row.admission for row in rows):
+        if any(row.admission == "new" for row in rows):
             await TrustHolds(self._work, self._trust).admit(HoldKind.SUSPENSIONS)
             rows = [row for row in await self._load(AccountSelection.PENDING) if row.admission != "new"]
         decisions = await self._write_idnumbers(await self._reader.decide(await self._reader.add_usernames(rows)))

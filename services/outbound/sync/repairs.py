@@ -120,7 +120,7 @@ class Repairer(SyncWorker):
         return len(done)
 
     async def _decide(self, page: Sequence[Difference]) -> list[tuple[Difference, Change[Any] | None]]:
-        """Someone whose account is being created again is left for the next round."""
+        """An account that is being created again gets its copies then. The rest waits for the next round."""
         people = sorted({item.drift.person_id for item in page})
         async with self._work.engine.begin() as connection:
             accounts = {
@@ -135,7 +135,8 @@ class Repairer(SyncWorker):
                 drift, account = item.drift, accounts.get(item.drift.person_id)
                 inputs = (observed.get(drift.person_id), names.get((drift.person_id, drift.source_key), ""))
                 if item.state != "undoing":
-                    decided += [(item, decide_repair(drift, account, *inputs))] if account else []
+                    if account or drift.code in COPY_CODES:
+                        decided.append((item, decide_repair(drift, account, *inputs) if account else None))
                     continue
                 undo = account and decide_undo(drift, account, *inputs)
                 decided += [(replace(item, drift=undo[0]), undo[1])] if undo else []

@@ -1,11 +1,11 @@
 """The query for trusts with pending LMS work, run after each batch of events. It skips rows behind a barrier."""
 
-from collections.abc import AsyncIterator, Mapping
+from collections.abc import AsyncIterator
 from datetime import UTC, date, datetime
+from types import SimpleNamespace
 from typing import Any, Final
 
 import pytest
-from services.outbound.accounts.pending import WorkQuery
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
@@ -49,10 +49,12 @@ async def open_barrier(connection: AsyncConnection, upto: int, vpd: str = "991",
     await connection.execute(text("INSERT INTO outbound.gates VALUES (:vpd, :stream, :upto)"), params)
 
 
-async def trusts_with_work(connection: AsyncConnection, *vpds: str, jobs: bool = True, held: bool = False) -> set[str]:
-    return await people_store.find_trusts_with_work(
-        connection, dict.fromkeys(vpds or ("991", "992"), WorkQuery(jobs, held)), DAY, NOW
-    )
+async def trusts_with_work(connection: AsyncConnection, *vpds: str, jobs: bool = True) -> set[str]:
+    return await people_store.find_trusts_with_work(connection, make_trusts(*vpds, jobs=jobs), NOW)
+
+
+def make_trusts(*vpds: str, jobs: bool = True) -> list[Any]:
+    return [SimpleNamespace(vpd=vpd, syncs_jobs=jobs, is_planning=False) for vpd in vpds or ("991", "992")]
 
 
 async def test_account_is_due_in_its_trust_once_its_barrier_opens(
@@ -72,23 +74,6 @@ async def test_account_is_due_in_its_trust_once_its_barrier_opens(
 async def test_account_without_a_source_file_needs_no_barrier(outbound: AsyncConnection) -> None:
     await insert_rows(outbound, ACCOUNTS, file_no=0)
     assert await trusts_with_work(outbound) == {"991"}
-
-
-async def test_held_suspensions_are_not_due_but_other_changes_are(
-    outbound: AsyncConnection,
-) -> None:
-    await open_barrier(outbound, 7)
-    await insert_rows(outbound, ACCOUNTS, seen='{"suspended": false}', many=3)
-    await outbound.execute(text("UPDATE outbound.accounts SET jobs_dirty = false, closes_on = '2026-03-03'"))
-    assert await trusts_with_work(outbound) == {"991"}
-    assert await trusts_with_work(outbound, held=True) == set()
-    await outbound.execute(text("UPDATE outbound.accounts SET dirty = false, look_on = '2026-03-03'"))
-    assert await trusts_with_work(outbound, held=True) == set()
-    for change in ("closes_on = NULL", "released = true"):
-        async with outbound.begin_nested() as savepoint:
-            await outbound.execute(text(f"UPDATE outbound.accounts SET {change} WHERE person_id = '2'"))
-            assert await trusts_with_work(outbound, held=True) == {"991"}
-            await savepoint.rollback()
 
 
 async def test_future_achievement_is_due_on_its_date(outbound: AsyncConnection) -> None:
@@ -147,12 +132,5 @@ async def test_rows_behind_a_barrier_are_not_read_even_with_stale_stats(outbound
     await insert_rows(outbound, DELIVERIES, many=ROW_COUNT)
     if known:
         await outbound.execute(text("ANALYZE outbound.accounts, outbound.deliveries"))
-    params: Mapping[str, Any] = {
-        "vpds": ["991", "992"],
-        "jobs": [True] * 2,
-        "held": [False] * 2,
-        "is_planning": [False] * 2,
-        "day": DAY,
-        "now": NOW,
-    }
+    params = people_store.build_work_params(make_trusts(), NOW)
     assert await max_rows_read(outbound, _TRUSTS, params) < 100

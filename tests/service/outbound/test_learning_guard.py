@@ -1,11 +1,9 @@
 """Withdrawals from the LMS of what ESR deleted wait for approval above the daily limit."""
 
 import pytest
-from services.outbound.withdrawals_api import decide_withdrawals
 
 from services.outbound.store import report_store
 from shared import events
-from shared.contracts.withdrawals import WithdrawalDecision
 from shared.errors import DecisionError
 from shared.events import TrainingCopy
 from tests.service.outbound.bench import VPD, OutboundBench
@@ -48,8 +46,7 @@ async def count_held(outbound: OutboundBench) -> int:
 
 
 async def decide(outbound: OutboundBench, verdict: str, expected: int) -> None:
-    request = WithdrawalDecision(who="a.nother", why="checked", system="lms", expected=expected)
-    await decide_withdrawals(outbound.work, outbound.reconciler.trusts[VPD].trust, verdict, request)
+    await outbound.decide_hold("lms-withdrawals", verdict, expected, "checked")
     await outbound.reconcile()
 
 

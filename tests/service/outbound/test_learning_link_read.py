@@ -78,7 +78,10 @@ async def test_plan_still_counts_a_linked_account_when_waiting_has_ended(bench: 
             await connection.execute(text("UPDATE outbound.accounts SET matched = 'linked', seen = NULL"))
         for hours, expected in ((23, (1, 0)), (1, (0, 1))):
             outbound.advance_clock(hours=hours)
-            gaps = await stage_store.find_gaps(outbound.work, VPD, outbound.site)
+            async with outbound.work.reading() as connection:
+                gaps = await stage_store.find_gaps(
+                    connection, VPD, outbound.clock.now(), can_link=True, can_withdraw=True
+                )
             assert (gaps.awaiting_history, gaps.overdue_history) == expected
 
 

@@ -9,8 +9,10 @@ from fastapi import FastAPI
 
 from sandbox.lms.validation import SandboxResult
 from services.outbound.api.accounts import make_people_router
+from services.outbound.api.routing import make_trust_lookup
 from services.outbound.store import retry_store
 from shared import events
+from shared.config import BridgeConfig
 from shared.contracts.issues import IssueKind
 from shared.db.engine import TrustReader
 from shared.lms.writer_port import DeferredResult
@@ -178,9 +180,8 @@ async def test_refused_training_needs_attention_until_it_is_accepted(
 async def request_retry(outbound: OutboundBench) -> None:
     """Call the retry endpoint, as the console does after an operator has fixed the LMS."""
     app = FastAPI()
-    app.include_router(
-        make_people_router(outbound.work, TrustReader(outbound.work.engine, "outbound"), outbound.reconciler)
-    )
+    reader, config = TrustReader(outbound.work.engine, "outbound"), BridgeConfig(trusts=(outbound.trust,))
+    app.include_router(make_people_router(outbound.work, reader, config, make_trust_lookup(config)))
     async with httpx2.AsyncClient(transport=httpx2.ASGITransport(app), base_url="http://outbound") as client:
         response = await client.post(f"/v1/trusts/{VPD}/site/try", json={"who": "a.nother", "why": "FIRE was added"})
         assert response.status_code == 200

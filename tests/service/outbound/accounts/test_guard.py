@@ -1,15 +1,14 @@
 """Suspensions above a trust's daily limit are held for an operator."""
 
-from datetime import timedelta
 from typing import Any
 
 import pytest
-from services.outbound.accounts import guard
 from sqlalchemy import text
 
+from services.outbound.api.counted_holds import describe_suspensions
+from services.outbound.model.holds import HoldKind
 from services.outbound.store import report_store
 from shared import events
-from shared.config.accounts import AccountPolicy
 from shared.errors import DecisionError
 from tests.service.outbound.accounts.conftest import count_suspended, make_people
 from tests.service.outbound.bench import VPD, make_person
@@ -27,9 +26,9 @@ async def test_suspensions_over_the_limit_are_held_but_updates_continue(bench: B
             (9, 400)
         ]
         with pytest.raises(DecisionError):
-            await outbound.commands.release_suspensions(VPD, 8, "agreed with workforce")
+            await outbound.decide_hold("suspensions", "approve", 8, "agreed with workforce")
         assert count_suspended(outbound) == 0
-        assert await outbound.commands.release_suspensions(VPD, 9, "agreed with workforce") == {"released": 9}
+        assert await outbound.decide_hold("suspensions", "approve", 9, "agreed with workforce") == 9
         await outbound.reconcile()
         assert count_suspended(outbound) == 9
 
@@ -84,17 +83,20 @@ async def test_limit_applies_to_the_whole_day(bench: BenchFactory) -> None:
         assert count_suspended(outbound) == 6
         outbound.advance_clock(days=1)
         await outbound.reconcile()
-        assert count_suspended(outbound) == 12
+        assert count_suspended(outbound) == 6  # a new day releases nothing that is on hold
+        await outbound.decide_hold("suspensions", "approve", 6)
+        await outbound.sync_people(*make_people(19, "leaver", 2, termination_date="2026-03-02")[12:])
+        assert count_suspended(outbound) == 19
 
 
 async def test_release_survives_a_concurrent_hold(bench: BenchFactory) -> None:
     async with bench() as outbound:
         await outbound.sync_people(*make_people(400))
         await outbound.sync_people(*make_people(12, "leaver", 2, termination_date="2026-03-02"))
-        await outbound.commands.release_suspensions(VPD, 12, "agreed with workforce")
-        for day in (outbound.work.clock.today(), outbound.work.clock.today() + timedelta(days=1)):
-            async with outbound.work.unit() as unit:
-                await guard.hold(unit, VPD, day)
+        await outbound.decide_hold("suspensions", "approve", 12, "agreed with workforce")
+        for _ in range(2):
+            await outbound.holds.admit(HoldKind.SUSPENSIONS)
+            outbound.advance_clock(days=1)
         async with outbound.work.engine.connect() as connection:
             [guard_day] = await report_store.list_guard_days(connection, VPD)
         assert guard_day["released_at"]
@@ -105,7 +107,7 @@ async def test_release_does_not_cover_later_suspensions(bench: BenchFactory) -> 
         await outbound.sync_people(*make_people(400))
         leavers = make_people(30, "leaver", 2, termination_date="2026-03-02")
         await outbound.sync_people(*leavers[:12])
-        await outbound.commands.release_suspensions(VPD, 12, "agreed with workforce")
+        await outbound.decide_hold("suspensions", "approve", 12, "agreed with workforce")
         await outbound.sync_people(*leavers[12:])
         assert count_suspended(outbound) == 12
 
@@ -114,7 +116,7 @@ async def test_release_does_not_carry_over_after_a_rehire(bench: BenchFactory) -
     async with bench(accounts={"max_suspensions_always": 0, "max_suspensions_percent": 0}) as outbound:
         await outbound.sync_people(make_person())
         await outbound.sync_people(make_person(state="leaver", revision=2, termination_date="2026-03-02"))
-        await outbound.commands.release_suspensions(VPD, 1, "agreed with workforce")
+        await outbound.decide_hold("suspensions", "approve", 1, "agreed with workforce")
         await outbound.sync_people(make_person(revision=3))
         await outbound.sync_people(make_person(state="leaver", revision=4, termination_date="2026-03-02"))
         assert not outbound.account()["suspended"]
@@ -128,9 +130,7 @@ async def test_held_suspensions_are_described_and_refusal_suspends_none(
         await outbound.sync_people(*make_people(9, "leaver", 2, termination_date="2026-03-02"))
 
         async def describe(limit: int = 2) -> dict[str, Any]:
-            day, policy = outbound.work.clock.today(), AccountPolicy()
-            async with outbound.work.engine.connect() as connection:
-                return await guard.describe_pending(connection, VPD, day, policy, limit)
+            return await describe_suspensions(outbound.work, outbound.trust, limit)
 
         summary = await describe()
         people = summary.pop("people")
@@ -140,8 +140,8 @@ async def test_held_suspensions_are_described_and_refusal_suspends_none(
             ("9000001", "leaver"),
         ]
         with pytest.raises(DecisionError):
-            await outbound.commands.refuse_suspensions(VPD, 8, "half a file")
-        assert await outbound.commands.refuse_suspensions(VPD, 9, "half a file") == {"refused": 9}
+            await outbound.decide_hold("suspensions", "reject", 8, "half a file")
+        assert await outbound.decide_hold("suspensions", "reject", 9, "half a file") == 9
         await outbound.reconcile()
         assert count_suspended(outbound) == 0
         assert (await describe())["held"]
@@ -150,9 +150,9 @@ async def test_held_suspensions_are_described_and_refusal_suspends_none(
                 await connection.execute(text("SELECT subject, decision, who, why FROM outbound.decisions"))
             ).all()
         assert [tuple(row) for row in decisions] == [("suspensions", "refuse", "a.nother", "half a file")]
-        await outbound.commands.release_suspensions(VPD, 9, "agreed with workforce")
+        await outbound.decide_hold("suspensions", "approve", 9, "agreed with workforce")
         await outbound.reconcile()
-        after = {"suspensions": 0, "closed_today": 0, "accounts": 391, "allowed": 7, "held": False, "people": []}
+        after = {"suspensions": 0, "closed_today": 0, "accounts": 391, "allowed": 8, "held": False, "people": []}
         assert (count_suspended(outbound), await describe()) == (9, after)
 
 
@@ -160,7 +160,7 @@ async def test_release_is_recorded_with_who_and_why(bench: BenchFactory) -> None
     async with bench(accounts={"max_suspensions_always": 0, "max_suspensions_percent": 0}) as outbound:
         await outbound.sync_people(make_person())
         await outbound.sync_people(make_person(state="leaver", revision=2, termination_date="2026-03-02"))
-        await outbound.commands.release_suspensions(VPD, 1, "agreed with workforce")
+        await outbound.decide_hold("suspensions", "approve", 1, "agreed with workforce")
         async with outbound.work.engine.connect() as connection:
             decisions = (
                 await connection.execute(text("SELECT subject, decision, who, why FROM outbound.decisions"))

@@ -162,20 +162,17 @@ async def test_bulk_decisions_are_stored_together_or_not_at_all(bench):
 
 
 async def test_refresh_takes_back_a_link_that_no_longer_holds(bench):
-    async def find_no_names(_):
-        return {}
-
     async with bench() as outbound:
         linker = AccountLinker(SyncContext(outbound.work, outbound.trust, outbound.site))
         add_existing_account(outbound.lms)
         await outbound.send_people(make_person())
-        await linker.refresh(find_no_names)
-        await linker.refresh(find_no_names)
+        await linker.refresh()
+        await linker.refresh()
         async with outbound.work.engine.connect() as connection:
             (link,) = await list_links(connection, VPD, reveal=False)
         assert (link["account"]["lms_id"], len(outbound.events_of(events.PersonLinked))) == ("1", 1)
         add_existing_account(outbound.lms, "old-18")
-        await linker.refresh(find_no_names)
+        await linker.refresh()
         await outbound.reconcile()
         assert await list_reasons(outbound) == {"9000001": "several-candidates"}
         assert idnumbers(outbound) == {"old-17", "old-18"}

@@ -4,13 +4,13 @@ from datetime import date
 from typing import Any
 
 import pytest
-from services.outbound.accounts import upcoming_store
 from sqlalchemy import text
 
+from services.outbound.api.counted_holds import describe_upcoming
 from services.outbound.store import decision_store, report_store
 from shared import events
 from shared.contracts.issues import IssueKind
-from shared.contracts.suspensions import AdvanceApproval, ApprovalRevocation, UpcomingQuery
+from shared.contracts.suspensions import ApprovalRevocation, UpcomingQuery
 from shared.errors import DecisionError
 from tests.service.outbound.accounts.conftest import count_suspended, make_people
 from tests.service.outbound.bench import VPD, OutboundBench, make_person
@@ -22,9 +22,7 @@ LIMIT_OF_2 = {"max_suspensions_always": 2}
 
 
 async def list_days(outbound: OutboundBench, **query: Any) -> list[dict[str, Any]]:
-    trust = outbound.reconciler.trusts[VPD].trust
-    async with outbound.work.engine.connect() as connection:
-        return await upcoming_store.list_days(connection, trust, outbound.clock.today(), UpcomingQuery(**query))
+    return await describe_upcoming(outbound.work, outbound.trust, UpcomingQuery(**query))
 
 
 async def summarise(outbound: OutboundBench) -> list[tuple[str, int, int, bool]]:
@@ -40,15 +38,11 @@ async def list_notices(outbound: OutboundBench) -> list[tuple[str, int]]:
 
 
 async def approve(outbound: OutboundBench, expected: int, day: date = DAY) -> int:
-    request = AdvanceApproval(day=day, expected=expected, **REASON)
-    async with outbound.work.unit() as uow:
-        return await upcoming_store.approve(uow, outbound.reconciler.trusts[VPD].trust, outbound.clock.today(), request)
+    return await outbound.decide_hold(f"suspensions-{day}", "approve", expected, REASON["why"])
 
 
 async def revoke(outbound: OutboundBench, day: date = DAY) -> int:
-    request = ApprovalRevocation(day=day, **REASON)
-    async with outbound.work.unit() as uow:
-        return await upcoming_store.revoke(uow, outbound.reconciler.trusts[VPD].trust, outbound.clock.today(), request)
+    return await outbound.holds.revoke(day, ApprovalRevocation(day=day, **REASON))
 
 
 async def test_forecast_agrees_with_the_day_of_each_kind_of_suspension(bench: BenchFactory) -> None:
@@ -164,7 +158,7 @@ async def test_decisions_are_checked_audited_and_can_be_taken_back(bench: BenchF
         for expected, day, message in (
             (4, DAY, "is not 4"),
             (3, date(2026, 3, 9), "not the last day at work"),
-            (3, date(2026, 3, 3), "accounts release"),
+            (3, date(2026, 3, 3), "approvals list"),
         ):
             with pytest.raises(DecisionError, match=message):
                 await approve(outbound, expected, day)

@@ -141,7 +141,7 @@ async def start(module_database, passwords, tmp_path) -> AsyncIterator:
     """Return a function that starts the service, given the LMS and other sections of the trust's settings."""
     async with AsyncExitStack() as stack:
 
-        async def start_outbound(product="totara", **sections) -> Outbound:
+        async def start_outbound(product="totara", *, is_first_check=False, **sections) -> Outbound:
             clock, make_drivers = FixedClock(NOON), create_drivers
             if product == "sandbox":
                 site, lms = RestorableSandbox(tmp_path / "lms.sqlite", VPD), {"driver": "sandbox", "url": "http://lms"}
@@ -165,6 +165,8 @@ async def start(module_database, passwords, tmp_path) -> AsyncIterator:
             context = Context(config, work, broker, clock, reader, tmp_path, tmp_path, embedded=False)
             outbound = Outbound(context, make_drivers, site)
             stack.push_async_callback(outbound.component.leave)
+            if not is_first_check:  # the repairs of a first check wait for approval
+                await outbound.reconcile()
             return outbound
 
         yield start_outbound

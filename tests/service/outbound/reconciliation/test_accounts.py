@@ -73,12 +73,13 @@ async def test_what_administrators_own_is_left_alone(start) -> None:
     assert [site.account(account.idnumber) for account in before] == before
 
 
-async def test_deleted_account_is_created_again_with_its_training(start) -> None:
+async def test_account_lost_in_a_restore_is_created_again_with_its_training(start) -> None:
     outbound = await start()
+    backup = outbound.site.back_up()
     await outbound.receive(outbound.person(), outbound.achieved())
     outbound.site.complete(IDNUMBER, "FIRE", date(2026, 2, 2))
     await outbound.receive(outbound.history(["2026-02-02"]))
-    outbound.site.delete_account(IDNUMBER)
+    outbound.site.restore(backup)
     run = await outbound.reconcile()
     assert (run.repaired, run.repairs) == (3, {"account-missing": 1, "copy-missing": 1, "completion-missing": 1})
     assert outbound.site.completions(IDNUMBER, "FIRE") == {date(2026, 1, 5), date(2026, 2, 2)}
@@ -185,7 +186,20 @@ async def test_limit_counts_all_of_a_days_runs(start) -> None:
         outbound.site.edit_account(idnumber, last_name="Other")
         run = await outbound.reconcile()
         assert (run.repaired, run.held) == expected
-    assert (await outbound.next_night()).repaired == 1
+    outbound.site.edit_account(IDNUMBER, first_name="Other")
+    run = await outbound.next_night()  # a new day releases nothing, and what is on hold counts
+    assert (run.repaired, run.held) == (0, 2)
+
+
+async def test_repairs_of_a_first_check_wait_for_approval(start) -> None:
+    outbound = await start(is_first_check=True)
+    await outbound.receive(outbound.person())
+    outbound.site.edit_account(IDNUMBER, last_name="Other")
+    await outbound.reconcile(dry_run=True)
+    for _ in range(2):
+        assert (await outbound.next_night()).held == 1
+    assert outbound.site.account(IDNUMBER).last_name == "Other"
+    assert (await outbound.finish((await outbound.call(contract.APPROVE_REPAIRS, expected=1)).run)).repaired == 1
 
 
 async def test_restored_site_gets_its_hierarchy_and_jobs_back(start) -> None:

@@ -4,8 +4,8 @@ from collections.abc import AsyncIterator, Mapping
 from pathlib import Path
 
 import pytest
-from services.outbound.withdrawals_api import decide_withdrawals
 
+from services.outbound.holds.trust_holds import TrustHolds
 from services.outbound.store import report_store
 from shared import events
 from shared.contracts.withdrawals import WithdrawalDecision
@@ -45,7 +45,7 @@ async def list_issues(bench: CompletionBench) -> list[tuple[str, int]]:
 
 async def decide(bench: CompletionBench, verdict: str, expected: int) -> None:
     request = WithdrawalDecision(who="a.nother", why="checked", system="esr", expected=expected)
-    await decide_withdrawals(bench.work, bench.trust, verdict, request)
+    await TrustHolds(bench.work, bench.trust).decide("esr-withdrawals", verdict, request, expected=expected)
 
 
 async def test_withdrawals_within_the_limit_leave_each_day(bench: CompletionBench) -> None:

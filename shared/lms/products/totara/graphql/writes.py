@@ -138,7 +138,8 @@ class AccountWriter:
             if result.status == "rejected" and self._index.get(account.idnumber):
                 result = replace(result, account_exists=True)
         else:
-            result = verify_account(account, user, self._index.cache_user(user))
+            stored = self._index.cache_user(user)
+            result = replace(verify_account(account, user, stored), lms_id=stored.lms_id)
         if reply.code == NOT_FOUND:
             result = NO_ACCOUNT
         return self._track_unknown(account.idnumber, result)

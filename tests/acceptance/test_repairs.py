@@ -1,0 +1,112 @@
+"""Reconciliation repairs what the bridge owns, but only what was seen or is routine, and never a deliberate deletion."""
+
+from datetime import timedelta
+
+import pytest
+
+from tests.acceptance.trust import FIRE, LOCAL, account
+
+WHY = ("--why", "checked")
+
+
+def list_issues(trust):
+    return {issue["what"]: issue["number"] for issue in trust.report["trusts"][trust.vpd]["needs_somebody"]}
+
+
+def decide(trust, verdict):
+    (hold,) = trust.run("approvals list", "--json")["holds"]
+    trust.run(f"approvals {verdict}", hold["id"], "--checksum", hold["checksum"], *WHY, "--json", code=None)
+
+
+def test_deleted_account_is_a_question(trust):
+    _, person = trust.employ(), trust.employ()
+    trust.esr.add(person, FIRE, trust.ago(40))
+    trust.run_nights()
+    emails = len(trust.lms.emails())
+    trust.lms.delete_account(account(person))
+    trust.run_nights(2)
+    assert (trust.lms.account(account(person)), len(trust.lms.emails())) == (None, emails)
+    assert list_issues(trust) == {"matches": 1}
+    trust.run("accounts new", person, *WHY, code=None)
+    trust.run_nights()
+    assert trust.lms.certified_on(account(person), "FIRE") == trust.ago(40)
+    assert list_issues(trust) == {}
+
+
+def test_edited_expiry_of_evidence_is_put_back(trust):
+    person, until = trust.employ(), trust.first_day + timedelta(days=100)
+    element = trust.esr.add(person, LOCAL, trust.ago(40), until)
+    trust.run_nights()
+    trust.lms.edit_evidence_expiry(account(person), element, until + timedelta(days=900))
+    trust.run_nights()
+    (overwritten,) = trust.run("reconciliation overwritten")
+    assert overwritten["before"] == f"expires_on: {until + timedelta(days=900)}"
+    assert trust.run("reconcile", "--dry-run", "--json")["to_repair"] == 0
+    assert list_issues(trust) == {}
+
+
+def test_edited_and_removed_jobs_are_put_back(trust):
+    trust.settings["accounts"] = {"jobs": True}
+    edited, removed = account(trust.employ()), account(trust.employ())
+    trust.run_nights()
+    before = {key: trust.lms.jobs(key) for key in (edited, removed)}
+    trust.lms.edit_job(edited, before[edited][0].idnumber, name="Chief executive")
+    trust.lms.remove_job(removed, before[removed][0].idnumber)
+    trust.run_nights()
+    assert {key: trust.lms.jobs(key) for key in before} == before
+    assert list_issues(trust) == {}
+
+
+def test_new_comparison_holds_its_first_repairs(trust):
+    """Only the plugin lists jobs, so their first comparison comes with it."""
+    trust.settings["accounts"] = {"jobs": True}
+    trust.settings["lms"] = trust.lms.lms_settings | {"driver": "totara-graphql"}
+    person = account(trust.employ())
+    trust.run_nights()
+    (job,) = trust.lms.jobs(person)
+    trust.lms.edit_job(person, job.idnumber, name="Acting sister")
+    del trust.settings["lms"]
+    trust.run_nights(2)
+    assert (trust.lms.jobs(person)[0].name, list_issues(trust)) == ("Acting sister", {"repairs": 1})
+    decide(trust, "approve")
+    assert trust.lms.jobs(person) == [job]
+
+
+def test_news_from_esr_does_not_execute_a_rejected_repair(trust):
+    trust.settings["reconciliation"] = {"max_changes_always": 0}
+    person = trust.employ()
+    trust.run_nights()
+    trust.lms.edit_account(account(person), firstname="Known-As")
+    trust.run_nights()
+    decide(trust, "reject")
+    trust.esr.edit_person(person, last_name="Married")
+    trust.run_nights(2)
+    held = trust.lms.account(account(person))
+    assert (held.first_name, held.last_name, list_issues(trust)) == ("Known-As", "Married", {"repairs": 1})
+
+
+def test_undoing_a_merge_leaves_an_administrators_suspension(trust):
+    kept, suspended = trust.employ(), trust.employ()
+    trust.run_nights()
+    trust.lms.edit_account(account(suspended), suspended=True)
+    trust.run_nights()
+    trust.run("people same", kept, suspended, "--confirm", *WHY)
+    trust.run_nights()
+    trust.run("people undo", kept, suspended, *WHY)
+    trust.run_nights(2)
+    assert [trust.lms.account(account(person)).suspended for person in (kept, suspended)] == [False, True]
+
+
+@pytest.mark.own_bridge
+def test_plan_knows_that_a_namesake_has_the_address(trust):
+    person = trust.employ()
+    details = trust.esr.details(person)
+    trust.lms.add_account("", "old.namesake", details["first_name"], details["last_name"], details["office_email"])
+    trust.settings |= {"mode": "plan", "accounts": {"link": {"by": "nothing"}}}
+    trust.run_nights()
+    trust.run("accounts new", person, *WHY, code=None)
+    planned = trust.run("plan", "--json", code=None)["plan"]["counts"]["accounts"]
+    assert (planned["new-account"], planned["cannot-log-in"], planned.get("email")) == (1, 1, None)
+    trust.run("apply", "--stage", "accounts", *WHY, "--json", code=None)
+    assert trust.lms.account(account(person)).email.endswith("@no-mail.invalid")
+    assert trust.lms.emails() == []
