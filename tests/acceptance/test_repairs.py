@@ -1,4 +1,4 @@
-"""Reconciliation repairs what the bridge owns, but only what was seen or is routine, and never a deliberate deletion."""
+"""Reconciliation repairs what the bridge owns, if that is routine or approved, and never a deliberate deletion."""
 
 from datetime import timedelta
 
