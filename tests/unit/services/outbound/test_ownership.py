@@ -3,11 +3,12 @@
 from dataclasses import replace
 
 import pytest
-from services.outbound.reverting.targets import list_steps
 
+from services.outbound.model.accounts import AccountRow
 from services.outbound.rules.ownership import PARTS, keep_lms_values, list_lms_owned, plan_idnumber_change
-from services.outbound.rules.reversal import build_restored
+from services.outbound.rules.reversal import AccountReversal, build_restored, decide_reversal
 from shared.config import TrustConfig
+from shared.events import Person
 from shared.lms.linking_port import IdnumberChange
 from shared.lms.writer_port import Account, ProfileField
 
@@ -73,5 +74,7 @@ def test_restoring_leaves_what_someone_else_has_changed_since():
 
 def test_suspended_account_is_reactivated_before_its_values_are_restored():
     target = replace(OURS, last_name="Former")
-    steps = list_steps(replace(OURS, suspended=True), target)
-    assert [(step.operation, step.account) for step in steps] == [("reactivate", OURS), ("update_account", target)]
+    written = replace(OURS, suspended=True)
+    row = AccountRow("9000001", 1, Person("9000001", "leaver"), written)
+    steps = decide_reversal(make_trust(), AccountReversal(row, written, target, is_unlink=False), written)
+    assert [(step.operation, step.after) for step in steps] == [("reactivate", OURS), ("update_account", target)]

@@ -1,4 +1,4 @@
-"""When an LMS is called: circuit backoff, the suspension guard and the rate limit."""
+"""When an LMS is called: circuit backoff and the rate limit."""
 
 from datetime import UTC, datetime
 from functools import partial
@@ -8,7 +8,6 @@ import httpx2
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from services.outbound.accounts.guard import SuspensionCounts, should_hold
 
 from services.outbound.lms import drivers
 from services.outbound.lms.circuit import (
@@ -21,7 +20,6 @@ from services.outbound.lms.circuit import (
 from services.outbound.lms.drivers import create_drivers
 from shared.common.clock import FixedClock
 from shared.config import TrustConfig
-from shared.config.accounts import AccountPolicy
 from shared.errors import LmsUnavailableError
 from shared.lms.throttle import RateLimitedTransport
 from shared.lms.writer_port import Account
@@ -53,24 +51,6 @@ def test_throttling_does_not_count_as_a_failure() -> None:
 
 def test_misconfigured_site_gets_its_own_backoff() -> None:
     assert Circuit().after_misconfiguration(100, "LMS_MISCONFIGURED").until == 100 + MISCONFIGURED_BACKOFF_SECONDS
-
-
-# The suspension guard
-
-
-def test_up_to_two_percent_are_suspended_without_approval() -> None:
-    assert not should_hold(SuspensionCounts(20, 0, 1_000), AccountPolicy())
-    assert should_hold(SuspensionCounts(21, 0, 1_000), AccountPolicy())
-    assert should_hold(SuspensionCounts(11, 10, 1_000), AccountPolicy())
-
-
-def test_small_trust_may_suspend_a_few_without_approval() -> None:
-    assert not should_hold(SuspensionCounts(5, 0, 10), AccountPolicy())
-    assert should_hold(SuspensionCounts(6, 0, 10), AccountPolicy())
-
-
-def test_no_hold_without_pending_suspensions() -> None:
-    assert not should_hold(SuspensionCounts(0, 500, 10), AccountPolicy())
 
 
 # The rate limit

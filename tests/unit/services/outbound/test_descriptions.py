@@ -3,9 +3,10 @@
 from dataclasses import replace
 from datetime import date
 
-from services.outbound.plan.forecast import Item, forecast_account
-
 from services.outbound.model.accounts import AccountRow
+from services.outbound.model.changes import SiteAbilities
+from services.outbound.rules.accounts import decide_account
+from services.outbound.rules.descriptions import describe_account
 from services.outbound.rules.reversal import build_restored
 from shared.config import TrustConfig
 from shared.events import Person
@@ -28,44 +29,45 @@ FERN = Person("1", "employee", employee_number="20000001", first_name="Fern", la
 WAITING = Account("999-1", "999-1", "Fern", "Sampleton", WARD, "PERM", has_work_email=True)
 
 
-def forecast(seen, lms=MOODLE, matched="new", owners=(), **row):
+def describe(seen, lms=MOODLE, matched="new", owners=(), **row):
     trust = TrustConfig.model_validate({"vpd": "999", "lms": lms, "accounts": LDAP | {"owners": dict(owners)}})
     account_row = AccountRow("1", 1, FERN, seen, matched, **row)
-    return list(forecast_account(trust, account_row, date(2026, 3, 3), can_link=True, can_send=True).items)
+    abilities = SiteAbilities(can_link=True, can_send=True)
+    return list(describe_account(trust, decide_account(trust, account_row, abilities, date(2026, 3, 3)), abilities))
 
 
 def test_change_of_login_is_listed_once_the_directory_knows_the_person():
-    assert forecast(WAITING) == []
-    assert forecast(WAITING, directory_name="fern") == [
-        Item("value", "username", "999-1", "fern"),
-        Item("value", "auth", "manual", "ldap"),
+    assert describe(WAITING) == []
+    assert describe(WAITING, directory_name="fern") == [
+        ("value", "username", "999-1", "fern"),
+        ("value", "auth", "manual", "ldap"),
     ]
 
 
 def test_method_stays_if_the_user_name_does():
-    assert forecast(WAITING, owners={"username": "lms"}, directory_name="fern") == []
+    assert describe(WAITING, owners={"username": "lms"}, directory_name="fern") == []
 
 
 def test_driver_that_cannot_change_the_method_announces_the_user_name():
-    assert forecast(WAITING, TOTARA_API, directory_name="fern") == [
-        Item("value", "username", "999-1", "fern"),
-        Item("email", "username", after=WARD),
+    assert describe(WAITING, TOTARA_API, directory_name="fern") == [
+        ("value", "username", "999-1", "fern"),
+        ("email", "username", "", WARD),
     ]
 
 
 def test_return_to_a_password_brings_an_invitation_unless_the_address_is_shared():
-    switched, back = replace(WAITING, auth="ldap"), Item("value", "auth", "ldap", "manual")
-    assert forecast(switched) == [back, Item("email", "invitation", after=WARD)]
-    assert forecast(switched, owners={"email": "lms"}, has_shared_address=True) == [
+    switched, back = replace(WAITING, auth="ldap"), ("value", "auth", "ldap", "manual")
+    assert describe(switched) == [back, ("email", "invitation", "", WARD)]
+    assert describe(switched, owners={"email": "lms"}, has_shared_address=True) == [
         back,
-        Item("shared-address", after=WARD),
+        ("shared-address", "", "", WARD),
     ]
 
 
 def test_people_with_a_shared_address_are_listed():
-    kinds = [item.kind for item in forecast(None, has_shared_address=True)]
+    kinds = [kind for kind, *_ in describe(None, has_shared_address=True)]
     assert kinds == ["new-account", "cannot-log-in", "shared-address"]
-    assert forecast(WAITING, matched="linked", has_shared_address=True) == [Item("shared-address", after=WARD)]
+    assert describe(WAITING, matched="linked", has_shared_address=True) == [("shared-address", "", "", WARD)]
 
 
 def test_rollback_restores_the_method_with_the_user_name():

@@ -1,0 +1,104 @@
+"""Which changes go ahead, which wait, and what an operator's decision covers."""
+
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
+
+import pytest
+
+from services.outbound.model.holds import HeldChange, Hold, HoldKind
+from services.outbound.rules.admission import admit, choose_changes, compute_suspension_limit
+from shared.config.accounts import AccountPolicy
+from shared.errors import DecisionError
+
+NOW = datetime(2026, 3, 3, 2, tzinfo=UTC)
+TOMORROW = NOW + timedelta(days=1)
+
+
+def make_changes(people, state="new", fingerprint="2026-03-01"):
+    return [HeldChange(f"{person}/key", str(person), fingerprint, state=state) for person in people]
+
+
+def store(people, state):
+    return {change.key: replace(change, since=NOW) for change in make_changes(people, state)}
+
+
+def list_states(proposed, stored, allowance=10):
+    return [change.state for change in admit(proposed, stored, allowance, TOMORROW).values()]
+
+
+@pytest.mark.parametrize(
+    ("due", "earlier_today", "accounts", "expected"),
+    [
+        (20, 0, 1_000, {"approved"}),
+        (21, 0, 1_000, {"held"}),
+        (11, 10, 1_000, {"held"}),
+        (5, 0, 10, {"approved"}),
+        (6, 0, 10, {"held"}),
+        (0, 500, 10, set()),
+    ],
+)
+def test_two_percent_or_a_few_are_suspended_without_approval(due, earlier_today, accounts, expected):
+    allowance = compute_suspension_limit(AccountPolicy(), accounts) - earlier_today
+    assert set(list_states(make_changes(range(due)), {}, allowance)) == expected
+
+
+def test_new_changes_stay_new_without_an_allowance():
+    assert list_states(make_changes("a"), {}, None) == ["new"]
+
+
+def test_change_that_always_needs_approval_is_held_within_the_limit():
+    assert list_states(make_changes("a", "held"), {}) == ["held"]
+
+
+@pytest.mark.parametrize("state", ["held", "rejected"])
+def test_waiting_changes_stay_when_the_list_shrinks_and_a_day_passes(state):
+    assert admit(make_changes("a"), store("abc", state), 10, TOMORROW) == store("a", state)
+
+
+@pytest.mark.parametrize(("state", "expected"), [("held", "held"), ("rejected", "held"), ("approved", "approved")])
+def test_waiting_changes_count_towards_the_limit(state, expected):
+    assert list_states(make_changes("abc"), store("ab", state), 2) == [state, state, expected]
+
+
+@pytest.mark.parametrize("state", ["held", "rejected", "approved"])
+def test_change_is_held_again_when_its_fingerprint_changes(state):
+    assert list_states(make_changes("a", fingerprint="2026-03-02"), store("a", state)) == ["held"]
+
+
+def test_advance_approval_waits_for_its_day_and_then_ignores_the_limit():
+    assert list_states(make_changes("a", "upcoming"), store("a", "scheduled")) == ["scheduled"]
+    assert list_states(make_changes("a"), store("a", "scheduled"), 0) == ["approved"]
+
+
+def test_advance_approval_lapses_when_the_leaving_date_changes():
+    assert list_states(make_changes("a", "upcoming", "2026-04-01"), store("a", "scheduled")) == []
+    assert list_states(make_changes("a", "new", "2026-02-01"), store("a", "scheduled"), 0) == ["held"]
+
+
+def test_held_change_that_is_no_longer_due_leaves_the_hold():
+    assert list_states(make_changes("a", "upcoming"), store("a", "held")) == []
+
+
+@pytest.mark.parametrize("state", ["held", "rejected", "scheduled"])
+def test_change_whose_file_is_still_arriving_stays_as_it_was(state):
+    assert admit(make_changes("ab", "unsettled", "other"), store("a", state), 10, TOMORROW) == store("a", state)
+
+
+SHOWN = make_changes("abc", "held")
+DIGESTS = {change.digest for change in SHOWN}
+
+
+def test_decision_covers_neither_newcomers_nor_changes_that_have_changed():
+    hold = Hold(HoldKind.SUSPENSIONS, [SHOWN[0], *make_changes("b", "held", "other"), *make_changes("d", "held")])
+    assert choose_changes(hold, DIGESTS) == SHOWN[:1]
+    assert hold.checksum != Hold(HoldKind.SUSPENSIONS, SHOWN).checksum
+
+
+def test_decision_can_be_narrowed_by_person_or_key():
+    assert choose_changes(Hold(HoldKind.SUSPENSIONS, SHOWN), DIGESTS, ["a", "c/key"]) == [SHOWN[0], SHOWN[2]]
+
+
+@pytest.mark.parametrize(("people", "only", "message"), [("def", (), "none of the"), ("ad", ("a", "d"), "waits for d")])
+def test_decision_about_what_was_not_shown_is_refused(people, only, message):
+    with pytest.raises(DecisionError, match=message):
+        choose_changes(Hold(HoldKind.SUSPENSIONS, make_changes(people, "held")), DIGESTS, only)
