@@ -63,7 +63,8 @@ def _advance(before: Difference | None, change: Drift, now: datetime) -> Differe
     if before is not None and before.state in ("queued", "repaired", "returned") and treatment.startswith("repair"):
         return replace(before, drift=change, state="returned", is_approved=False)
     if before is None or before.drift.facts != change.facts or before.state in ("queued", "repaired"):
-        return Difference(change, _FIRST_STATES[treatment], now)
+        is_held = before is not None and before.state == "held"  # watching it again would take it out of the hold
+        return Difference(change, "held" if is_held else _FIRST_STATES[treatment], now)
     if before.state == "undoing":
         return replace(before, drift=change, state="returned")
     if before.is_approved and before.drift.values and before.drift.values != change.values:

@@ -1,0 +1,61 @@
+"""How held, approved and undone repairs carry over from one check to the next."""
+
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
+
+import pytest
+
+from services.outbound.model.drift import Difference, DifferenceCode, Drift, EditedValue, join_names
+from services.outbound.rules.tracking import track
+
+NOW = datetime(2026, 3, 3, 2, tzinfo=UTC)
+PENDING = Drift("1", DifferenceCode.ACCOUNT_PENDING)
+
+
+def make_edit(**edits):
+    values = tuple(EditedValue(name, value, "from ESR") for name, value in edits.items())
+    return Drift("1", DifferenceCode.ACCOUNT_CHANGED, reference=join_names(values), values=values)
+
+
+EDIT = make_edit(last_name="Edited")
+
+
+def follow(state, found, before=EDIT, *, is_approved=False):
+    current = track({before.id: Difference(before, state, NOW, is_approved)}, found, NOW + timedelta(days=1), 2)
+    return [(item.drift, item.state, item.is_approved) for item in current.values()]
+
+
+@pytest.mark.parametrize("state", ["held", "returned"])
+def test_decision_about_an_edit_outlasts_an_edit_to_another_field(state):
+    wider = make_edit(last_name="Edited", email="edited@trust.example")
+    assert follow(state, [wider]) == [(wider, state, False)]
+
+
+@pytest.mark.parametrize("state", ["held", "returned"])
+def test_edit_is_remembered_only_while_a_pending_update_hides_it(state):
+    assert follow(state, [PENDING]) == [(EDIT, state, False)]
+    assert follow(state, []) == []
+
+
+def test_approval_does_not_cover_a_value_that_was_edited_again():
+    again = make_edit(last_name="Again")
+    assert follow("found", [EDIT], is_approved=True) == [(EDIT, "found", True)]
+    assert follow("found", [again], is_approved=True) == [(again, "held", False)]
+
+
+def test_undo_waits_although_nothing_differs():
+    assert follow("undoing", []) == [(EDIT, "undoing", False)]
+
+
+def test_undo_is_not_needed_once_the_edit_is_back():
+    assert follow("undoing", [EDIT]) == [(EDIT, "returned", False)]
+
+
+def test_edit_that_returns_after_its_repair_loses_its_approval():
+    assert follow("queued", [EDIT], is_approved=True) == [(EDIT, "returned", False)]
+
+
+def test_held_repair_is_not_watched_again_when_its_details_change():
+    back = Drift("1", DifferenceCode.COMPLETION_BACK, "certification", "FIRE", "2026-01-05")
+    suspended = replace(back, is_suspended=True)
+    assert follow("held", [suspended], back) == [(suspended, "held", False)]
