@@ -91,7 +91,8 @@ def list_desired_jobs(trust: TrustConfig, row: JobsRow) -> Mapping[str, JobAssig
     if row.is_lms_owned:
         return row.jobs
     works_elsewhere_only = row.has_been_grouped and row.person.termination_date and not row.person.jobs
-    if row.closed or row.person.state in _ENDED_STATES or works_elsewhere_only:
+    # A duplicate record gives up its jobs whether or not its account has closed yet, so a plan agrees with the night.
+    if (row.closed and not row.person.same_as) or row.person.state in _ENDED_STATES or works_elsewhere_only:
         # After a merge is undone, a job that began after this record's last day is the other record's.
         last_day = row.person.termination_date if row.has_been_grouped else ""
         return ended_jobs({key: job for key, job in row.jobs.items() if not "" < last_day < job.start}, row.person)
