@@ -219,9 +219,8 @@ def _find_expiry_edit(
     if record.origin != "bridge" or record.expires_on in ("", delivery.expires_on) or not delivery.expires_on:
         return None
     # ESR may have two records of that day, and the one written last has set the expiry.
-    is_shared = any(
-        other.copy == delivery.copy and other.expires_on == record.expires_on for other in desired.deliveries
-    )
+    valid = (other for other in desired.deliveries if other.status != "ended" or other.outdated)
+    is_shared = any(other.copy == delivery.copy and other.expires_on == record.expires_on for other in valid)
     return None if is_shared else EditedValue("expires_on", record.expires_on, delivery.expires_on)
 
 

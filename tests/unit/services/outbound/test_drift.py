@@ -10,7 +10,7 @@ from services.outbound.model.accounts import AccountRow, MatchState
 from services.outbound.model.drift import ExpectedTraining, PersonRecords
 from services.outbound.rules.drift import ObservedState, decide_drift
 from shared.config import TrustConfig
-from shared.events import Person
+from shared.events import Person, TrainingCopy
 from shared.lms.linking_port import ExistingJob
 from shared.lms.writer_port import Account, Candidate, JobAssignment, ObservedTraining
 
@@ -79,6 +79,13 @@ def test_edited_expiry_is_found():
 )
 def test_expiry_is_not_a_difference(deliveries, record):
     assert compare(deliveries=deliveries, training=[record]) == []
+
+
+def test_record_that_esr_removed_does_not_explain_an_expiry():
+    removed = msgspec.structs.replace(FIRE, key="other", expires_on=COPY.expires_on, status="ended")
+    superseded = msgspec.structs.replace(removed, outdated=[TrainingCopy("FIRE", FIRE.completed_on)])
+    assert [code for code, *_ in compare(deliveries=[FIRE, removed], training=[COPY])] == ["expiry-changed"]
+    assert compare(deliveries=[FIRE, superseded], training=[COPY]) == []
 
 
 def test_middle_names_are_compared_if_esr_has_them_and_the_lms_reports_them():
