@@ -1,0 +1,29 @@
+"""What import-linter cannot see: where outbound's SQL is, and who writes to an LMS."""
+
+import re
+from pathlib import Path
+from typing import get_args
+
+import services.outbound
+from services.outbound.model.changes import Operation
+
+ROOT = Path(services.outbound.__file__).parent
+
+
+def find_modules(pattern):
+    paths = (path for path in ROOT.rglob("*.py") if "migrations" not in path.parts)
+    return {path.relative_to(ROOT).as_posix() for path in paths if re.search(pattern, path.read_text("utf-8"))}
+
+
+def test_only_the_store_has_sql():
+    modules = find_modules(r"from sqlalchemy import|connection\.(execute|scalars?)\(")
+    assert {module.partition("/")[0] for module in modules} == {"store"}
+
+
+def test_few_modules_know_the_accounts_table():
+    assert 0 < len(find_modules(r"(UPDATE|INTO) outbound\.accounts")) <= 3
+    assert len(find_modules(r"(FROM|JOIN|UPDATE|INTO|USING) outbound\.accounts")) <= 10
+
+
+def test_only_execute_calls_a_drivers_write():
+    assert find_modules(rf"\.({'|'.join(get_args(Operation))})\(") == {"sync/execute.py"}
