@@ -199,7 +199,7 @@ def _describe_retention(report: "RetentionReport") -> list[str]:
         lines.append(f"Postponed: {report.counts['postponed']}")
         lines += [f"  {person_id}: {reason}" for person_id, reason in report.postponed.items()]
     if report.held:
-        lines.append(f"Held: {report.held} are too many for one night (retention.max_erasures), so none is erased")
+        lines.append(f"Held: {report.held} need approval, because too many were due on one night (esrbridge approvals)")
     if report.coming_count:
         lines.append(f"Due within 30 days: {report.coming_count}")
         lines += [f"  {person_id}: {day}" for person_id, day in report.coming.items()]

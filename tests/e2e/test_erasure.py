@@ -7,7 +7,7 @@ import asyncpg
 import pytest
 
 from esrbridge.local_client import create_local_client
-from shared.contracts import console, dead_letters, erasure, people
+from shared.contracts import approvals, console, dead_letters, erasure, people
 from shared.messaging.topology import EVENTS, RECORDS
 from shared.network.service_client import RefusedError, ServiceClient, ServiceError
 from shared.platform.service.attention import collect_service_issues
@@ -263,7 +263,7 @@ async def test_retention_removes_what_its_preview_counts(trust):
 
 
 @pytest.mark.parametrize("trust", [{"retention": {"leavers_days": 2190, "max_erasures": 1}}], indirect=True)
-async def test_mistyped_leaving_years_wait_30_days_and_then_stop_because_they_are_too_many(trust):
+async def test_mistyped_leaving_years_wait_30_days_and_then_for_approval_because_they_are_too_many(trust):
     async def list_held():
         issues = (await trust.client.call(console.GET_ATTENTION.at(VPD))).needs_somebody
         return [issue.number for issue in issues if issue.what == "erasures-held"]
@@ -277,6 +277,21 @@ async def test_mistyped_leaving_years_wait_30_days_and_then_stop_because_they_ar
         trust.clock.set(trust.clock.now() + timedelta(days=days))
         await trust.bridge.until_idle()
         assert (await trust.list_people(), await list_held()) == (everyone, held)
+    checksum = (await trust.client.call(approvals.GET_HOLD.at(VPD, "erasures"))).checksum
+
+    async def run_night():
+        trust.clock.set(trust.clock.now() + timedelta(days=1))
+        await trust.bridge.until_idle()
+        return everyone - await trust.list_people(), await list_held()
+
+    await trust.client.call(approvals.APPROVE_HOLD.at(VPD, "erasures"), checksum=checksum, only=[str(RECENT)], **REASON)
+    assert (await trust.client.call(erasure.PREVIEW_RETENTION.at(VPD))).held == 1
+    assert await run_night() == ({str(RECENT)}, [1])
+    assert await run_night() == ({str(RECENT)}, [1])  # the one who is left would be within the limit
+    assert await trust.query("SELECT person_id FROM outbound.held_changes WHERE kind = 'erasures'") == [str(FAILED)]
+
+    await trust.deliver([feed.person(FAILED, last_update="2026-05-01")], days_late=80)
+    assert await run_night() == ({str(RECENT)}, [])
 
 
 async def test_nobody_is_erased_while_a_file_that_may_correct_them_is_on_hold(trust):

@@ -1,4 +1,4 @@
-"""Reports erasures that are held or unfinished, and a record of erasures that was rejected."""
+"""Reports erasures that are unfinished, and a record of erasures that was rejected."""
 
 from collections.abc import Sequence
 from datetime import datetime
@@ -7,14 +7,13 @@ from typing import Final
 from sqlalchemy import select
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.console.erasure import limit
 from shared.config import TrustConfig
 from shared.contracts.issues import GRACE_PERIOD, Issue, IssueKind
 from shared.db.conditions import any_of
 from shared.platform.erasure import history, register
 from shared.settings.schema import ERASURES
 
-CONDITION: Final = any_of(register.has_tasks(), history.HAS_ANY, limit.HAS_HELD)
+CONDITION: Final = any_of(register.has_tasks(), history.HAS_ANY)
 """The SQL condition under which there can be an issue."""
 
 
@@ -24,12 +23,7 @@ async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig]
     # Only the day of a request is stored. The grace period covers one made just before midnight.
     overdue = await register.count_overdue(connection, vpds, (now - GRACE_PERIOD).date())
     rejected = await connection.scalars(select(ERASURES.c.vpd).where(ERASURES.c.digest == history.REJECTED_FILE))
-    erasing = [
-        trust.vpd for trust in trusts if trust.retention.leavers_days or trust.retention.withdrawn_applicants_days
-    ]
-    holds = await limit.load_holds(connection, erasing)
     return [
         *(Issue(vpd, IssueKind.ERASURE_UNFINISHED, number) for vpd, number in overdue.items()),
         *(Issue(vpd, IssueKind.ERASURE_RECORD, 1, "rejected") for vpd in rejected if vpd in vpds),
-        *(Issue(vpd, IssueKind.ERASURES_HELD, hold.held) for vpd, hold in holds.items() if hold.held),
     ]

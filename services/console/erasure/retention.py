@@ -7,12 +7,13 @@ from typing import Final, NamedTuple
 
 from sqlalchemy import ColumnElement, Table, delete, func, select, text
 
-from services.console.erasure import dead_letters, limit
+from services.console.erasure import dead_letters
 from services.console.erasure.requests import ErasureRequests
 from services.console.schema import ACTIONS, AUDIT_EVENTS, LETTERS
 from shared.config.bridge import BridgeConfig, TrustConfig
 from shared.config.retention import RetentionSettings
 from shared.contracts import erasure as contract
+from shared.contracts.approvals import ADMIT_ERASURES
 from shared.contracts.erasure import PersonRecords, RetentionQuery, RetentionReport
 from shared.db.conditions import check_condition, one_of
 from shared.db.unit_of_work import UnitOfWorkFactory
@@ -24,6 +25,8 @@ from shared.platform.scheduler.tasks import StepRun
 PERIODS: Final = ("leavers_days", "withdrawn_applicants_days", "dead_letters_days", "audit_days")
 ROWS_PER_TRANSACTION: Final = 2_000
 PEOPLE_PER_PAGE: Final = 100
+MAX_PERCENT: Final = 2
+"""The share of the stored people that a day may erase without approval, if that is more than ``max_erasures``."""
 ACTOR: Final = "retention"
 
 _COUNT_NAMES: Final = {"leaver": "leavers", "withdrawn applicant": "withdrawn_applicants"}
@@ -46,7 +49,7 @@ def compute_due_day(person: PersonRecords, period_days: int, today: date) -> dat
 class _DuePeople(NamedTuple):
     people: list[PersonRecords]
     coming: list[tuple[date, str]]
-    hold: limit.Hold
+    limit: int
 
 
 class Retention:
@@ -64,8 +67,9 @@ class Retention:
         """Run the nightly step. Each page is committed on its own, so an interrupted run continues where it stopped."""
         vpd, settings = run.vpd, self._get_settings(run.vpd)
         due = await self._find_due(vpd, settings)
-        counts = Counter(due.hold._asdict())
-        async for people, postponed in self._iter_pages(vpd, () if due.hold.held else due.people):
+        admitted = await self._admit(vpd, due)
+        counts = Counter(held=len(due.people) - len(admitted))
+        async for people, postponed in self._iter_pages(vpd, admitted):
             for status, name in _COUNT_NAMES.items():
                 if chosen := [person for person in people if person.status == status]:
                     why = f"retention.{name}_days is {getattr(settings, f'{name}_days')}"
@@ -112,7 +116,7 @@ class Retention:
             unfinished=unfinished,
             coming={person_id: day for day, person_id in due.coming[: query.limit]},
             coming_count=len(due.coming),
-            held=due.hold.held,
+            held=len(due.people) - len(await self._admit(vpd, due, is_preview=True)),
             recorded=dict(sorted(recorded.items())[: query.limit]),
         )
 
@@ -121,7 +125,7 @@ class Retention:
         return trust.retention if trust else RetentionSettings()
 
     async def _find_due(self, vpd: str, settings: RetentionSettings, days_ahead: int = 0) -> _DuePeople:
-        """Return the people who are due by today or within some days, and whether today's are too many."""
+        """Return the people who are due by today or within some days, and how many a day may erase."""
         today = self._work.clock.today()
         periods = {"leaver": settings.leavers_days, "withdrawn applicant": settings.withdrawn_applicants_days}
         leavers, applicants = (today + timedelta(days_ahead - days) if days else None for days in periods.values())
@@ -142,9 +146,14 @@ class Retention:
             stored += page.stored
             if not (after := page.next):
                 break
-        async with self._work.reading() as connection:
-            before = (await limit.load_holds(connection, [vpd])).get(vpd, limit.Hold())
-        return _DuePeople(due, sorted(coming), limit.decide_hold(len(due), stored, settings.max_erasures, before))
+        return _DuePeople(due, sorted(coming), max(settings.max_erasures, stored * MAX_PERCENT // 100))
+
+    async def _admit(self, vpd: str, due: _DuePeople, *, is_preview: bool = False) -> list[PersonRecords]:
+        """Return who may be erased now. ``outbound`` holds the others, and drops those who are no longer due."""
+        people = {min(person.file_numbers): person for person in due.people}
+        reasons = {person_id: str(person.status) for person_id, person in people.items()}
+        result = await self._client.call(ADMIT_ERASURES.at(vpd), people=reasons, limit=due.limit, is_preview=is_preview)
+        return [people[person_id] for person_id in result.person_ids]
 
     async def _iter_pages(
         self, vpd: str, people: Sequence[PersonRecords]
