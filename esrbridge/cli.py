@@ -51,6 +51,7 @@ GROUPS: Final = {
     "dead": "dead.letters",
     "files": "files",
     "people": "people",
+    "approvals": "approvals",
     "accounts": "accounts",
     "merger": "merger",
     "reconciliation": "reconciliation",

@@ -97,16 +97,20 @@ class GoLive:
                 organisation=self.organisation,
                 plan=number,
             )
-            if approval.plan is not None:
-                plan = await self._wait_for_plan(session, approval.plan, stage)
-                if plan.state != "approved":
-                    return await self._report_not_approved(session, plan, stage)
-            status = await self._follow(session, stage, why)
-            progress = report.get_stage(status, stage)
-            has_open_items = status.questions or status.held_suspensions or progress.refused
-            return ATTENTION if progress.remaining or has_open_items else SUCCESS
+            return await self.follow_approval(session, stage, approval.plan, why)
 
         return await self.target.run_actions(work)
+
+    async def follow_approval(self, session: Session, stage: PlanStage, number: int | None, why: str) -> int:
+        """Wait for the plan that checks an approval, if there is one, and follow the stage's progress."""
+        if number is not None:
+            plan = await self._wait_for_plan(session, number, stage)
+            if plan.state != "approved":
+                return await self._report_not_approved(session, plan, stage)
+        status = await self._follow(session, stage, why)
+        progress = report.get_stage(status, stage)
+        has_open_items = status.questions or status.held_suspensions or progress.refused
+        return ATTENTION if progress.remaining or has_open_items else SUCCESS
 
     async def roll_back(self, stage: PlanStage, why: str) -> int:
         """Roll a stage back, and follow its progress."""

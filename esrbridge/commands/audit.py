@@ -6,6 +6,7 @@ from typing import Annotated, Any, Literal
 import typer
 
 from esrbridge.commands.options import JsonOption, Trust, create_target, date_option, print_json, run_async
+from esrbridge.reports.printable import make_printable
 from shared.contracts.choices import DEFAULT_PAGE_SIZE, MAX_ROWS
 
 Target = Annotated[str, typer.Argument(metavar="TARGET", help="A one-shot folder, or the URL of the console.")]
@@ -70,4 +71,4 @@ def _format_entry(entry: dict[str, Any]) -> str:
         *(f"{change['name']}: {change['before']} -> {change['after']}" for change in entry["changed"]),
         f'"{entry["why"]}"' if entry["why"] else "",
     )
-    return "".join(character if character.isprintable() else " " for character in "  ".join(filter(None, parts)))
+    return make_printable("  ".join(filter(None, parts)))

@@ -1,13 +1,24 @@
 """``esrbridge reconcile`` and ``esrbridge reconciliation``: check the LMS against what it should hold."""
 
+from datetime import datetime
 from enum import StrEnum
 from time import monotonic
 from typing import TYPE_CHECKING, Annotated, Any, Final, Literal
 
 import typer
 
-from esrbridge.commands.accounts import TargetArgument
-from esrbridge.commands.options import JsonOption, Now, Trust, Why, create_target, print_json, run_and_print, run_async
+from esrbridge.commands.accounts import Reveal, TargetArgument
+from esrbridge.commands.options import (
+    JsonOption,
+    Now,
+    Trust,
+    Why,
+    create_target,
+    date_option,
+    print_json,
+    run_and_print,
+    run_async,
+)
 from esrbridge.exit_codes import ATTENTION, FAILED, SUCCESS
 from shared.contracts.choices import MAX_ROWS
 
@@ -24,6 +35,8 @@ Expected = Annotated[int, typer.Option(min=1, help="Number of repairs you saw on
 EntryId = Annotated[str, typer.Argument(metavar="[ID]", help="The difference's ID from 'list', or its start.")]
 AllWithCode = Annotated[str, typer.Option("--code", help="Decide on all differences with this code instead.")]
 ExpectedEntries = Annotated[int, typer.Option(min=1, help="Number of differences you saw with this code.")]
+PersonOrKey = Annotated[str, typer.Argument(metavar="[PERSON_OR_KEY]", help="A person ID, or the key of one repair.")]
+RepairDay = Annotated[datetime | None, date_option("--day", help="Only the repairs made on this day.")]
 
 
 class View(StrEnum):
@@ -111,7 +124,7 @@ def _print_run(run: dict[str, Any], target: str) -> None:
     if run["to_repair"] > run["limit"]:
         typer.echo(f"More than {run['limit']:,} repairs in a day need approval.")
     if run["held"]:
-        typer.echo(f"next: esrbridge reconciliation approve {location} --expected {run['held']} --why REASON")
+        typer.echo(f"next: esrbridge approvals show {shlex.quote(target)} repairs --trust {run['vpd']}")
     if run["needs_attention"]:
         typer.echo(f"next: esrbridge reconciliation list {location}")
 
@@ -198,6 +211,59 @@ def repair(
 ) -> None:
     """Have the bridge repair a difference that needs attention or was accepted."""
     _decide(create_target(target, trust, now), "repair", why, entry, code, expected)
+
+
+@app.command()
+def overwritten(
+    target: TargetArgument,
+    only: PersonOrKey = "",
+    day: RepairDay = None,
+    reveal: Reveal = False,
+    trust: Trust = "",
+    now: Now = None,
+) -> None:
+    """List the values that repairs have overwritten, and whether each can be put back."""
+    from shared.contracts.reconciliation import LIST_OVERWRITTEN
+
+    async def work(session: "Session") -> list[dict[str, Any]]:
+        values: list[dict[str, Any]] = []
+        while page := await session.fetch_json(
+            LIST_OVERWRITTEN,
+            only=only,
+            day=day.date() if day else None,
+            reveal=reveal,
+            after=values[-1]["cursor"] if values else "",
+        ):
+            values += page
+        return values
+
+    run_and_print(create_target(target, trust, now).run_reads(work))
+
+
+@app.command()
+def undo(
+    target: TargetArgument,
+    why: Why,
+    only: PersonOrKey = "",
+    day: RepairDay = None,
+    expected: Annotated[int, typer.Option(min=1, help="Number of repairs you saw that can be undone.")] = 1,
+    trust: Trust = "",
+    now: Now = None,
+) -> None:
+    """Put back what the repairs of a person or a day overwrote, and accept those differences.
+
+    Nothing is undone if their number differs from --expected.
+    """
+    from shared.contracts.reconciliation import UNDO_REPAIRS
+
+    if not (only or day):
+        raise typer.BadParameter("give a person ID, a key or --day")
+    destination = create_target(target, trust, now)
+    run_and_print(
+        destination.act(
+            UNDO_REPAIRS, who=destination.who, why=why, only=only, day=day.date() if day else None, expected=expected
+        )
+    )
 
 
 def _decide(

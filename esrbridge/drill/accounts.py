@@ -25,6 +25,11 @@ class _MassSuspension(Incident):
             for person_id in self._affected
         ]
 
+    def _decide(self, shell: Shell, decision: str, why: str) -> None:
+        hold = ("FOLDER", "suspensions", "--json", *self.trust, *self.now)
+        checksum = shell.esrbridge("approvals", "show", *hold)["checksum"]
+        shell.esrbridge("approvals", decision, *hold, "--checksum", checksum, "--why", why)
+
     @property
     def _affected_count(self) -> str:
         return str(len(self._affected))
@@ -56,10 +61,8 @@ class Leavers(_MassSuspension):
 
     def solve(self, shell: Shell) -> None:
         """Resolve the incident by following the runbook."""
-        held = shell.esrbridge("accounts", "held", "FOLDER", *self.trust, *self.now)
-        expected = ("--expected", str(held["suspensions"]), "--why", "team moved, confirmed by HR")
-        shell.esrbridge("accounts", "release", "FOLDER", *expected, *self.trust, *self.now)
-        shell.esrbridge("accounts", "held", "FOLDER", *self.trust, *self.now)
+        self._decide(shell, "approve", "team moved, confirmed by HR")
+        shell.esrbridge("approvals", "list", "FOLDER", "--json", *self.trust, *self.now)
 
 
 class MistakenLeavers(_MassSuspension):
@@ -94,9 +97,7 @@ class MistakenLeavers(_MassSuspension):
 
     def solve(self, shell: Shell) -> None:
         """Resolve the incident by following the runbook."""
-        held = shell.esrbridge("accounts", "held", "FOLDER", *self.trust, *self.now)
-        expected = ("--expected", str(held["suspensions"]), "--why", "wrong list, corrected in ESR")
-        shell.esrbridge("accounts", "refuse", "FOLDER", *expected, *self.trust, *self.now)
+        self._decide(shell, "reject", "wrong list, corrected in ESR")
         shell.copy_mail(self.vpd)
         shell.esrbridge("once", "FOLDER", *self.now)
-        shell.esrbridge("accounts", "held", "FOLDER", *self.trust, *self.now)
+        shell.esrbridge("approvals", "list", "FOLDER", "--json", *self.trust, *self.now)

@@ -4,6 +4,7 @@ import shlex
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from esrbridge.reports.printable import make_printable
 from shared.common.counts import format_count
 from shared.contracts.choices import PlanStage
 from shared.contracts.plan import KIND_LABELS, MASK, STAGE_LABELS, Plan, PlanItem, PlanStatus, StageStatus
@@ -60,7 +61,7 @@ def describe_status(status: PlanStatus, location: str, organisation: str) -> Ite
         yield f"{people} for a decision on their account.\n  next: esrbridge accounts matches {location}"
     if status.held_suspensions:
         suspensions = format_count(status.held_suspensions, "suspension is", "suspensions are")
-        yield f"{suspensions} on hold.\n  next: esrbridge accounts held {location}"
+        yield f"{suspensions} on hold.\n  next: esrbridge approvals list {location}"
     if any(stage.refused for stage in status.stages):
         yield "Some records were refused. 'esrbridge status' shows why."
     if status.is_fully_approved:
@@ -100,4 +101,4 @@ def _describe_item(item: PlanItem) -> str:
     else:
         change = " / ".join(filter(None, (item.before, item.after)))
     line = ": ".join(filter(None, (item.person_id and f"person {item.person_id}", item.subject, change)))
-    return "".join(character if character.isprintable() else " " for character in line)
+    return make_printable(line)

@@ -4,6 +4,7 @@ from datetime import timedelta
 
 from tests.acceptance.established import LINK_BY_NUMBER, add_old_account
 from tests.acceptance.moodle.test_training import skip_to
+from tests.acceptance.test_approvals import decide, list_holds
 from tests.acceptance.test_go_live import WHY, apply, list_items
 from tests.acceptance.trust import FIRE, add_years
 
@@ -148,6 +149,30 @@ def test_more_renewal_days_show_the_true_number_and_many_resets_wait(trust):
     trust.lms.run_set_up({}, 30)
     trust.lms.run_cron()
     assert (show(trust, *users), trust.lms.list_work()) == ([trust.ago(600)] * 11, work)
+
+
+def test_waiting_resets_are_approved_through_the_bridge(trust):
+    add_course(trust)
+    people, users = zip(*(add_learner(trust, 600) for _ in range(11)), strict=True)
+    trust.run_nights()
+    trust.lms.run_set_up({}, 180, confirms=True)
+    trust.lms.run_cron()
+    trust.run_nights()
+    hold = list_holds(trust)["resets"]
+    assert hold["count"] == 11
+
+    decide(trust, "reject", hold, "--only", people[1])
+    decide(trust, "approve", hold, "--only", people[0])
+    trust.lms.run_cron()
+    assert show(trust, *users) == [None] + [trust.ago(600)] * 10
+
+    trust.run_nights()
+    trust.lms.run_cron()
+    assert show(trust, *users) == [None] + [trust.ago(600)] * 10
+    assert decide(trust, "approve", list_holds(trust)["resets"])["decided"] == 10
+    trust.lms.run_cron()
+    trust.run_nights()
+    assert (show(trust, *users), list_issues(trust), list_holds(trust)) == ([None] * 11, {}, {})
 
 
 def test_quiz_that_is_passed_again_before_the_reset_is_a_renewal(trust):

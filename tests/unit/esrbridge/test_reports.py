@@ -64,7 +64,7 @@ def test_file_names_are_not_wrapped_at_80_columns() -> None:
 def test_each_issue_is_followed_by_the_next_command() -> None:
     lines = printed(t951=with_issue(IssueKind.SUSPENSIONS)).splitlines()
     (position,) = [index for index, line in enumerate(lines) if IssueKind.SUSPENSIONS.advice in line]
-    assert lines[position + 1] == "    next: esrbridge accounts held /srv/esr --trust 951"
+    assert lines[position + 1] == "    next: esrbridge approvals list /srv/esr --trust 951"
 
 
 def test_next_command_names_the_running_service_to_call() -> None:
@@ -77,7 +77,7 @@ def test_next_command_names_the_running_service_to_call() -> None:
     print_service_report({"trusts": trusts}, screen, "https://bridge.example")
     assert isinstance(screen.file, io.StringIO)
     text = screen.file.getvalue()
-    assert "    next: esrbridge accounts held OUTBOUND --trust 951\n" in text
+    assert "    next: esrbridge approvals list OUTBOUND --trust 951\n" in text
     assert "    next: esrbridge dead groups https://bridge.example --trust 951\n" in text
     assert "  people did not respond" in text
     assert text.endswith("Trust 952 Example Clinic\n  Nothing needs attention.\n")

@@ -1,0 +1,154 @@
+"""``esrbridge approvals``: see the changes that wait for an operator, and approve or reject them."""
+
+from collections.abc import Iterable
+from datetime import datetime
+from typing import TYPE_CHECKING, Annotated, Literal
+
+import typer
+
+from esrbridge.commands.accounts import Reveal, TargetArgument
+from esrbridge.commands.options import JsonOption, Now, Trust, Why, create_target, print_json, run_async
+from esrbridge.commands.plan import Wait
+from esrbridge.exit_codes import SUCCESS
+from shared.errors import DecisionError
+
+if TYPE_CHECKING:
+    from esrbridge.targets.session import Session
+    from shared.contracts.approvals import HoldDetails
+    from shared.contracts.base import ResponseModel
+
+app = typer.Typer(no_args_is_help=True, help="Show the changes that are on hold, and approve or reject them.")
+
+HoldId = Annotated[str, typer.Argument(metavar="ID", help="The hold's ID, as shown by 'list'.")]
+Checksum = Annotated[str, typer.Option("--checksum", help="The checksum of the changes you reviewed.")]
+Only = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--only",
+        metavar="ID",
+        help="Only this person ID or key; for a go-live stage, an organisation ID. Repeat it, or use commas.",
+    ),
+]
+
+
+@app.command("list")
+def list_holds(target: TargetArgument, json_: JsonOption = False, trust: Trust = "", now: Now = None) -> None:
+    """List the holds, each with its ID, number of changes and checksum."""
+    from esrbridge.reports.approvals import describe_holds
+    from shared.contracts.approvals import LIST_HOLDS
+
+    async def work(session: "Session") -> None:
+        result = await session.call(LIST_HOLDS)
+        _print(result, describe_holds(result.holds, target, session.vpd), as_json=json_)
+
+    run_async(create_target(target, trust, now).run_reads(work))
+
+
+@app.command()
+def show(
+    target: TargetArgument,
+    hold_id: HoldId,
+    reveal: Reveal = False,
+    json_: JsonOption = False,
+    trust: Trust = "",
+    now: Now = None,
+) -> None:
+    """Show every change of a hold: the person, and the values before and after."""
+    from esrbridge.reports.approvals import describe_hold
+
+    async def work(session: "Session") -> None:
+        hold = await _fetch_all_pages(session, hold_id, reveal=reveal)
+        _print(hold, describe_hold(hold, target, session.vpd), as_json=json_)
+
+    run_async(create_target(target, trust, now).run_reads(work))
+
+
+@app.command()
+def approve(
+    target: TargetArgument,
+    hold_id: HoldId,
+    checksum: Checksum,
+    why: Why,
+    only: Only = None,
+    json_: JsonOption = False,
+    wait: Wait = 1800,
+    trust: Trust = "",
+    now: Now = None,
+) -> None:
+    """Approve the changes that were shown with a checksum. Any that have changed or joined since stay on hold.
+
+    For a go-live stage, it waits for a fresh plan, and its output and exit code are those of 'apply'.
+    """
+    _decide("approve", target, hold_id, checksum, why, only, as_json=json_, wait=wait, trust=trust, now=now)
+
+
+@app.command()
+def reject(
+    target: TargetArgument,
+    hold_id: HoldId,
+    checksum: Checksum,
+    why: Why,
+    only: Only = None,
+    json_: JsonOption = False,
+    trust: Trust = "",
+    now: Now = None,
+) -> None:
+    """Reject the changes that were shown with a checksum. 'show' says what that does for this hold."""
+    _decide("reject", target, hold_id, checksum, why, only, as_json=json_, wait=0, trust=trust, now=now)
+
+
+async def _fetch_all_pages(session: "Session", hold_id: str, *, reveal: bool) -> "HoldDetails":
+    from shared.contracts.approvals import GET_HOLD
+
+    page = first = await session.call(GET_HOLD.at(hold_id), reveal=reveal)
+    changes = list(first.changes)
+    while page.next:
+        page = await session.call(GET_HOLD.at(hold_id), reveal=reveal, after=page.next)
+        if page.checksum != first.checksum:
+            raise DecisionError("the hold changed while it was being read. Run the command again")
+        changes += page.changes
+    return page.model_copy(update={"changes": changes})
+
+
+def _decide(
+    decision: Literal["approve", "reject"],
+    target: str,
+    hold_id: str,
+    checksum: str,
+    why: str,
+    only: list[str] | None,
+    *,
+    as_json: bool,
+    wait: int,
+    trust: str,
+    now: datetime | None,
+) -> None:
+    from esrbridge.go_live import GoLive
+    from esrbridge.reports.approvals import describe_decision
+    from shared.contracts.approvals import APPROVE_HOLD, REJECT_HOLD
+    from shared.contracts.plan import STAGE_LABELS
+
+    chosen = [part.strip() for value in only or () for part in value.split(",")]
+    if not all(chosen):  # a script's unset variable must not decide everything
+        raise typer.BadParameter("give a person ID or a key, not an empty value", param_hint="--only")
+    destination = create_target(target, trust, now)
+    operation = (APPROVE_HOLD if decision == "approve" else REJECT_HOLD).at(hold_id)
+
+    async def work(session: "Session") -> int:
+        result = await session.call(operation, who=destination.who, why=why, checksum=checksum.strip(), only=chosen)
+        stage = next((stage for stage in STAGE_LABELS if result.id == f"go-live-{stage}"), None)
+        if stage and decision == "approve":
+            go_live = GoLive(destination, target, "".join(chosen), wait, as_json=as_json)
+            return await go_live.follow_approval(session, stage, result.plan, why)
+        await session.wait_until_idle()
+        _print(result, describe_decision(result, target, session.vpd), as_json=as_json)
+        return SUCCESS
+
+    raise typer.Exit(run_async(destination.run_actions(work)))
+
+
+def _print(result: "ResponseModel", lines: Iterable[str], *, as_json: bool) -> None:
+    if as_json:
+        print_json(result.to_json())
+    else:
+        typer.echo("\n".join(lines))

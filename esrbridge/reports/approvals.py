@@ -1,0 +1,57 @@
+"""The text of holds and of decisions on them, with the commands to run next. No I/O."""
+
+import shlex
+from collections.abc import Iterator, Sequence
+
+from esrbridge.reports.printable import make_printable
+from shared.common.counts import format_count
+from shared.contracts.approvals import DecidedHold, HeldChange, Hold, HoldDetails
+from shared.contracts.plan import MASK
+
+
+def describe_holds(holds: Sequence[Hold], target: str, vpd: str) -> Iterator[str]:
+    """Yield the lines of a table of holds."""
+    if not holds:
+        yield "Nothing waits for approval."
+        return
+    width = max(len(hold.id) for hold in holds)
+    yield f"{'ID':{width}}  Changes  Rejected  {'Checksum':16}  If approved"
+    for hold in holds:
+        yield f"{hold.id:{width}}  {hold.count:7,}  {hold.rejected:8,}  {hold.checksum:16}  {hold.on_approval}"
+    yield f"next: {_format_command('show', target, holds[0].id, vpd)}"
+
+
+def describe_hold(hold: HoldDetails, target: str, vpd: str) -> Iterator[str]:
+    """Yield a line for each change of a hold, and then the commands that decide them."""
+    is_stage = hold.kind == "go-live"  # it needs approval even if it has nothing to write yet
+    if not hold.changes and not is_stage:
+        yield f"Nothing waits for approval in {hold.id}."
+        return
+    yield f"{hold.id}: {format_count(hold.count, 'change')}, checksum {hold.checksum}"
+    yield from (f"  {_describe_change(change, has_key=not is_stage)}" for change in hold.changes)
+    if any(MASK in (change.before, change.after) for change in hold.changes):
+        yield "Names and other values of accounts are hidden. Add --reveal to see them."
+    options = f"--checksum {hold.checksum} --why REASON"
+    yield f"next: {_format_command('approve', target, hold.id, vpd)} {options}  # {hold.on_approval}"
+    if hold.kind != "upcoming-suspensions":
+        yield f"  or: {_format_command('reject', target, hold.id, vpd)} {options}  # {hold.on_rejection}"
+
+
+def describe_decision(result: DecidedHold, target: str, vpd: str) -> Iterator[str]:
+    """Yield the lines that say how many changes were decided, and how many are still on hold."""
+    verb = "Approved" if result.decision == "approve" else "Rejected"
+    yield f"{verb} {format_count(result.decided, 'change')} in {result.id}."
+    if result.waiting:
+        yield f"{format_count(result.waiting, 'change is', 'changes are')} still on hold."
+        yield f"next: {_format_command('show', target, result.id, vpd)}"
+
+
+def _format_command(action: str, target: str, hold_id: str, vpd: str) -> str:
+    return shlex.join(("esrbridge", "approvals", action, target, hold_id, "--trust", vpd))
+
+
+def _describe_change(change: HeldChange, *, has_key: bool) -> str:
+    values = " -> ".join(filter(None, (change.before, change.after)))
+    line = ": ".join(filter(None, (change.person_id and f"person {change.person_id}", change.subject, values)))
+    key = f" [{change.key}]" if has_key and change.key != change.person_id else ""
+    return make_printable(f"{line}{key}{' (rejected)' if change.state == 'rejected' else ''}")
