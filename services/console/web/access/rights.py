@@ -41,11 +41,11 @@ class Right(Enum):
     DISCARD = auto()
     """Discard a dead letter without replaying it, and undo that."""
     ERASE = auto()
-    """Erase a person from every service."""
+    """Erase a person from every service. Deciding on held erasures needs it too."""
     MATCH = auto()
     """Match people to LMS accounts, undo a match, and make a go-live plan."""
     RELEASE = auto()
-    """Release or refuse a run that a guard is holding, and apply or roll back a stage of a go-live plan."""
+    """Approve or reject what is on hold, and apply or roll back a stage of a go-live plan."""
     DRAFT = auto()
     """Edit, check, preview and discard a draft of the mappings or requirements."""
     APPLY = auto()
@@ -236,10 +236,9 @@ PAGES: Final[Mapping[tuple[str, str], Right | OpenAccess]] = MappingProxyType(
         ("GET", "/trusts/{vpd}/starters"): Right.REPORTS,
         ("GET", "/trusts/{vpd}/starters/download"): Right.REPORTS,
         ("GET", "/trusts/{vpd}/guards"): Right.SEE,
-        ("POST", "/trusts/{vpd}/guards/suspensions"): Right.RELEASE,
+        ("POST", "/trusts/{vpd}/guards/holds/{hold}"): Right.RELEASE,
         ("GET", "/trusts/{vpd}/guards/upcoming/{day}"): Right.SEE,
         ("POST", "/trusts/{vpd}/guards/upcoming/{day}"): Right.RELEASE,
-        ("POST", "/trusts/{vpd}/guards/withdrawals"): Right.RELEASE,
         ("POST", "/trusts/{vpd}/guards/files/{name}"): Right.RELEASE,
         ("POST", "/trusts/{vpd}/files/{name}"): Right.RELEASE,
         ("GET", "/trusts/{vpd}/full-file"): Right.SEE,

@@ -6,6 +6,7 @@ from typing import Final
 from starlette.responses import RedirectResponse, Response
 
 from services.console.web.context import Page, PageRequest
+from services.console.web.hold_forms import fetch_hold, send_decision
 from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
     call_action,
@@ -47,14 +48,9 @@ async def start_run(context: PageRequest) -> Response:
 
 async def decide_repairs(context: PageRequest) -> Response:
     """Approve or reject the held repairs that the user was shown."""
-    decision = form_field(context, "decision")
-    if decision not in ("approve", "reject"):
-        return await _render(context, 422, problem=("repairs-decision", "Select what to do"))
-    operation = contract.APPROVE_REPAIRS if decision == "approve" else contract.REJECT_REPAIRS
-    expected = parse_number(form_field(context, "expected"), MAX_EXPECTED)
-    if not expected:
-        return await _render(context, 422, problem=("repairs-decision", "Check the repairs again before you decide"))
-    return await _act(context, "repairs", decision, operation, expected=expected)
+    if problem := await send_decision(context, "repairs", "repairs"):
+        return await _render(context, problem[0], problem=problem[1])
+    return RedirectResponse(context.path("reconciliation", done=form_field(context, "decision")), 303)
 
 
 async def decide_differences(context: PageRequest) -> Response:
@@ -94,6 +90,7 @@ async def _render(context: PageRequest, status: int = 200, **extra: object) -> R
         status,
         trust=context.trust,
         current=current,
+        hold=await fetch_hold(context, "repairs") if current and current.held else None,
         entries=entries and entries[:PAGE_SIZE],
         next_cursor=entries[PAGE_SIZE - 1].cursor if entries and len(entries) > PAGE_SIZE else "",
         after=after,

@@ -6,13 +6,13 @@ from typing import Any, Final
 from starlette.responses import RedirectResponse, Response
 
 from services.console.web.context import Page, PageError, PageRequest
+from services.console.web.hold_forms import fetch_hold, send_decision
 from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
     call_action,
     fetch,
     form_field,
     form_reason,
-    parse_number,
 )
 from shared.contracts import suspensions
 from shared.network.service_client import RefusedError
@@ -32,24 +32,26 @@ async def show_day(context: PageRequest) -> Response:
 async def decide_day(context: PageRequest) -> Response:
     """Approve the suspensions that the user was shown, or take the day's approval back."""
     day, decision, why = _read_day(context), form_field(context, "decision"), form_reason(context)
-    expected, who = parse_number(form_field(context, "expected")), context.caller.who
-    if decision != "revoke" and not (decision == "approve" and expected):
+    if decision == "approve":
+        if problem := await send_decision(context, f"suspensions-{day}", "upcoming"):
+            return await _render(context, problem[0], problem=problem[1])
+    elif decision != "revoke":
         return await _render(context, 422, problem=("upcoming-decision", "Select what to do"))
-    if not why:
+    elif not why:
         return await _render(context, 422, problem=("upcoming-why", REASON_REQUIRED_MESSAGE))
-    try:
-        if decision == "approve":
-            approval = suspensions.APPROVE_UPCOMING.at(context.vpd)
-            await call_action(context, approval, who=who, why=why, day=day, expected=expected)
-        else:
-            await call_action(context, suspensions.REVOKE_UPCOMING.at(context.vpd), who=who, why=why, day=day)
-    except RefusedError as error:
-        return await _render(context, 409, problem=("upcoming-why", error.sentence))
+    else:
+        revocation = suspensions.REVOKE_UPCOMING.at(context.vpd)
+        try:
+            await call_action(context, revocation, who=context.caller.who, why=why, day=day)
+        except RefusedError as error:
+            return await _render(context, 409, problem=("upcoming-why", error.sentence))
     return RedirectResponse(context.path("guards", "upcoming", day.isoformat(), done=decision), 303)
 
 
 async def _render(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
     day, after = _read_day(context), context.query_param("after")
+    # Read before the people, so that the checksum cannot cover anyone who joined after they were listed.
+    hold = await fetch_hold(context, f"suspensions-{day}")
     operation = suspensions.LIST_UPCOMING.at(context.vpd)
     days = await fetch(context, operation, day=day, after=after, limit=PEOPLE_PER_PAGE + 1)
     people = days[0].people if days else []
@@ -58,6 +60,7 @@ async def _render(context: PageRequest, status: int = 200, **extra: Any) -> Resp
         status,
         trust=context.trust,
         day=day,
+        hold=hold,
         upcoming=days[0] if days else None,
         people=people[:PEOPLE_PER_PAGE],
         after=after,

@@ -64,6 +64,10 @@ HEALTHY_RESPONSES: dict[str, Any] = {
     **{f"competency/compliance{path}": {"rules": {}} for path in ("", "/people", "/matrix", "/people-matrix")},
     "confirmations/completions/refused": [],
     "outbound/guards": [],
+    **{
+        f"outbound/approvals/{name}": {"id": name, "count": 0, "changes": []}
+        for name in ("suspensions", "esr-withdrawals", "lms-withdrawals", "purged-training", "resets", "erasures")
+    },
     "outbound/guards/upcoming-suspensions": [],
     "outbound/matches": [],
     "outbound/site": {"waits": False, "code": "", "failures": 0, "findings": []},

@@ -8,6 +8,7 @@ import pytest
 from services.console.web.pages.reconciliation import PAGE_SIZE
 from tests.service.console.web.rig import ConsoleRig, open_console_rig
 from tests.service.console.web.test_completions import get_page
+from tests.service.console.web.test_guards import CHECKSUM, stub_hold
 
 PAGE = "/trusts/991/reconciliation"
 SUMMARY = "18,204 accounts and 149,870 training records checked; 3 repaired; 2 need attention"
@@ -26,8 +27,7 @@ RESPONSES: dict[str, Any] = {
     "outbound/reconciliation": {"latest": RUN, "held": 5120, "needs_attention": {"copy-redated": 2}},
     "outbound/reconciliation/differences": [ENTRY, ENTRY | {"id": "77aa", "person_id": "9000002"}],
     "POST outbound/reconciliation/runs": RUN,
-    "POST outbound/reconciliation/repairs/approve": {"approved": 5120, "run": 8},
-    "POST outbound/reconciliation/repairs/reject": {"rejected": 5120},
+    **stub_hold("repairs", 5120),
     "POST outbound/reconciliation/differences/decision": {"decision": "accept", "differences": 1},
 }
 
@@ -44,6 +44,7 @@ async def test_page_shows_the_summary_the_held_repairs_and_each_difference(site:
     body = await get_page(site, PAGE)
     for expected in (SUMMARY, "5,120 repairs", "9000002", "5 January 2026", "In the LMS: 2 February 2026"):
         assert expected in body
+    assert ("Fire &lt;Safety&gt;" in body, f'name="checksum" value="{CHECKSUM}"' in body) == (True, True)
 
 
 async def test_page_shows_a_rejection_and_the_name_of_evidence(site: ConsoleRig) -> None:
@@ -66,20 +67,20 @@ async def test_lms_that_cannot_be_read_is_not_green(site: ConsoleRig) -> None:
 @pytest.mark.parametrize(
     ("form", "fields", "route", "sent"),
     [
-        ("run", {"mode": "repair"}, "runs", {"dry_run": False}),
-        ("run", {"mode": "dry-run"}, "runs", {"dry_run": True}),
-        ("repairs", {"decision": "approve", "expected": "5120"}, "repairs/approve", {"expected": 5120}),
-        ("repairs", {"decision": "reject", "expected": "5120"}, "repairs/reject", {"expected": 5120}),
+        ("run", {"mode": "repair"}, "reconciliation/runs", {"dry_run": False}),
+        ("run", {"mode": "dry-run"}, "reconciliation/runs", {"dry_run": True}),
+        ("repairs", {"decision": "approve", "checksum": CHECKSUM}, "approvals/repairs/approve", {"checksum": CHECKSUM}),
+        ("repairs", {"decision": "reject", "checksum": CHECKSUM}, "approvals/repairs/reject", {"checksum": CHECKSUM}),
         (
             "differences",
             {"decision": "accept", "selection": "77aa"},
-            "differences/decision",
+            "reconciliation/differences/decision",
             {"decision": "accept", "id": "77aa", "expected": 1},
         ),
         (
             "differences",
             {"decision": "repair", "selection": "2:copy-redated"},
-            "differences/decision",
+            "reconciliation/differences/decision",
             {"decision": "repair", "code": "copy-redated", "expected": 2},
         ),
     ],
@@ -90,16 +91,16 @@ async def test_action_needs_a_reason_and_a_role_and_is_audited(site: ConsoleRig,
     await site.sign_in("viewer")
     assert (await site.form(PAGE, f"{PAGE}/{form}", why="restored", **fields)).status_code == 403
     ((path, body),) = site.posted
-    assert path == f"outbound/reconciliation/{route}"
+    assert path == f"outbound/{route}"
     assert body.items() >= (sent | {"who": "person-1", "why": "restored"}).items()
-    assert any(action.startswith("reconciliation: ") for _, _, action, _, _ in await site.audit_events())
+    assert any(action.startswith(f"{route.partition('/')[0]}: ") for _, _, action, _, _ in await site.audit_events())
 
 
 @pytest.mark.parametrize(
     ("form", "fields"),
     [
-        ("repairs", {"expected": "5120"}),
-        ("repairs", {"decision": "approve", "expected": "many"}),
+        ("repairs", {"checksum": CHECKSUM}),
+        ("repairs", {"decision": "approve"}),
         ("differences", {"decision": "accept"}),
         ("differences", {"selection": "77aa"}),
     ],
@@ -110,9 +111,9 @@ async def test_incomplete_form_is_shown_again(site: ConsoleRig, form, fields) ->
 
 
 async def test_refusal_is_shown(site: ConsoleRig) -> None:
-    site.responses["POST outbound/reconciliation/repairs/approve"] = "the number of repairs on hold is not 5"
-    response = await site.form(PAGE, f"{PAGE}/repairs", decision="approve", expected="5", why="restored")
-    assert (response.status_code, "is not 5" in response.text) == (409, True)
+    site.responses["POST outbound/approvals/repairs/approve"] = "this hold has had no such checksum"
+    response = await site.form(PAGE, f"{PAGE}/repairs", decision="approve", checksum="5", why="restored")
+    assert (response.status_code, "no such checksum" in response.text) == (409, True)
 
 
 async def test_long_list_is_paged_without_person_ids_in_urls(site: ConsoleRig) -> None:
