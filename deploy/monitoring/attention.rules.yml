@@ -111,7 +111,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: account suspensions awaiting approval: {{ $value }}"
-          description: "Ask HR whether these people have left. Then approve or reject the suspensions."
+          description: "Ask HR whether these people have left. Then decide with `esrbridge approvals`."
           runbook_url: docs/runbook.md#suspensionswait
       - alert: MatchesWait
         expr: >-
@@ -135,6 +135,17 @@ groups:
           summary: "Trust {{ $labels.vpd }}: people without an account for more than a day: {{ $value }}"
           description: "Check why the LMS did not create the account."
           runbook_url: docs/runbook.md#accountsmissing
+      - alert: ChangesOverdue
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="changes-overdue"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: changes to the LMS pending for more than a day: {{ $value }}"
+          description: "Check why the LMS is not taking the changes. It may be busy, slow or not collecting its files."
+          runbook_url: docs/runbook.md#changesoverdue
       - alert: AccountsRefused
         expr: >-
           max by (vpd, code) (esrbridge_attention{what="accounts-refused"}
@@ -220,8 +231,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: people past their retention period who were too many to erase: {{ $value }}"
-          description: "Check their leaving dates and the periods. Then erase them by command, or raise retention.max_erasures."
+          summary: "Trust {{ $labels.vpd }}: erasures waiting for approval: {{ $value }}"
+          description: "Check their leaving dates and the periods. Then decide with `esrbridge approvals`."
           runbook_url: docs/runbook.md#erasuresheld
       - alert: ErasureRecord
         expr: >-
@@ -364,7 +375,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: repairs to the LMS waiting for approval: {{ $value }}"
-          description: "Check that the LMS was restored or replaced on purpose. Then approve or reject the repairs."
+          description: "Check that it is the right site, and what would be overwritten. Then decide with `esrbridge approvals`."
           runbook_url: docs/runbook.md#repairsheld
       - alert: LmsDiffers
         expr: >-
@@ -408,7 +419,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: withdrawals from ESR awaiting approval: {{ $value }}"
-          description: "Check whether the LMS has lost data. Then approve or reject the withdrawals."
+          description: "Check whether the LMS has lost data. Then decide with `esrbridge approvals`."
           runbook_url: docs/runbook.md#esrwithdrawalsheld
       - alert: LmsWithdrawalsHeld
         expr: >-
@@ -419,7 +430,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: withdrawals from the LMS awaiting approval: {{ $value }}"
-          description: "Check that they were removed from ESR on purpose. Then approve or reject the withdrawals."
+          description: "Check that they were removed from ESR on purpose. Then decide with `esrbridge approvals`."
           runbook_url: docs/runbook.md#lmswithdrawalsheld
       - alert: ValuesNotCleared
         expr: >-
@@ -474,5 +485,5 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: suspensions that would be held on a coming day: {{ $value }}"
-          description: "Check the leavers with HR, then approve that day's suspensions in advance."
+          description: "Check the leavers with HR, then approve that day in advance with `esrbridge approvals`."
           runbook_url: docs/runbook.md#upcomingsuspensionsoverlimit

@@ -80,7 +80,7 @@ class IssueKind(StrEnum):
     SUSPENSIONS = (
         "suspensions",
         "the number of accounts to suspend is over the trust's daily limit",
-        "Ask HR whether these people have left. Then approve or reject the suspensions.",
+        "Ask HR whether these people have left. Then decide with `esrbridge approvals`.",
         "runbook.md#suspensionswait",
     )
     MATCHES = (
@@ -229,8 +229,8 @@ class IssueKind(StrEnum):
     )
     REPAIRS = (
         "repairs",
-        "the number of repairs to the LMS is over the trust's daily limit",
-        "Check that the LMS was restored or replaced on purpose. Then approve or reject the repairs.",
+        "repairs to the LMS need approval, because they are over the daily limit or come from a first check",
+        "Check that it is the right site, and what would be overwritten. Then decide with `esrbridge approvals`.",
         "runbook.md#repairsheld",
     )
     LMS_DIFFERS = (
@@ -254,13 +254,13 @@ class IssueKind(StrEnum):
     ESR_WITHDRAWALS = (
         "esr-withdrawals",
         "the number of completions to withdraw from ESR is over the trust's daily limit",
-        "Check whether the LMS has lost data. Then approve or reject the withdrawals.",
+        "Check whether the LMS has lost data. Then decide with `esrbridge approvals`.",
         "runbook.md#esrwithdrawalsheld",
     )
     LMS_WITHDRAWALS = (
         "lms-withdrawals",
         "the number of training records to withdraw from the LMS is over the trust's daily limit",
-        "Check that they were removed from ESR on purpose. Then approve or reject the withdrawals.",
+        "Check that they were removed from ESR on purpose. Then decide with `esrbridge approvals`.",
         "runbook.md#lmswithdrawalsheld",
     )
     VALUES_NOT_CLEARED = (
@@ -272,7 +272,7 @@ class IssueKind(StrEnum):
     UPCOMING_SUSPENSIONS = (
         "upcoming-suspensions",
         "the number of accounts to suspend on a coming day is over the trust's daily limit",
-        "Check the leavers with HR, then approve that day's suspensions in advance.",
+        "Check the leavers with HR, then approve that day in advance with `esrbridge approvals`.",
         "runbook.md#upcomingsuspensionsoverlimit",
     )
     ERASURE_UNFINISHED = (
@@ -283,8 +283,8 @@ class IssueKind(StrEnum):
     )
     ERASURES_HELD = (
         "erasures-held",
-        "unusually many people are past their retention period, so none of them has been erased",
-        "Check their leaving dates and the periods. Then erase them by command, or raise retention.max_erasures.",
+        "unusually many people are past their retention period, so their erasure needs approval",
+        "Check their leaving dates and the periods. Then decide with `esrbridge approvals`.",
         "runbook.md#erasuresheld",
     )
     ERASURE_RECORD = (

@@ -33,6 +33,7 @@ STOP_STATES = {
     "person: in a record of erasures that is damaged or foreign": "erasure-record",
     "person: back after their erasure, without their history": "full-file-needed",
     "account: waiting for a day": "accounts-missing",  # retried meanwhile
+    "account: a change or its training pending for a day": "changes-overdue",  # whatever the cause; retried meanwhile
     "account: LMS unavailable or misconfigured": "lms-waits",  # after an hour, if it is unavailable; retried meanwhile
     "account: perhaps exists already": "matches",
     "account: suspension held": "suspensions",

@@ -62,6 +62,10 @@ def decision(verdict, **columns):
     return "competency.decisions", {"verdict": verdict, "source": "esr"} | columns
 
 
+def held(kind):
+    return [[("outbound.held_changes", {"kind": kind, "state": state})] for state in ("held", "rejected")]
+
+
 def erasure(requested, **task):
     return [
         ("settings.erased_people", {"person_id": "1", "erased_on": requested.date()}),
@@ -69,6 +73,7 @@ def erasure(requested, **task):
     ]
 
 
+OVERDUE_SITE = ("outbound.sites", {"code": "", "pending_since": LAST_WEEK})
 FULL_FILE = file("complete", mode="full", name="third", number=2026031400000003)
 PARKED_COMPLETION = {"origin": "lms", "stream": "lms", "fates": {"16": 9, "64": 1}}
 OTHER_REFUSALS = [code for code in RecordCode if code not in ("B206", "B208", "B209", "B211", "B213")]
@@ -109,15 +114,15 @@ EXAMPLES = {
         erasure(LAST_WEEK, service="storage"),
     ],
     "person: erasure unfinished since an earlier day": [erasure(NOW - timedelta(days=1))],
-    "account: waiting for a day": [[("outbound.accounts", {"file_no": 0, "dirty": True})]],
+    "account: waiting for a day": [[OVERDUE_SITE, ("outbound.accounts", {"file_no": 0, "dirty": True})]],
+    "account: a change or its training pending for a day": [
+        [OVERDUE_SITE, account(dirty=True)],
+        [OVERDUE_SITE, account(), ("outbound.deliveries", {"state": "wanted"})],
+    ],
     "account: LMS unavailable or misconfigured": [[("outbound.sites", {"code": "LMS_MISCONFIGURED"})]],
     "account: perhaps exists already": [[("outbound.matches", {"state": "asked"})]],
-    "account: suspension held": [
-        [
-            ("outbound.guards", {"day": NOW.date()}),
-            account(dirty=True, closes_on=NOW.date(), person={"state": "leaver"}),
-        ]
-    ],
+    "account: suspension held": held("suspensions"),
+    "person: past their retention period, among unusually many": held("erasures"),
     "account: refused": [[account(refused="email-taken")]],
     "account: job assignment refused": [[account(jobs_refused="manager-unknown")]],
     "account: organisation or position refused": [[("outbound.hierarchy", {"refused": "parent-unknown"})]],
@@ -150,10 +155,10 @@ EXAMPLES = {
         [("outbound.training_history", {"completions": [], "conflicts": [{"code": "echoed", "key": "1"}]})]
     ],
     "repair: not made yet, as after a dry run": [[difference("found")]],
-    "training: withdrawal held": [[("outbound.deliveries", {"state": "held"})]],
-    "completion: withdrawal held": [[completion("waiting", "O105", withdrawn=True)]],
+    "training: withdrawal held": held("lms-withdrawals"),
+    "completion: withdrawal held": held("esr-withdrawals"),
     "account: a cleared value stays in the LMS": [[account(uncleared={"middle names": "2026-03-19"})]],
-    "repair: held": [[difference("held")]],
+    "repair: held": held("repairs"),
     "repair: queued, or waiting for the next check": [[difference("queued")], [difference("watched")]],
     "repair: refused, undone again, or needing a decision": [
         [difference(state)] for state in ("refused", "returned", "conflict")
@@ -179,7 +184,6 @@ EXAMPLES = {
 
 # These are held by running services, not in a trust's tables.
 TESTED_WITH_SERVICES = {
-    "person: past their retention period, among unusually many": "tests/e2e/test_erasure.py",
     "person: erased since a restored backup, and not erased again yet": "tests/acceptance/test_erasure_restored.py",
     "person: in a record of erasures that is damaged or foreign": "tests/acceptance/test_erasure_restored.py",
     "person: back after their erasure, without their history": "tests/acceptance/test_erasure.py",

@@ -19,7 +19,8 @@ _SENTENCES: Final = {
     "task-failing": f"The plugin's nightly task or Moodle's completion task fails or is late. See its log ({_TASKS}).",
     "function-missing": "The token's service lacks some of the plugin's functions. Run the plugin's set-up again.",
     "resets-waiting": (
-        "Unusually many course resets fell due in one night, and {count} wait. Check and approve them in Moodle "
+        "Unusually many course resets fell due in one night, and {count} wait. Check and approve them with "
+        "'esrbridge approvals', or in Moodle "
         "(Site administration, Plugins, Local plugins, ESR Bridge resets to approve)."
     ),
     "idnumber-missing": (
