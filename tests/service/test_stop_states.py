@@ -156,7 +156,12 @@ EXAMPLES = {
     ],
     "repair: not made yet, as after a dry run": [[difference("found")]],
     "training: withdrawal held": held("lms-withdrawals"),
-    "completion: withdrawal held": held("esr-withdrawals"),
+    "completion: withdrawal held": [
+        [
+            completion("waiting", "O105", withdrawn=True, person_id="1", key="a"),
+            ("outbound.held_changes", {"kind": "esr-withdrawals", "state": "held", "person_id": "1", "key": "1/a"}),
+        ]
+    ],
     "account: a cleared value stays in the LMS": [[account(uncleared={"middle names": "2026-03-19"})]],
     "repair: held": held("repairs"),
     "repair: queued, or waiting for the next check": [[difference("queued")], [difference("watched")]],

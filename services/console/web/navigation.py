@@ -50,9 +50,7 @@ MENU: Final = (
         "Who is up to date, by subject and organisation.",
         ("learning manager", "manager", "viewer"),
     ),
-    MenuEntry(
-        "guards", "Approvals", "Changes and files that are on hold.", ("operator",)
-    ),
+    MenuEntry("guards", "Approvals", "Changes and files that are on hold.", ("operator",)),
     MenuEntry("completions", "Completions", "Training sent to ESR, and what ESR did with it.", ("operator",)),
     MenuEntry("requirements", "Requirements", "Who needs which training.", ("learning manager", "approver")),
     MenuEntry(

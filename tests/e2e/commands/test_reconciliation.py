@@ -80,9 +80,7 @@ def test_dry_run_writes_nothing_even_with_a_file_waiting_and_a_step_due(folder: 
 
 def test_empty_lms_is_filled_after_one_approval(folder: Path) -> None:
     (folder / LMS.format(vpd=VPD)).unlink()
-    assert f"esrbridge approvals show {folder} repairs --trust {VPD}" in run(
-        "reconcile", folder, *EVENING, code=1
-    )
+    assert f"esrbridge approvals show {folder} repairs --trust {VPD}" in run("reconcile", folder, *EVENING, code=1)
     assert json.loads(run("reconciliation", "show", folder, *EVENING))["held"] == 4
     assert "is not 3" in run("reconciliation", "approve", folder, "--expected", "3", *WHY, *EVENING, code=2)
     run("reconciliation", "reject", folder, "--expected", "4", *WHY, *EVENING)
