@@ -69,7 +69,15 @@ def run_merges(trust: Trust) -> None:
     trust.run_nights(2)
 
 
-STORIES = {"corrections": run_corrections, "merges": run_merges}
+def run_leaver(trust: Trust) -> None:
+    for _ in range(3):
+        trust.employ()
+    trust.run_nights()
+    trust.esr.terminate(LEAVER, trust.clock.today())
+    trust.run_nights(3)
+
+
+STORIES = {"corrections": run_corrections, "merges": run_merges, "leaver": run_leaver}
 
 
 async def load_bridge(folder: Path, story: str) -> None:

@@ -14,6 +14,7 @@ from tests.acceptance.earlier_release import (
     ECHOED_UNREAD,
     FIRST_AGE,
     HIRED_APPLICANT,
+    LEAVER,
     MERGED,
     ORDINARY,
     OWN_AGE,
@@ -65,6 +66,26 @@ def test_upgrade_sends_nothing_and_later_corrections_follow_the_old_records(upgr
     assert trust.esr.days(ORDINARY, RESUSCITATION) == [first]
     assert sorted(trust.received_by_esr()) == [("CORRECTION", first), ("WITHDRAWAL", None), ("WITHDRAWAL", None)]
     assert trust.people_needing_attention() == {DELETED}
+
+
+@pytest.mark.parametrize("upgraded", ["leaver"], indirect=True)
+def test_first_night_leaves_what_administrators_did_before_the_upgrade(upgraded):
+    trust, lms = upgraded, upgraded.lms
+    edited, reopened, deleted = account("9000001"), account(LEAVER), account("9000003")
+    assert lms.account(reopened).suspended
+    lms.edit_account(edited, firstname="Known-As", email="known.as@trust.example")
+    lms.edit_account(reopened, suspended=False)
+    lms.delete_account(deleted)
+    before, emails = [lms.account(key) for key in (edited, reopened, deleted)], lms.emails()
+
+    trust.run_nights(2)
+
+    assert [lms.account(key) for key in (edited, reopened, deleted)] == before
+    assert lms.emails() == emails
+    # That release did not store the LMS's ids, so the deletion cannot be told from a loss and waits with the rest.
+    assert [(hold["kind"], hold["count"]) for hold in trust.run("approvals list", "--json")["holds"]] == [
+        ("repairs", 3)
+    ]
 
 
 @pytest.mark.parametrize("upgraded", ["corrections"], indirect=True)
