@@ -233,7 +233,6 @@ def test_overwritten_edit_is_kept_and_can_be_put_back(trust):
 
     trust.run("reconciliation undo", first, *WHY)
     assert list_edited(trust, people) == [first]
-    count = sum(value["can_undo"] for value in trust.run("reconciliation overwritten", "--day", day))
-    trust.run("reconciliation undo", "--day", day, "--expected", count, *WHY)
+    trust.run("reconciliation undo", "--day", day, "--expected", 2, *WHY)
     trust.run_nights(2)
     assert (list_edited(trust, people), trust.report["exit"]) == (people, 0)

@@ -15,6 +15,7 @@ from services.outbound.model.changes import EarlierValue, ReplacedBy
 from services.outbound.store.schema import EARLIER_VALUES
 from shared.contracts.reconciliation import OverwriteQuery
 from shared.db.bulk import build_bulk_insert
+from shared.db.conditions import one_of
 
 
 async def record(connection: AsyncConnection, vpd: str, cause: ReplacedBy, values: Sequence[EarlierValue]) -> None:
@@ -58,6 +59,14 @@ async def list_people(connection: AsyncConnection, vpd: str, cause: ReplacedBy, 
 async def delete(connection: AsyncConnection, vpd: str, causes: Sequence[ReplacedBy], people: Collection[str]) -> None:
     """Delete these people's records."""
     await connection.execute(_DELETE, {"vpd": vpd, "causes": list(causes), "people": sorted(people)})
+
+
+async def delete_overwritten(connection: AsyncConnection, vpd: str, values: Sequence[EarlierValue]) -> None:
+    """Delete the records of overwritten values that have been put back."""
+    if values:
+        row, keys = EARLIER_VALUES.c, [value.key for value in values]
+        is_overwritten = (row.vpd == vpd) & (row.cause == "repair") & one_of(row.key, keys)
+        await connection.execute(EARLIER_VALUES.delete().where(is_overwritten))
 
 
 _INSERT: Final = build_bulk_insert(

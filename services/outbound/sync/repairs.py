@@ -112,10 +112,10 @@ class Repairer(SyncWorker):
         async with self._work.engine.begin() as connection:
             await self._queue_writes(connection, [item for item in done if item.state != "undoing"])
             await difference_store.save(connection, self._vpd, [self._apply_result(*pair) for pair in known])
-            undone = [
-                (item.drift.person_id, item.drift.id, item.drift.facts) for item in done if item.state == "undoing"
-            ]
-            await difference_store.accept(connection, self._vpd, undone)
+            undone = [item.drift for item in done if item.state == "undoing"]
+            await difference_store.accept(connection, self._vpd, [(it.person_id, it.id, it.facts) for it in undone])
+            values = [build_overwritten_value(drift, self._work.clock.today()) for drift in undone]
+            await earlier_store.delete_overwritten(connection, self._vpd, values)
         require_known(result for _, result in outcomes)
         return len(done)
 
