@@ -292,7 +292,7 @@ class CompletionCode(Code):
     O105 = (
         "O105",
         "its withdrawal is on hold, because the number of withdrawals is over the trust's daily limit",
-        "Check whether the LMS has lost data. Then approve or reject it with 'esrbridge withdrawals'.",
+        "Check whether the LMS has lost data. Then approve or reject it with 'esrbridge approvals'.",
     )
     O106 = (
         "O106",

@@ -98,12 +98,12 @@ def reject(
 
 
 async def _fetch_all_pages(session: "Session", hold_id: str, *, reveal: bool) -> "HoldDetails":
-    from shared.contracts.approvals import GET_HOLD
+    from shared.contracts.approvals import GET_HOLD, MAX_CHANGES
 
-    page = first = await session.call(GET_HOLD.at(hold_id), reveal=reveal)
+    page = first = await session.call(GET_HOLD.at(hold_id), reveal=reveal, limit=MAX_CHANGES)
     changes = list(first.changes)
     while page.next:
-        page = await session.call(GET_HOLD.at(hold_id), reveal=reveal, after=page.next)
+        page = await session.call(GET_HOLD.at(hold_id), reveal=reveal, limit=MAX_CHANGES, after=page.next)
         if page.checksum != first.checksum:
             raise DecisionError("the hold changed while it was being read. Run the command again")
         changes += page.changes

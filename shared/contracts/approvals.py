@@ -8,7 +8,6 @@ from shared.contracts.base import (
     TRUST,
     Cursor,
     Identifier,
-    Limit,
     NoParameters,
     RequestModel,
     ResponseModel,
@@ -19,12 +18,15 @@ from shared.contracts.base import (
 from shared.contracts.choices import MAX_ROWS
 from shared.contracts.operation import Audit, Operation
 
+MAX_CHANGES: Final = 50_000
+"""Each page brings the whole hold up to date, so a large hold is best read in few pages."""
+
 
 class HoldQuery(RevealQuery):
     """Query parameters for a page of a hold's changes."""
 
     after: Cursor = ""
-    limit: Limit = MAX_ROWS
+    limit: Annotated[int, Field(ge=1, le=MAX_CHANGES)] = MAX_ROWS
 
 
 class HoldDecision(StrictReason):

@@ -43,7 +43,8 @@ class HoldSource:
         return 0
 
     async def release(self, changes: Sequence[HeldChange]) -> None:
-        """Let changes be executed."""
+        """Let changes be executed. Storing that keeps a proposer's retry from counting them twice."""
+        await hold_store.save_changes(self.connection, self.vpd, self.kind, changes)
 
     async def park(self, changes: Sequence[HeldChange]) -> None:
         """Take changes out of the pending work."""

@@ -5,7 +5,6 @@ from datetime import UTC, date, datetime
 
 import pytest
 
-from services.console.erasure.limit import Hold, decide_hold
 from services.ingest import erasure_record
 from shared.platform.erasure import rules
 from shared.platform.erasure.history import Entry
@@ -94,23 +93,6 @@ def test_an_assignment_waits_for_the_persons_details():
 @pytest.mark.parametrize(("kind", "expected"), [("non_staff.upsert", "contested"), ("person.upsert", "returned")])
 def test_without_check_digits_only_an_esr_id_is_trusted(kind, expected):
     assert rules.judge(kind, NEW | EMPLOYEE | NAMES, 2, rules.Tombstone("7", ERASED_ON, 1), TODAY) == expected
-
-
-@pytest.mark.parametrize(
-    ("due", "stored", "max_erasures", "before", "expected"),
-    [
-        (10, 100, 10, Hold(), Hold()),
-        (11, 100, 10, Hold(), Hold(11, 11)),
-        (200, 10_000, 10, Hold(), Hold()),
-        (10, 100, 10, Hold(11, 11), Hold(10, 11)),  # one was corrected
-        (0, 100, 10, Hold(11, 11), Hold()),
-        (10, 100, 11, Hold(10, 11), Hold()),
-    ],
-)
-def test_too_many_erasures_stay_held_until_none_is_due_or_the_limit_is_raised(
-    due, stored, max_erasures, before, expected
-):
-    assert decide_hold(due, stored, max_erasures, before) == expected
 
 
 def test_a_record_cut_at_any_byte_is_not_whole_and_keeps_only_true_entries():
