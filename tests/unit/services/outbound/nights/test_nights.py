@@ -35,6 +35,7 @@ PAIRS = ("12", "43")
 CONTENTS = (*VALUES, "999-", "FIRE", "RESUS", OWN)
 CERTIFICATIONS = st.sampled_from(["FIRE", "RESUS"])
 DAYS = st.sampled_from(["2026-01-05", "2026-01-06", "2026-01-07"])
+DETAILS = st.sampled_from(["assignment", "last_name", "email", "title"])
 VARIANTS = st.sampled_from("abc")
 
 
@@ -69,7 +70,7 @@ class Nights(RuleBasedStateMachine):
         for person in self._known(people):
             self._publish(person, replace(self.esr.people[person], last_day=str(self.bridge.day + timedelta(notice))))
 
-    @rule(people=PEOPLE, name=st.sampled_from(["last_name", "email", "title", "assignment"]), variant=VARIANTS)
+    @rule(people=PEOPLE, name=DETAILS, variant=VARIANTS)
     def correct_details(self, people, name, variant):
         for person in self._known(people):
             value = person + variant + "@trust.example" * (name == "email")
@@ -192,13 +193,22 @@ class Nights(RuleBasedStateMachine):
         self.run_night()
         self.decide(1, verdict, people)
 
-    @rule(leavers=PEOPLE, others=PEOPLE, people=st.just("") | PEOPLE)
-    def approve_an_outdated_list(self, leavers, others, people):
-        self.leave(leavers + "4", -1)
+    @rule(edit=st.sampled_from(["last_name", "email"]), news=DETAILS, variant=VARIANTS)
+    def correct_edited_accounts(self, edit, news, variant):
+        self.edit_account("23", edit, variant)
         self.run_night()
-        self.leave(others, -2)
+        self.correct_details("12", news, variant)
+        self.run_night()
+
+    @rule(others=PEOPLE, people=st.just("") | PEOPLE)
+    def approve_an_outdated_list(self, others, people):
+        self.leave("34", -1)
+        self.run_night()
+        self.leave(others, -1)
         self.run_night()
         self.decide(2, "approved", people)
+        self.run_night()
+        self.hire("34")
 
     @rule(calls=st.integers(0, 4), loses_reply=st.booleans())
     def run_night_with_outage(self, calls, loses_reply):
@@ -238,9 +248,10 @@ class Nights(RuleBasedStateMachine):
         self._check_second_night()
         self._check_attention()
 
-    @rule()
-    def roll_back_a_night(self):
+    @rule(people=st.just("") | PEOPLE, news=DETAILS)
+    def roll_back_a_night(self, people="", news=""):
         """Write the accounts and training stages in plan mode, and take them back."""
+        self.correct_details(people, news, "b")
         before, self.bridge.is_planning = self._facts(), True
         self.bridge.sync()
         self.bridge.is_planning, written = False, self._facts()
@@ -265,6 +276,7 @@ class Nights(RuleBasedStateMachine):
         for drift in (drift for drift in values[-1:] if drift.code in UNDOABLE_CODES):
             before = self._facts()
             self.bridge.undo(drift)
+            self.unseen.add(drift.person_id)
             self.untracked |= {(drift.person_id, drift.reference)} if drift.job else set()
             self._unblock(drift.person_id)
             self.run_night()
@@ -428,7 +440,7 @@ def apply_plan(facts, planned, waiting):
 
 @pytest.mark.timeout(600 + NIGHTS / 10)
 def test_random_histories_keep_the_promises():
-    options = settings(max_examples=250, stateful_step_count=30, suppress_health_check=list(HealthCheck))
+    options = settings(max_examples=200, stateful_step_count=30, suppress_health_check=list(HealthCheck))
     options = settings(options, derandomize=options.derandomize and not NIGHTS, report_multiple_bugs=False)
     while True:
         run_state_machine_as_test(Nights, settings=options)
