@@ -1,14 +1,16 @@
-"""Builds bulk write statements from table definitions.
+"""Builds and runs statements that work on many rows at once.
 
 Each column is sent as one array and expanded with ``unnest``, so the SQL is the same for any number of rows and
 PostgreSQL prepares it only once. Build each statement once, at import time or in a constructor, rather than per call.
 """
 
-from collections.abc import Mapping, Sequence
-from typing import Literal
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, Literal
 
-from sqlalchemy import JSON, Table, TextClause, text
+import msgspec
+from sqlalchemy import JSON, Row, Table, TextClause, text
 from sqlalchemy.dialects.postgresql.asyncpg import dialect
+from sqlalchemy.ext.asyncio import AsyncConnection
 
 _DIALECT = dialect()  # type: ignore[no-untyped-call]
 
@@ -64,6 +66,51 @@ def build_bulk_insert(
     if returning:
         sql += f" RETURNING {_join(returning)}"
     return text(sql)
+
+
+def build_unnest(*texts: str, **others: str) -> str:
+    """Return the SQL of a table ``t`` whose columns are the array parameters of the same names.
+
+    ``texts`` are text columns, and ``others`` gives the SQL type of each remaining one.
+    """
+    types = dict.fromkeys(texts, "text") | others
+    arrays = ", ".join(f"CAST(:{name} AS {sql_type}[])" for name, sql_type in types.items())
+    return f"unnest({arrays}) AS t({_join(list(types))})"
+
+
+def to_columns(names: Sequence[str], rows: Iterable[Sequence[object]]) -> dict[str, list[Any]]:
+    """Return the array parameters for these rows. Raises ValueError if a row has not one value for each name."""
+    columns = list(zip(*rows, strict=True)) or [()] * len(names)
+    return {name: list(column) for name, column in zip(names, columns, strict=True)}
+
+
+def to_json(value: object) -> str:
+    """Return the text that is passed for a JSON column."""
+    return msgspec.json.encode(value).decode()
+
+
+async def execute_bulk(
+    connection: AsyncConnection,
+    statement: TextClause,
+    names: Sequence[str],
+    rows: Sequence[Sequence[object]],
+    **scalars: object,
+) -> Sequence[Row[*tuple[Any, ...]]]:
+    """Run a statement with one array for each name, and return the rows it returns. Without rows it is not sent."""
+    if not rows:
+        return []
+    result = await connection.execute(statement, scalars | to_columns(names, rows))
+    return result.all() if result.returns_rows else []
+
+
+async def execute_in_key_order(
+    connection: AsyncConnection, statement: TextClause, names: Sequence[str], rows: Mapping[Any, tuple[object, ...]]
+) -> Sequence[Row[*tuple[Any, ...]]]:
+    """Run ``execute_bulk`` for rows that are each a key tuple followed by its values.
+
+    They are sorted by key, so that concurrent batches cannot deadlock.
+    """
+    return await execute_bulk(connection, statement, names, [key + rows[key] for key in sorted(rows)])
 
 
 def _get_sql_type(table: Table, column: str) -> str:

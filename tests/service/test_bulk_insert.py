@@ -1,10 +1,10 @@
 """Bulk inserts derived from a table, on PostgreSQL."""
 
 import pytest
-from sqlalchemy import BigInteger, Column, MetaData, Table, Text, select
+from sqlalchemy import BigInteger, Column, MetaData, Table, Text, select, text
 from sqlalchemy.dialects.postgresql import JSONB
 
-from shared.db.bulk import build_bulk_insert
+from shared.db.bulk import build_bulk_insert, build_unnest, execute_bulk, execute_in_key_order, to_columns
 from shared.db.engine import make_engine
 
 THINGS = Table(
@@ -54,3 +54,21 @@ async def test_rows_are_inserted_ignored_or_updated_by_primary_key(database: str
 def test_an_unknown_column_fails_when_the_statement_is_built() -> None:
     with pytest.raises(KeyError, match="revison"):
         build_bulk_insert(THINGS, ("vpd", "revison"))
+
+
+async def test_rows_are_passed_as_typed_arrays_in_key_order(database: str) -> None:
+    query, names = text(f"SELECT * FROM {build_unnest('user', revision='bigint')}"), ("user", "revision")
+    engine = make_engine(database, name="bulk")
+    try:
+        async with engine.begin() as connection:
+            rows = await execute_in_key_order(connection, query, names, {("b",): (2,), ("a",): (None,)})
+            assert rows == [("a", None), ("b", 2)]
+            assert await execute_bulk(connection, text("not sent"), names, []) == []
+    finally:
+        await engine.dispose()
+
+
+def test_every_row_needs_one_value_for_each_column() -> None:
+    assert to_columns(("a", "b"), []) == {"a": [], "b": []}
+    with pytest.raises(ValueError, match="shorter"):
+        to_columns(("a", "b"), [(1, 2), (3,)])

@@ -105,7 +105,7 @@ async def describe_status(connection: AsyncConnection, trust: TrustConfig, day: 
         "is_fully_approved": all(stage in stages and stages[stage].covers(None) for stage in STAGE_LABELS),
         "questions": decisions["matches"],
         "held_suspensions": decisions["suspensions"],
-        "lms_error": await _get_lms_error(connection, vpd),
+        "lms_error": await site_store.get_error(connection, vpd),
     }
 
 
@@ -123,7 +123,7 @@ async def describe_plan(connection: AsyncConnection, vpd: str, plan: StoredPlan,
         "state": plan.state,
         "requested_at": plan.requested_at,
         "finished_at": plan.finished_at,
-        "error": plan.code or ("" if plan.finished_at else await _get_lms_error(connection, vpd)),
+        "error": plan.code or ("" if plan.finished_at else await site_store.get_error(connection, vpd)),
         "counts": {
             stage: {kind: by_kind[kind] for kind in (*KIND_LABELS, *by_kind) if by_kind[kind]}
             for stage, by_kind in counts.items()
@@ -173,10 +173,6 @@ async def _describe_stage(
         "remaining": remaining,
         "refused": refused,
     }
-
-
-async def _get_lms_error(connection: AsyncConnection, vpd: str) -> str:
-    return (await site_store.load_states(connection, [vpd]))[vpd].circuit.code
 
 
 def _describe_gaps(gaps: PlanGaps) -> list[str]:

@@ -5,7 +5,6 @@ from datetime import date
 from enum import Enum
 from typing import Final
 
-import msgspec
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
@@ -14,6 +13,7 @@ from services.outbound.store.conditions import ACCOUNT_BARRIER, build_retry
 from services.outbound.store.schema import USES_ADDRESS
 from shared.codes import AccountCode
 from shared.config import TrustConfig
+from shared.db.bulk import to_json
 
 
 class Transition(Enum):
@@ -113,10 +113,9 @@ async def apply(
     if not people:
         return []
     keys = sorted(set(people))
-    values = [msgspec.json.encode(people[key] if isinstance(people, Mapping) else None).decode() for key in keys]
-    return list(
-        await connection.scalars(_STATEMENTS[transition], {"vpd": vpd, "people": keys, "values": values} | params)
-    )
+    values = [to_json(people[key] if isinstance(people, Mapping) else None) for key in keys]
+    params |= {"vpd": vpd, "people": keys, "values": values}
+    return list(await connection.scalars(_STATEMENTS[transition], params))
 
 
 async def save_results(connection: AsyncConnection, vpd: str, results: Sequence[AccountResult]) -> None:
@@ -125,8 +124,8 @@ async def save_results(connection: AsyncConnection, vpd: str, results: Sequence[
         return
     ordered = sorted(results, key=lambda result: result.person_id)
     columns = {name: [getattr(result, name) for result in ordered] for name in AccountResult.__slots__}
-    columns["seen"] = [account and msgspec.json.encode(account).decode() for account in columns.pop("account")]
-    columns["taken"] = [None if taken is None else msgspec.json.encode(taken).decode() for taken in columns["taken"]]
+    columns["seen"] = [account and to_json(account) for account in columns.pop("account")]
+    columns["taken"] = [None if taken is None else to_json(taken) for taken in columns["taken"]]
     columns["login_messages"] = [" ".join(kinds) for kinds in columns["login_messages"]]
     await connection.execute(_SAVE_RESULTS, {"vpd": vpd} | columns)
 
@@ -148,6 +147,34 @@ async def requeue_dependents(connection: AsyncConnection, vpd: str, names: Seque
 async def refuse_job_later(connection: AsyncConnection, vpd: str, idnumber: str, code: str) -> list[int]:
     """Record the deferred refusal of a job, and return its holder's revision."""
     return list(await connection.scalars(_REFUSE_JOB, {"vpd": vpd, "idnumber": idnumber, "code": code}))
+
+
+async def requeue_changed_addresses(connection: AsyncConnection, vpd: str) -> int:
+    """Queue the accounts whose address other people have taken up or given up, and return their number.
+
+    No event announces that, because these people's own records have not changed.
+    """
+    return (await connection.execute(_REQUEUE_CHANGED, {"vpd": vpd})).rowcount
+
+
+async def remember_erased_suspensions(connection: AsyncConnection, vpd: str, person_ids: Sequence[str]) -> None:
+    """Record which of these people's accounts the bridge has suspended. Call it before deleting their rows."""
+    await connection.execute(_REMEMBER, {"vpd": vpd, "people": person_ids})
+
+
+async def restore_erased_suspensions(
+    connection: AsyncConnection, trust: TrustConfig, rows: Sequence[AccountRow], day: date
+) -> None:
+    """Give back its suspension to each of these rows that has just got its account."""
+    if people := [row.person_id for row in rows if row.seen is None]:
+        params = {"vpd": trust.vpd, "people": people, "day": day, "reactivates": trust.accounts.reactivate_on_rehire}
+        await connection.execute(_RESTORE, params)
+
+
+async def remember_lms_ids(engine: AsyncEngine, vpd: str) -> None:
+    """Copy the LMS's own keys to the written accounts, so that an account is recognised if its idnumber changes."""
+    async with engine.begin() as connection:
+        await connection.execute(_REMEMBER_LMS_IDS, {"vpd": vpd})
 
 
 _STATEMENTS: Final = {
@@ -228,15 +255,6 @@ HAS_SHARED_ADDRESS: Final = f"""((SELECT true FROM outbound.accounts
 A shared address stays shared while a file is arriving, because the rest of the file may give it to someone else.
 """
 
-
-async def requeue_changed_addresses(connection: AsyncConnection, vpd: str) -> int:
-    """Queue the accounts whose address other people have taken up or given up, and return their number.
-
-    No event announces that, because these people's own records have not changed.
-    """
-    return (await connection.execute(_REQUEUE_CHANGED, {"vpd": vpd})).rowcount
-
-
 _REQUEUE_CHANGED: Final = text(f"""
 WITH changed AS MATERIALIZED (
     SELECT a.person_id FROM outbound.accounts a
@@ -249,21 +267,6 @@ WITH changed AS MATERIALIZED (
 )
 UPDATE outbound.accounts SET dirty = true WHERE vpd = :vpd AND person_id = ANY(ARRAY(SELECT person_id FROM changed))
 """)
-
-
-async def remember_erased_suspensions(connection: AsyncConnection, vpd: str, person_ids: Sequence[str]) -> None:
-    """Record which of these people's accounts the bridge has suspended. Call it before deleting their rows."""
-    await connection.execute(_REMEMBER, {"vpd": vpd, "people": person_ids})
-
-
-async def restore_erased_suspensions(
-    connection: AsyncConnection, trust: TrustConfig, rows: Sequence[AccountRow], day: date
-) -> None:
-    """Give back its suspension to each of these rows that has just got its account."""
-    if people := [row.person_id for row in rows if row.seen is None]:
-        params = {"vpd": trust.vpd, "people": people, "day": day, "reactivates": trust.accounts.reactivate_on_rehire}
-        await connection.execute(_RESTORE, params)
-
 
 _REMEMBER: Final = text("""
 INSERT INTO outbound.erased_suspensions (vpd, person_id) SELECT vpd, person_id FROM outbound.accounts
@@ -284,15 +287,8 @@ WHERE vpd = :vpd AND person_id = ANY(ARRAY(SELECT person_id FROM restored))
 """)
 """Creating an account that exists leaves it suspended, and does not say so. Reactivating an active one is harmless.
 
-The day is in the past, because the guard counts today's suspensions.
+The day is in the past, because admission counts today's suspensions.
 """
-
-
-async def remember_lms_ids(engine: AsyncEngine, vpd: str) -> None:
-    """Copy the LMS's own keys to the written accounts, so that an account is recognised if its idnumber changes."""
-    async with engine.begin() as connection:
-        await connection.execute(_REMEMBER_LMS_IDS, {"vpd": vpd})
-
 
 _REMEMBER_LMS_IDS: Final = text("""
 WITH changed AS MATERIALIZED (
@@ -305,7 +301,6 @@ UPDATE outbound.accounts a SET seen = jsonb_set(a.seen, '{lms_id}', (
     SELECT o.account->'lms_id' FROM outbound.observed_accounts o WHERE (o.vpd, o.person_id) = (a.vpd, a.person_id)))
 WHERE a.vpd = :vpd AND a.person_id = ANY(ARRAY(SELECT person_id FROM changed))
 """)
-
 
 RETRY_ACCOUNTS: Final = build_retry("outbound.accounts", "person_id", "refused", "refused <> ''", "dirty = true")
 RETRY_JOBS: Final = build_retry(

@@ -1,6 +1,6 @@
 """Operator commands for completions: resend, withdraw and abandon. Each is audited."""
 
-from typing import Any, Final, Literal
+from typing import Final, Literal
 
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
@@ -27,9 +27,14 @@ class CompletionCommands:
         self._work = work
         self._who = who
 
-    async def resend(
-        self, vpd: str, why: str, *, reference: str = "", file: str = "", code: str = ""
-    ) -> dict[str, Any]:
+    async def apply(self, vpd: str, request: CompletionDecision) -> Json:
+        """Apply a decision of any kind. Raises DecisionError."""
+        verdict, why, reference = request.decision, request.why, request.reference
+        if verdict == "resend":
+            return await self.resend(vpd, why, reference=reference, file=request.file, code=request.code)
+        return await self.decide(vpd, verdict, why, reference=reference, person_id=request.person_id, key=request.key)
+
+    async def resend(self, vpd: str, why: str, *, reference: str = "", file: str = "", code: str = "") -> Json:
         """Resend the completions with a reference, in a file or refused with a code, unless ESR loaded them.
 
         Only a completion's newest item is considered. Raises DecisionError if there is nothing to resend, or unless
@@ -50,7 +55,7 @@ class CompletionCommands:
 
     async def decide(
         self, vpd: str, verdict: CompletionVerdict, why: str, *, reference: str = "", person_id: str = "", key: str = ""
-    ) -> dict[str, Any]:
+    ) -> Json:
         """Decide on one completion, identified by any of its references or by person and key.
 
         Raises DecisionError if it is unknown or its state does not allow the decision.
@@ -74,7 +79,7 @@ class CompletionCommands:
             await self._audit(uow.connection, vpd, "completion-files", "write", why, details)
 
     async def _audit(
-        self, connection: AsyncConnection, vpd: str, subject: str, verdict: str, why: str, details: dict[str, Any]
+        self, connection: AsyncConnection, vpd: str, subject: str, verdict: str, why: str, details: Json
     ) -> None:
         decision = AuditedDecision(subject, verdict, self._who, why, details)
         await decision_store.record_decision(connection, vpd, decision, self._work.clock.now())
@@ -82,7 +87,7 @@ class CompletionCommands:
 
 async def list_open_cases(
     connection: AsyncConnection, vpd: str, *, person_id: str = "", key: str = "", limit: int = MAX_ROWS
-) -> list[dict[str, Any]]:
+) -> list[Json]:
     """Return the completions that need attention, ordered by person and key, after the one given."""
     params = {"vpd": vpd, "person_id": person_id, "key": key, "limit": min(limit, MAX_ROWS)}
     cases = (await connection.execute(_OPEN_CASES, params)).mappings()
@@ -150,14 +155,3 @@ FROM outbound.completions c LEFT JOIN LATERAL (SELECT n.reference, n.change, n.s
 WHERE c.vpd = :vpd AND {COMPLETION_CASES} AND (c.person_id, c.key) > (:person_id, :key)
 ORDER BY c.person_id, c.key LIMIT :limit
 """)
-
-
-async def apply_decision(commands: CompletionCommands, vpd: str, request: CompletionDecision) -> Json:
-    """Apply an operator's decision. Raises DecisionError."""
-    if request.decision == "resend":
-        return await commands.resend(
-            vpd, request.why, reference=request.reference, file=request.file, code=request.code
-        )
-    return await commands.decide(
-        vpd, request.decision, request.why, reference=request.reference, person_id=request.person_id, key=request.key
-    )

@@ -1,23 +1,40 @@
-"""Queries for completions bound for ESR: those awaiting a decision, and what plan mode's stage has sent."""
+"""Queries for completions bound for ESR: those awaiting a decision, and what plan mode's stage has sent.
+
+A trust may limit what is sent from before its go-live day: the business day on which it could first send completions.
+"""
 
 from collections.abc import Mapping, Sequence
 from datetime import date, datetime
 from typing import Any, Final
 
 import msgspec
-from sqlalchemy import Row, RowMapping, select, text, tuple_
+from sqlalchemy import Row, select, text, tuple_
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.completions import CompletionCase, CompletionKey, DesiredCompletion, NextStep
 from services.outbound.model.esr_records import CompletionContent, parse_content
 from services.outbound.model.esr_state import CompletionItem
-from services.outbound.store import history_store
 from services.outbound.store.conditions import build_stage_condition
-from services.outbound.store.history_store import IS_OUTDATED_HISTORY
 from services.outbound.store.schema import COMPLETIONS
 from shared.common.clock import LONDON
 from shared.config import TrustConfig
+from shared.db.bulk import build_unnest, execute_bulk
 from shared.events import Person
+
+WITHHELD_CODE: Final = "O106"
+
+IS_OUTDATED_HISTORY: Final = """(c.content->>'achieved_on' < :history_before AND (
+    EXISTS (SELECT FROM outbound.completions n WHERE (n.vpd, n.person_id) = (c.vpd, c.person_id)
+        AND NOT (n.withdrawn OR n.barred) AND n.given_up IS DISTINCT FROM n.revision
+        AND n.content->>'competence_id' = c.content->>'competence_id' AND n.content->>'achieved_on' <= :today
+        AND (n.content->>'achieved_on', n.key) > (c.content->>'achieved_on', c.key) OFFSET 0)
+    OR EXISTS (SELECT FROM outbound.deliveries d WHERE (d.vpd, d.person_id) = (c.vpd, c.person_id)
+        AND d.ended = '' AND d.content->>'competence_name' = c.content->>'competence_name'
+        AND d.content->>'achieved_on' > c.content->>'achieved_on' AND d.content->>'achieved_on' <= :today OFFSET 0)))"""
+"""SQL condition: completion ``c`` is from before go-live, and the LMS or ESR has a newer one of its competence.
+
+OFFSET 0 forces a lookup by person, even before the tables have statistics.
+"""
 
 
 async def lock_pending(
@@ -32,10 +49,8 @@ async def lock_pending(
     A separate statement loads them, so that it sees everything committed before the lock was acquired.
     """
     params = {"vpd": trust.vpd, "day": day, "person_id": after[0], "key": after[1], "rows": rows}
-    return [
-        (row.person_id, row.key)
-        for row in await connection.execute(_LOCK_PENDING, params | {"is_planning": trust.is_planning})
-    ]
+    locked = await connection.execute(_LOCK_PENDING, params | {"is_planning": trust.is_planning})
+    return [(row.person_id, row.key) for row in locked]
 
 
 async def list_undecided(connection: AsyncConnection, vpd: str, after: CompletionKey, rows: int) -> list[CompletionKey]:
@@ -48,40 +63,34 @@ async def load_cases(
     connection: AsyncConnection, trust: TrustConfig, day: date, keys: Sequence[CompletionKey]
 ) -> list[CompletionCase]:
     """Load the given completions, ordered by key."""
-    params = {
-        "vpd": trust.vpd,
-        "is_planning": trust.is_planning,
-        "person_id": [part for part, _ in keys],
-        "key": [part for _, part in keys],
-        **await history_store.build_parameters(connection, trust, day),
-    }
-    return [_row_to_case(row) for row in (await connection.execute(_CASES, params)).mappings()]
+    params = {"vpd": trust.vpd, "is_planning": trust.is_planning} | await _build_history_params(connection, trust, day)
+    return [_row_to_case(row) for row in await execute_bulk(connection, _CASES, _KEY, keys, **params)]
 
 
-def _row_to_case(row: RowMapping) -> CompletionCase:
+def _row_to_case(row: Row[Any]) -> CompletionCase:
     return CompletionCase(
-        person_id=row["person_id"],
-        key=row["key"],
-        revision=row["revision"],
-        event_data=row["content"],
+        person_id=row.person_id,
+        key=row.key,
+        revision=row.revision,
+        event_data=row.content,
         desired=DesiredCompletion(
-            parse_content(row["content"]),
-            is_active=not (row["withdrawn"] or row["barred"] or row["is_rolling_back"]),
-            abandoned=row["given_up"] == row["revision"],
-            resend_requested=row["asked"],
-            held_by_esr=row["mirrored"],
-            awaits_withdrawal=row["after_another"],
-            newer_removed=row["content"].get("newer_removed", 0),
-            is_outdated_history=bool(row["is_outdated_history"]),
+            parse_content(row.content),
+            is_active=not (row.withdrawn or row.barred or row.is_rolling_back),
+            abandoned=row.given_up == row.revision,
+            resend_requested=row.asked,
+            held_by_esr=row.mirrored,
+            awaits_withdrawal=row.after_another,
+            newer_removed=row.content.get("newer_removed", 0),
+            is_outdated_history=bool(row.is_outdated_history),
         ),
-        items=tuple(row_to_item(item) for item in row["items"] or ()),
-        person=msgspec.convert(row["person"], Person) if row["person"] else None,
-        barred=row["barred"],
-        is_approved=row["approved_revision"] >= row["revision"],
-        state=row["state"],
-        code=row["code"],
-        is_rolling_back=row["is_rolling_back"],
-        fault_column=row["fault_column"],
+        items=tuple(row_to_item(item) for item in row.items or ()),
+        person=msgspec.convert(row.person, Person) if row.person else None,
+        barred=row.barred,
+        is_approved=row.approved_revision >= row.revision,
+        state=row.state,
+        code=row.code,
+        is_rolling_back=row.is_rolling_back,
+        fault_column=row.fault_column,
     )
 
 
@@ -107,21 +116,11 @@ async def save_decisions(
     connection: AsyncConnection, vpd: str, decided: Sequence[tuple[CompletionCase, NextStep]]
 ) -> None:
     """Store completions' new states and next decision dates. The caller must hold their locks."""
-    if not decided:
-        return
-    await connection.execute(
-        _SAVE,
-        {
-            "vpd": vpd,
-            "person_id": [case.person_id for case, _ in decided],
-            "key": [case.key for case, _ in decided],
-            "state": ["written" if step.change else step.state for _, step in decided],
-            "code": [step.code for _, step in decided],
-            "waits_for": ["answer" if step.change else step.waits_for for _, step in decided],
-            "fault_column": [step.fault_column for _, step in decided],
-            "look_on": [step.look_on for _, step in decided],
-        },
-    )
+    rows = []
+    for case, step in decided:
+        state, waits_for = ("written", "answer") if step.change else (step.state, step.waits_for)
+        rows.append((case.person_id, case.key, state, step.code, waits_for, step.fault_column, step.look_on))
+    await execute_bulk(connection, _SAVE, (*_SAVED_TEXTS, "look_on"), rows, vpd=vpd)
 
 
 async def requeue_by_state(connection: AsyncConnection, vpd: str, states: Sequence[str]) -> int:
@@ -129,6 +128,64 @@ async def requeue_by_state(connection: AsyncConnection, vpd: str, states: Sequen
     return (await connection.execute(_REQUEUE, {"vpd": vpd, "state": list(states)})).rowcount
 
 
+async def record_sent(connection: AsyncConnection, vpd: str, keys: Sequence[CompletionKey]) -> None:
+    """Record that ESR did not have these completions before the stage."""
+    await execute_bulk(connection, _RECORD, _KEY, keys, vpd=vpd)
+
+
+async def finish_rollback_of(connection: AsyncConnection, vpd: str, keys: Sequence[CompletionKey]) -> None:
+    """Make completions that have left ESR pending again, so that a later approval sends them."""
+    await execute_bulk(connection, _FINISH, _KEY, keys, vpd=vpd)
+
+
+async def start_rollback(connection: AsyncConnection, vpd: str) -> None:
+    """Requeue the completions that were sent under the stage, so that the next file withdraws them."""
+    await connection.execute(_START, {"vpd": vpd})
+    await close_finished_rollback(connection, vpd)
+
+
+async def close_finished_rollback(connection: AsyncConnection, vpd: str) -> None:
+    """Remove the stage if its rollback has nothing left to withdraw."""
+    await connection.execute(_CLOSE, {"vpd": vpd})
+
+
+async def list_by_states(
+    connection: AsyncConnection, vpd: str, states: Sequence[str], after: CompletionKey, limit: int
+) -> Sequence[Row[Any]]:
+    """Return the next completions that are in one of these states."""
+    key = (COMPLETIONS.c.person_id, COMPLETIONS.c.key)
+    query = select(COMPLETIONS).where(COMPLETIONS.c.vpd == vpd, COMPLETIONS.c.state.in_(states))
+    return (await connection.execute(query.where(tuple_(*key) > tuple_(*after)).order_by(*key).limit(limit))).all()
+
+
+async def fix_go_live_day(connection: AsyncConnection, trust: TrustConfig, today: date) -> None:
+    """Store the go-live day once the trust can send completions. The caller must hold the lock on writing files."""
+    if not trust.is_planning or await connection.scalar(_IS_APPROVED, {"vpd": trust.vpd}):
+        day = await _get_go_live_day(connection, trust.vpd, today)
+        await connection.execute(_FIX_GO_LIVE_DAY, {"vpd": trust.vpd, "day": int(day.strftime("%Y%m%d"))})
+
+
+async def _get_go_live_day(connection: AsyncConnection, vpd: str, today: date) -> date:
+    """Return the stored go-live day. Until there is one, return the day of the first completion file, or today."""
+    day = await connection.scalar(_GO_LIVE_DAY, {"vpd": vpd})
+    return datetime.strptime(day, "%Y%m%d").date() if day else today  # noqa: DTZ007 - only the date is used
+
+
+async def _build_history_params(connection: AsyncConnection, trust: TrustConfig, today: date) -> dict[str, str]:
+    """Return the parameters of ``IS_OUTDATED_HISTORY``."""
+    is_limited = trust.completions.history == "newest"
+    before = (await _get_go_live_day(connection, trust.vpd, today)).isoformat() if is_limited else ""
+    return {"history_before": before, "today": today.isoformat()}
+
+
+async def requeue_no_longer_outdated(connection: AsyncConnection, trust: TrustConfig, today: date) -> None:
+    """Requeue the withheld completions whose newer completion has gone."""
+    params = await _build_history_params(connection, trust, today)
+    await connection.execute(_REQUEUE_NOT_OUTDATED, {"vpd": trust.vpd} | params)
+
+
+_KEY: Final = ("person_id", "key")
+_KEYS: Final = build_unnest(*_KEY)
 IS_ROLLING_BACK: Final = """(CAST(:is_planning AS boolean) AND EXISTS (SELECT FROM outbound.stages s
     WHERE (s.vpd, s.stage, s.state) = (c.vpd, 'completions', 'rolling-back')) AND EXISTS (
     SELECT FROM outbound.earlier_values e WHERE (e.vpd, e.cause, e.person_id, e.kind, e.key) =
@@ -145,7 +202,6 @@ AND (NOT CAST(:is_planning AS boolean) OR {IS_ROLLING_BACK} OR EXISTS (
 
 The first part is evaluated only once, so a trust without the stage has none of its rows read.
 """
-
 
 IS_SENDABLE: Final = (
     f"c.file_no <= COALESCE((SELECT g.upto FROM outbound.gates g WHERE g.vpd = c.vpd AND g.stream = 'lms'), 0) "
@@ -181,56 +237,22 @@ SELECT c.person_id, c.key, c.revision, c.content, c.withdrawn, c.barred, c.given
         AND o.content->>'achieved_on' >= c.content->>'achieved_on') AS after_another,
     (SELECT jsonb_agg(to_jsonb(i) ORDER BY i.file_number, i.position) FROM outbound.items i
         WHERE (i.vpd, i.person_id, i.key) = (c.vpd, c.person_id, c.key)) AS items
-FROM unnest(CAST(:person_id AS text[]), CAST(:key AS text[])) AS t(person_id, key)
-CROSS JOIN LATERAL (SELECT * FROM outbound.completions o
+FROM {_KEYS} CROSS JOIN LATERAL (SELECT * FROM outbound.completions o
     WHERE (o.vpd, o.person_id, o.key) = (:vpd, t.person_id, t.key) OFFSET 0) c
 LEFT JOIN outbound.accounts a ON (a.vpd, a.person_id) = (c.vpd, c.person_id)
 ORDER BY c.person_id, c.key
 """)
 
-_SAVE: Final = text(
-    "UPDATE outbound.completions c SET state = t.state, code = t.code, waits_for = t.waits_for, look_on = t.look_on, "
-    "fault_column = t.fault_column, asked = false "
-    "FROM unnest(CAST(:person_id AS text[]), CAST(:key AS text[]), CAST(:state AS text[]), "
-    "CAST(:code AS text[]), CAST(:waits_for AS text[]), CAST(:look_on AS date[]), "
-    "CAST(:fault_column AS text[])) "
-    "AS t(person_id, key, state, code, waits_for, look_on, fault_column) "
-    "WHERE (c.vpd, c.person_id, c.key) = (:vpd, t.person_id, t.key)"
-)
+_SAVED_TEXTS: Final = (*_KEY, "state", "code", "waits_for", "fault_column")
+_SAVE: Final = text(f"""
+UPDATE outbound.completions c SET state = t.state, code = t.code, waits_for = t.waits_for, look_on = t.look_on,
+    fault_column = t.fault_column, asked = false
+FROM {build_unnest(*_SAVED_TEXTS, look_on="date")} WHERE (c.vpd, c.person_id, c.key) = (:vpd, t.person_id, t.key)
+""")
 
 _REQUEUE: Final = text(
     "UPDATE outbound.completions SET look_on = '0001-01-01' WHERE vpd = :vpd AND state = ANY(CAST(:state AS text[]))"
 )
-
-
-async def record_sent(connection: AsyncConnection, vpd: str, keys: Sequence[tuple[str, str]]) -> None:
-    """Record that ESR did not have these completions, given as (person ID, key), before the stage."""
-    if keys:
-        await connection.execute(_RECORD, _to_parameters(vpd, keys))
-
-
-async def finish_rollback_of(connection: AsyncConnection, vpd: str, keys: Sequence[tuple[str, str]]) -> None:
-    """Make completions that have left ESR pending again, so that a later approval sends them."""
-    if keys:
-        await connection.execute(_FINISH, _to_parameters(vpd, keys))
-
-
-async def start_rollback(connection: AsyncConnection, vpd: str) -> None:
-    """Requeue the completions that were sent under the stage, so that the next file withdraws them."""
-    await connection.execute(_START, {"vpd": vpd})
-    await close_finished_rollback(connection, vpd)
-
-
-async def close_finished_rollback(connection: AsyncConnection, vpd: str) -> None:
-    """Remove the stage if its rollback has nothing left to withdraw."""
-    await connection.execute(_CLOSE, {"vpd": vpd})
-
-
-def _to_parameters(vpd: str, keys: Sequence[tuple[str, str]]) -> dict[str, object]:
-    return {"vpd": vpd, "person_id": [person_id for person_id, _ in keys], "key": [key for _, key in keys]}
-
-
-_KEYS: Final = "unnest(CAST(:person_id AS text[]), CAST(:key AS text[])) AS t(person_id, key)"
 
 _RECORD: Final = text(
     "INSERT INTO outbound.earlier_values (vpd, cause, person_id, kind, key, value) "
@@ -257,11 +279,22 @@ _CLOSE: Final = text(
     "AND NOT EXISTS (SELECT FROM outbound.earlier_values WHERE vpd = :vpd AND cause = 'completions')"
 )
 
+_IS_APPROVED: Final = text(
+    "SELECT true FROM outbound.stages WHERE vpd = :vpd AND stage = 'completions' AND state = 'approved'"
+)
 
-async def list_by_states(
-    connection: AsyncConnection, vpd: str, states: Sequence[str], after: CompletionKey, limit: int
-) -> Sequence[Row[Any]]:
-    """Return the next completions that are in one of these states."""
-    key = (COMPLETIONS.c.person_id, COMPLETIONS.c.key)
-    query = select(COMPLETIONS).where(COMPLETIONS.c.vpd == vpd, COMPLETIONS.c.state.in_(states))
-    return (await connection.execute(query.where(tuple_(*key) > tuple_(*after)).order_by(*key).limit(limit))).all()
+_FIX_GO_LIVE_DAY: Final = text(
+    "INSERT INTO outbound.counters (vpd, name, value) VALUES (:vpd, 'go_live', :day) ON CONFLICT DO NOTHING"
+)
+
+_GO_LIVE_DAY: Final = text("""
+SELECT COALESCE((SELECT CAST(value AS text) FROM outbound.counters WHERE vpd = :vpd AND name = 'go_live'),
+    (SELECT to_char(current_run, 'YYYYMMDD') FROM outbound.outfiles WHERE vpd = :vpd ORDER BY number LIMIT 1))
+""")
+
+_REQUEUE_NOT_OUTDATED: Final = text(f"""
+UPDATE outbound.completions SET look_on = '0001-01-01' WHERE (vpd, person_id, key) IN (
+    SELECT c.vpd, c.person_id, c.key FROM outbound.completions c
+    WHERE c.vpd = :vpd AND c.code = '{WITHHELD_CODE}' AND c.look_on IS NULL AND NOT {IS_OUTDATED_HISTORY}
+    ORDER BY 1, 2, 3 FOR UPDATE OF c)
+""")

@@ -21,7 +21,7 @@ ACCOUNT_BARRIER: Final = (
 
 
 def build_stage_condition(stage: Stage, account: str, is_planning: str = "CAST(:is_planning AS boolean)") -> str:
-    """Return the condition that ``stage`` may be written for the row of ``outbound.accounts`` named ``account``.
+    """Return the condition that ``stage`` may be written for the account whose row has the alias ``account``.
 
     Someone who leaves an approved organisation stays covered once the bridge has written for them.
     """

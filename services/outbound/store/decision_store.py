@@ -19,7 +19,7 @@ VERDICTS: Final[tuple[MatchVerdict, ...]] = get_args(MatchVerdict)
 
 @dataclass(frozen=True, slots=True)
 class AuditedDecision:
-    """A decision about a person or about suspensions, with who made it (or ``rule``) and why."""
+    """A decision about a person, a hold or a stage, with who made it (or ``rule``) and why."""
 
     subject: str
     decision: str

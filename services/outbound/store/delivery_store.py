@@ -6,7 +6,6 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Any, Final
 
-import msgspec
 from sqlalchemy import Row, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
@@ -34,7 +33,7 @@ from services.outbound.store.conditions import (
 from services.outbound.store.schema import DELIVERIES
 from shared import events
 from shared.config import TrustConfig
-from shared.db.bulk import build_bulk_insert
+from shared.db.bulk import build_bulk_insert, build_unnest, execute_bulk, to_columns, to_json
 from shared.db.conditions import has_rows
 from shared.events import TrainingCopy
 
@@ -95,7 +94,7 @@ async def change_deliveries(connection: AsyncConnection, changes: Mapping[Delive
     if not changes:
         return
     changed = {}
-    for row in await connection.execute(_LOCK, _to_key_columns(sorted(changes))):
+    for row in await execute_bulk(connection, _LOCK, _KEY, sorted(changes)):
         key = (row.vpd, row.person_id, row.key)
         changed[key] = changes[key](parse_delivery(row))
     await connection.execute(_UPDATE, _to_columns(changed, {}))
@@ -109,10 +108,6 @@ def _is_retry(event: DeliveryEvent, content: Mapping[str, Any]) -> bool:
     return all(getattr(event, name) == content.get(name, "") for name in names)
 
 
-def _to_key_columns(keys: Sequence[DeliveryKey]) -> dict[str, list[Any]]:
-    return {name: [key[index] for key in keys] for index, name in enumerate(("vpd", "person_id", "key"))}
-
-
 def _to_columns(
     deliveries: Mapping[DeliveryKey, Delivery], causes: Mapping[DeliveryKey, DeliveryEvent]
 ) -> dict[str, list[Any]]:
@@ -120,61 +115,15 @@ def _to_columns(
     keys = sorted(deliveries)
     rows, sources = [deliveries[key] for key in keys], [causes.get(key) for key in keys]
     return (
-        _to_key_columns(keys)
+        to_columns(_KEY, keys)
         | {name: [getattr(row, name) for row in rows] for name in ("revision", "kind", "state", "code", "ended")}
-        | {name: [_encode(sorted(getattr(row, name))) for row in rows] for name in _COPY_COLUMNS}
+        | {name: [to_json(sorted(getattr(row, name))) for row in rows] for name in _COPY_COLUMNS}
         | {
             "there": [bool(row.written) for row in rows],
             "file_no": [event and event.cause.file_no for event in sources],
-            "content": [_encode(event) if isinstance(event, events.AchievementEvent) else None for event in sources],
+            "content": [to_json(event) if isinstance(event, events.AchievementEvent) else None for event in sources],
         }
     )
-
-
-def _encode(value: object) -> str:
-    return msgspec.json.encode(value).decode()
-
-
-_COPY_COLUMNS: Final = ("written", "retired", "withdrawals")
-
-_COLUMNS: Final = (
-    *("vpd", "person_id", "key", "revision", "file_no", "kind", "content", "state", "code", "ended", "there"),
-    *_COPY_COLUMNS,
-)
-
-_INSERT_OR_LOCK: Final = text(f"""
-WITH locked AS (
-    {build_bulk_insert(DELIVERIES, _COLUMNS).text}
-    ON CONFLICT (vpd, person_id, key) DO UPDATE SET revision = held.revision WHERE held.revision < excluded.revision
-    RETURNING held.*, held.xmax <> 0 AS existed
-)
-SELECT d.vpd, d.person_id, d.key, d.content, {STATE_COLUMNS.format(row="d")}, COALESCE((
-    SELECT a.seen IS NOT NULL FROM outbound.accounts a
-    WHERE (a.vpd, a.person_id) = (d.vpd, d.person_id)), false) AS has_account
-FROM locked d WHERE d.existed
-""")
-"""Inserts new rows, and locks and returns outdated ones, in one pass so that all locks are taken in key order."""
-
-_LOCK: Final = text(f"""
-SELECT d.* FROM unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[]), CAST(:key AS text[])) AS t(vpd, person_id, key)
-CROSS JOIN LATERAL (
-    SELECT d.vpd, d.person_id, d.key, {STATE_COLUMNS.format(row="d")} FROM outbound.deliveries d
-    WHERE (d.vpd, d.person_id, d.key) = (t.vpd, t.person_id, t.key) FOR UPDATE) d
-""")
-
-_UPDATE: Final = text("""
-UPDATE outbound.deliveries d SET revision = t.revision, file_no = COALESCE(t.file_no, d.file_no), kind = t.kind,
-    content = COALESCE(CAST(t.content AS jsonb), d.content), state = t.state, code = t.code, ended = t.ended,
-    there = t.there, written = CAST(t.written AS jsonb), retired = CAST(t.retired AS jsonb),
-    withdrawals = CAST(t.withdrawals AS jsonb)
-FROM unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[]), CAST(:key AS text[]), CAST(:revision AS bigint[]),
-    CAST(:file_no AS bigint[]), CAST(:kind AS text[]), CAST(:content AS text[]), CAST(:state AS text[]),
-    CAST(:code AS text[]), CAST(:ended AS text[]), CAST(:there AS boolean[]), CAST(:written AS text[]),
-    CAST(:retired AS text[]), CAST(:withdrawals AS text[]))
-    AS t(vpd, person_id, key, revision, file_no, kind, content, state, code, ended, there, written, retired,
-        withdrawals)
-WHERE (d.vpd, d.person_id, d.key) = (t.vpd, t.person_id, t.key)
-""")
 
 
 async def load_pending_deliveries(connection: AsyncConnection, trust: TrustConfig, now: datetime) -> list[DeliveryRow]:
@@ -185,9 +134,7 @@ async def load_pending_deliveries(connection: AsyncConnection, trust: TrustConfi
     params = {"vpd": trust.vpd, "day": now.date().isoformat(), "now": now, "rows": trust.lms.learning_rows}
     params["is_planning"] = trust.is_planning
     return [
-        DeliveryRow(
-            row.person_id, row.key, row.content, parse_delivery(row), row.is_guarded, row.is_read, row.is_merged
-        )
+        DeliveryRow(row.person_id, row.key, row.content, parse_delivery(row), row.waits, row.is_read, row.is_merged)
         for row in await connection.execute(_PENDING, params)
     ]
 
@@ -209,7 +156,7 @@ async def _load_for_accounts(
     return [DeliveryRow(row.person_id, row.key, row.content, parse_delivery(row)) for row in rows]
 
 
-async def load_lms_completions(
+async def _load_lms_completions(
     connection: AsyncConnection, vpd: str, owners: Collection[str]
 ) -> defaultdict[str, set[TrainingCopy]]:
     """Return the LMS's own completions in each of these accounts, as far as ``competency`` knows them."""
@@ -224,7 +171,7 @@ async def load_needed_certifications(
     connection: AsyncConnection, vpd: str, owners: Collection[str]
 ) -> defaultdict[str, set[TrainingCopy]]:
     """Return the certifications that each account should have: the LMS's own, and those of any live delivery."""
-    needed = await load_lms_completions(connection, vpd, owners)
+    needed = await _load_lms_completions(connection, vpd, owners)
     if not owners:
         return needed
     for row in await connection.execute(_ACCOUNT_DELIVERIES, {"vpd": vpd, "owners": sorted(owners)}):
@@ -241,7 +188,7 @@ async def load_known_training(connection: AsyncConnection, vpd: str, rows: Seque
     """Return what else the accounts hold, as far as it can affect these deliveries."""
     owners, corrected = {row.person_id for row in rows}, {row.person_id for row in rows if row.delivery.retired}
     return KnownTraining(
-        await load_lms_completions(connection, vpd, owners),
+        await _load_lms_completions(connection, vpd, owners),
         await load_needed_certifications(connection, vpd, corrected),
         await handover_store.load_inherited(connection, vpd, owners) if owners else defaultdict(list),
     )
@@ -257,9 +204,54 @@ async def requeue_for_accounts(connection: AsyncConnection, vpd: str, owners: Se
     await connection.execute(_REQUEUE, {"vpd": vpd, "owners": sorted(owners)})
 
 
+async def list_awaiting_history(connection: AsyncConnection, now: datetime) -> frozenset[tuple[str, str]]:
+    """Return the trust and person ID of each account whose completions ``competency`` does not know yet."""
+    return frozenset((row.vpd, row.person_id) for row in await connection.execute(_AWAITING, {"now": now}))
+
+
+async def list_unread(
+    connection: AsyncConnection, vpd: str, owners: Collection[str], limit: int
+) -> Sequence[Row[str, str, bool]]:
+    """Return the unread accounts, those of ``owners`` first: person ID, LMS ID and whether training was written."""
+    return (await connection.execute(_UNREAD, {"vpd": vpd, "owners": sorted(owners), "limit": limit})).all()
+
+
+_COPY_COLUMNS: Final = ("written", "retired", "withdrawals")
+
+_KEY: Final = ("vpd", "person_id", "key")
+_TEXTS: Final = (*_KEY, "kind", "content", "state", "code", "ended", *_COPY_COLUMNS)
+
+_INSERT_OR_LOCK: Final = text(f"""
+WITH locked AS (
+    {build_bulk_insert(DELIVERIES, (*_TEXTS, "revision", "file_no", "there")).text}
+    ON CONFLICT (vpd, person_id, key) DO UPDATE SET revision = held.revision WHERE held.revision < excluded.revision
+    RETURNING held.*, held.xmax <> 0 AS existed
+)
+SELECT d.vpd, d.person_id, d.key, d.content, {STATE_COLUMNS.format(row="d")}, COALESCE((
+    SELECT a.seen IS NOT NULL FROM outbound.accounts a
+    WHERE (a.vpd, a.person_id) = (d.vpd, d.person_id)), false) AS has_account
+FROM locked d WHERE d.existed
+""")
+"""Inserts new rows, and locks and returns outdated ones, in one pass so that all locks are taken in key order."""
+
+_LOCK: Final = text(f"""
+SELECT d.* FROM {build_unnest(*_KEY)} CROSS JOIN LATERAL (
+    SELECT d.vpd, d.person_id, d.key, {STATE_COLUMNS.format(row="d")} FROM outbound.deliveries d
+    WHERE (d.vpd, d.person_id, d.key) = (t.vpd, t.person_id, t.key) FOR UPDATE) d
+""")
+
+_UPDATE: Final = text(f"""
+UPDATE outbound.deliveries d SET revision = t.revision, file_no = COALESCE(t.file_no, d.file_no), kind = t.kind,
+    content = COALESCE(CAST(t.content AS jsonb), d.content), state = t.state, code = t.code, ended = t.ended,
+    there = t.there, written = CAST(t.written AS jsonb), retired = CAST(t.retired AS jsonb),
+    withdrawals = CAST(t.withdrawals AS jsonb)
+FROM {build_unnest(*_TEXTS, revision="bigint", file_no="bigint", there="boolean")}
+WHERE (d.vpd, d.person_id, d.key) = (t.vpd, t.person_id, t.key)
+""")
+
 _PENDING: Final = text(
     f"SELECT d.person_id, d.key, d.content, {STATE_COLUMNS.format(row='d')}, "
-    f"{NEEDS_APPROVAL} AS is_guarded, o.is_read, o.is_merged "
+    f"{NEEDS_APPROVAL} AS waits, o.is_read, o.is_merged "
     "FROM outbound.deliveries d CROSS JOIN LATERAL ("
     f"SELECT {IS_READ} AS is_read, COALESCE(o.person->>'same_as', '') <> '' AS is_merged FROM outbound.accounts o "
     f"WHERE (o.vpd, o.person_id) = (d.vpd, d.person_id) AND {HAS_ACCOUNT.format(row='o')} "
@@ -296,17 +288,10 @@ _REQUEUE: Final = text(
     "AND d.person_id = ANY(CAST(:owners AS text[]))"
 )
 
-
 _MANAGED: Final = text(f"""
 SELECT a.seen->>'idnumber' FROM outbound.accounts a
 WHERE a.vpd = :vpd AND a.seen IS NOT NULL AND {build_write_condition("training", "a")}
 """)
-
-
-async def list_awaiting_history(connection: AsyncConnection, now: datetime) -> frozenset[tuple[str, str]]:
-    """Return the trust and person ID of each account whose completions ``competency`` does not know yet."""
-    return frozenset((row.vpd, row.person_id) for row in await connection.execute(_AWAITING, {"now": now}))
-
 
 _UNREAD: Final = text(f"""
 SELECT o.person_id, o.lms_id, EXISTS (SELECT FROM outbound.deliveries d WHERE (d.vpd, d.person_id) = (:vpd, o.person_id)
@@ -316,15 +301,7 @@ FROM (SELECT o.person_id, COALESCE(o.seen->>'lms_id', '') AS lms_id FROM outboun
     ORDER BY o.person_id <> ALL(CAST(:owners AS text[])), o.person_id LIMIT :limit) o
 """)
 
-
 HAS_AWAITING: Final = has_rows("outbound.accounts o", IS_AWAITING_HISTORY.format(row="o"))
 _AWAITING: Final = text(
     f"SELECT o.vpd, o.person_id FROM outbound.accounts o WHERE {IS_AWAITING_HISTORY.format(row='o')}"
 )
-
-
-async def list_unread(
-    connection: AsyncConnection, vpd: str, owners: Collection[str], limit: int
-) -> Sequence[Row[str, str, bool]]:
-    """Return the unread accounts, those of ``owners`` first: person ID, LMS ID and whether training was written."""
-    return (await connection.execute(_UNREAD, {"vpd": vpd, "owners": sorted(owners), "limit": limit})).all()

@@ -8,7 +8,7 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import Any, Final
 
 import msgspec
-from sqlalchemy import Row, TextClause, select, text
+from sqlalchemy import Row, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.keys import make_idnumber
@@ -19,65 +19,45 @@ from services.outbound.store.schema import ACCOUNTS, HIERARCHY, TRAINING_HISTORY
 from shared import events
 from shared.config import TrustConfig
 from shared.config.accounts import AccountPolicy
-from shared.db.bulk import build_bulk_insert
+from shared.db.bulk import build_bulk_insert, build_unnest, execute_bulk, execute_in_key_order, to_json
 from shared.events import Person, PersonEvent
 from shared.lms.writer_port import Account
 
+Policies = Mapping[str, AccountPolicy]
+
 
 async def upsert_people(
-    connection: AsyncConnection, received: Sequence[events.PersonEvent], policies: Mapping[str, AccountPolicy]
+    connection: AsyncConnection, received: Sequence[events.PersonEvent], policies: Policies
 ) -> None:
     """Store each person's latest state, with the suspension date from the trust's policy."""
-    newest: dict[tuple[str, ...], events.PersonEvent] = {}
-    for event in sorted(received, key=lambda item: item.person.revision):
-        newest[event.vpd, event.person.person_id] = event
-    await upsert(
-        connection,
-        _ACCOUNTS,
-        {
-            key: {
-                "revision": event.person.revision,
-                "file_no": event.cause.file_no,
-                "stream": event.cause.stream or "feed",
-                "person": msgspec.json.encode(event.person).decode(),
-                "closes_on": suspension_date(event.person, policies[event.vpd]) if event.vpd in policies else None,
-            }
-            for key, event in newest.items()
-        },
-        ("vpd", "person_id"),
-    )
+    ordered = sorted(received, key=lambda item: item.person.revision)
+    rows = {}
+    for key, event in {(event.vpd, event.person.person_id): event for event in ordered}.items():
+        person, cause = event.person, event.cause
+        closes_on = suspension_date(person, policies[event.vpd]) if event.vpd in policies else None
+        rows[key] = (person.revision, cause.file_no, cause.stream or "feed", to_json(person), closes_on)
+    names = ("vpd", "person_id", "revision", "file_no", "stream", "person", "closes_on")
+    await execute_in_key_order(connection, _ACCOUNTS, names, rows)
 
 
 async def upsert_hierarchies(connection: AsyncConnection, received: Sequence[events.HierarchyChanged]) -> None:
     """Store the latest state of each organisation and position."""
-    newest: dict[tuple[str, ...], events.HierarchyChanged] = {}
-    for event in sorted(received, key=lambda item: item.revision):
-        newest[event.vpd, event.kind, event.key] = event
     rows = {
-        key: {
-            "revision": event.revision,
-            "file_no": event.cause.file_no,
-            "said": msgspec.json.encode(event).decode(),
-        }
-        for key, event in newest.items()
+        (event.vpd, event.kind, event.key): (event.revision, event.cause.file_no, to_json(event))
+        for event in sorted(received, key=lambda item: item.revision)
     }
-    await upsert(connection, _HIERARCHY, rows, ("vpd", "kind", "key"))
+    await execute_in_key_order(connection, _HIERARCHY, _ITEM_COLUMNS, rows)
 
 
 async def upsert_training_history(
     connection: AsyncConnection, received: Sequence[events.TrainingHistoryChanged]
 ) -> None:
     """Store each person's latest training history."""
-    rows: dict[tuple[str, ...], Mapping[str, Any]] = {
-        (event.vpd, event.person_id): {
-            "revision": event.revision,
-            "completions": msgspec.json.encode(event.completions).decode(),
-            "removed": msgspec.json.encode(event.removed).decode(),
-            "conflicts": msgspec.json.encode(event.conflicts).decode(),
-        }
-        for event in sorted(received, key=lambda item: item.revision)
+    rows = {
+        (item.vpd, item.person_id): (item.revision, *map(to_json, (item.completions, item.removed, item.conflicts)))
+        for item in sorted(received, key=lambda item: item.revision)
     }
-    await upsert(connection, _TRAINING_HISTORY, rows, ("vpd", "person_id"))
+    await execute_in_key_order(connection, _HISTORY, _HISTORY_COLUMNS, rows)
 
 
 async def upsert_mirrors(connection: AsyncConnection, received: Sequence[events.CompetenceMirrored]) -> None:
@@ -89,106 +69,21 @@ async def upsert_mirrors(connection: AsyncConnection, received: Sequence[events.
         (event.vpd, event.person_id, event.competence_id, event.completed_on): (event.revision, event.ended)
         for event in sorted(received, key=lambda item: (item.revision, not item.ended))
     }
-    if newest:
-        names = ("vpd", "person_id", "competence_id", "completed_on", "revision", "ended")
-        columns = zip(*(key + state for key, state in sorted(newest.items())), strict=True)
-        params = {name: list(column) for name, column in zip(names, columns, strict=True)}
-        await connection.execute(_MIRRORS, params)
-        await connection.execute(_RECHECK_COMPLETIONS, params)
-
-
-async def upsert(
-    connection: AsyncConnection,
-    statement: TextClause,
-    rows: Mapping[tuple[str, ...], Mapping[str, Any]],
-    keys: Sequence[str],
-) -> None:
-    """Run an array upsert with rows sorted by key, to prevent deadlocks between replicas."""
-    if not rows:
-        return
-    ordered = sorted(rows)
-    columns: dict[str, list[Any]] = {name: [key[index] for key in ordered] for index, name in enumerate(keys)}
-    for name in rows[ordered[0]]:
-        columns[name] = [rows[key][name] for key in ordered]
-    await connection.execute(statement, columns)
-
-
-_ACCOUNTS: Final = text("""
-INSERT INTO outbound.accounts AS held (vpd, person_id, revision, file_no, stream, person, closes_on, look_on, dirty,
-    jobs_dirty)
-SELECT vpd, person_id, revision, file_no, stream, CAST(person AS jsonb), closes_on, closes_on, true, true
-FROM unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[]), CAST(:revision AS bigint[]), CAST(:file_no AS bigint[]),
-    CAST(:stream AS text[]), CAST(:person AS text[]), CAST(:closes_on AS date[]))
-    AS t(vpd, person_id, revision, file_no, stream, person, closes_on)
-ON CONFLICT (vpd, person_id) DO UPDATE SET revision = GREATEST(held.revision + 1, excluded.revision),
-    own_person = CASE WHEN held.own_person IS NOT NULL THEN excluded.person END, file_no = excluded.file_no,
-    stream = excluded.stream, person = excluded.person, closes_on = excluded.closes_on, look_on = excluded.look_on,
-    dirty = true, jobs_dirty = true, refused = '', jobs_refused = '',
-    released = held.released AND (excluded.closes_on = held.closes_on) IS TRUE,
-    directory_name = CASE WHEN held.person->>'employee_number' IS DISTINCT FROM excluded.person->>'employee_number'
-        THEN '' ELSE held.directory_name END,
-    matched = CASE WHEN held.matched = 'asked' OR held.matched = 'new' AND held.seen IS NULL AND held.not_before IS NULL
-        THEN '' ELSE held.matched END
-WHERE COALESCE(CAST(held.own_person->>'revision' AS bigint), held.revision) < excluded.revision
-""")
-"""The row of a record in a group also changes with the other records, so its revision may be ahead of its own."""
-
-REDELIVER: Final = text(
-    "UPDATE outbound.deliveries SET state = 'wanted', code = '', there = false, written = '[]' "
-    "WHERE vpd = :vpd AND person_id = :person_id AND state IN ('delivered', 'refused') AND ended = ''"
-)
-"""Requeues deliveries that went to an account that is not the person's."""
-
-_HIERARCHY: Final = build_bulk_insert(
-    HIERARCHY,
-    ("vpd", "kind", "key", "revision", "file_no", "said"),
-    expressions={"dirty": "true", "refused": "''"},
-    on_conflict="update",
-    update_if="held.revision < excluded.revision",
-)
-
-_TRAINING_HISTORY: Final = build_bulk_insert(
-    TRAINING_HISTORY,
-    ("vpd", "person_id", "revision", "completions", "removed", "conflicts"),
-    on_conflict="update",
-    update_if="held.revision < excluded.revision",
-)
-
-_MIRROR_ROWS: Final = """unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[]), CAST(:competence_id AS text[]),
-    CAST(:completed_on AS text[]), CAST(:revision AS bigint[]), CAST(:ended AS boolean[]))
-    AS t(vpd, person_id, competence_id, completed_on, revision, ended)"""
-
-_MIRRORS: Final = text(
-    "INSERT INTO outbound.mirrors AS held (vpd, person_id, competence_id, completed_on, revision, ended) "
-    f"SELECT * FROM {_MIRROR_ROWS} ON CONFLICT (vpd, person_id, competence_id, completed_on) "
-    "DO UPDATE SET revision = excluded.revision, ended = excluded.ended "
-    "WHERE (held.revision, NOT held.ended) < (excluded.revision, NOT excluded.ended)"
-)
-
-_RECHECK_COMPLETIONS: Final = text(
-    "UPDATE outbound.completions SET look_on = '0001-01-01' WHERE (vpd, person_id, key) IN ("
-    f"SELECT c.vpd, c.person_id, c.key FROM {_MIRROR_ROWS} JOIN outbound.completions c USING (vpd, person_id) "
-    "WHERE t.ended AND c.state = 'held_by_esr' AND c.content->>'competence_id' = t.competence_id "
-    "AND c.content->>'achieved_on' = t.completed_on ORDER BY 1, 2, 3 FOR UPDATE OF c)"
-)
-
-Policies = Mapping[str, AccountPolicy]
+    for statement in (_MIRRORS, _RECHECK_COMPLETIONS):
+        await execute_in_key_order(connection, statement, (*_MIRROR_KEY, "revision", "ended"), newest)
 
 
 async def regroup_people(connection: AsyncConnection, received: Sequence[PersonEvent], policies: Policies) -> None:
     """Decide again for the groups that these people are in, or have just left. Call it after ``upsert_people``."""
     if not received:
         return
-    keys = {make_idnumber(event.vpd, event.person.person_id) for event in received}
-    seeds = {
-        make_idnumber(event.vpd, event.person.person_id) for event in received if list_related(event.vpd, event.person)
-    }
-    seeds |= await find_grouped(connection, keys)
-    if seeds:
-        await regroup(connection, seeds, policies)
+    people = [(make_idnumber(event.vpd, event.person.person_id), event) for event in received]
+    linking = {key for key, event in people if list_related(event.vpd, event.person)}
+    if seeds := linking | await find_grouped(connection, {key for key, _ in people}):
+        await _regroup(connection, seeds, policies)
 
 
-async def regroup(connection: AsyncConnection, keys: Collection[str], policies: Policies) -> None:
+async def _regroup(connection: AsyncConnection, keys: Collection[str], policies: Policies) -> None:
     """Decide again for these records and all that are related to them."""
     rows = await lock_related(connection, keys)
     members = [_to_member(row, policies.get(row.vpd, AccountPolicy())) for row in rows.values()]
@@ -215,9 +110,8 @@ async def lock_related(connection: AsyncConnection, keys: Collection[str]) -> di
     """Lock and return, by key, these records and all that are related to them in either direction."""
     wanted = set(keys)
     while True:
-        rows = {
-            make_idnumber(row.vpd, row.person_id): row for row in await connection.execute(_LOCK, _to_columns(wanted))
-        }
+        locked = await connection.execute(_LOCK, _to_columns(wanted))
+        rows = {make_idnumber(row.vpd, row.person_id): row for row in locked}
         reached = await find_grouped(connection, wanted)
         for row in rows.values():
             reached |= {*row.related, *list_related(row.vpd, msgspec.convert(row.own_person, Person))}
@@ -234,7 +128,7 @@ async def choose_holder(connection: AsyncConnection, holder: str, replaced: str,
             values = {"vpd": row.vpd, "person_id": row.person_id, "holder": holder, "related": row.related}
             await connection.execute(_SAVE_GROUP, values)
             await connection.execute(_REQUEUE_REPORTS, {"vpd": row.vpd, "person_id": row.person_id})
-    await regroup(connection, rows, policies)
+    await _regroup(connection, rows, policies)
 
 
 def _to_member(row: Row[Any], policy: AccountPolicy) -> Member:
@@ -242,9 +136,8 @@ def _to_member(row: Row[Any], policy: AccountPolicy) -> Member:
     if row.has_account:
         is_usable = not row.is_suspended or (policy.reactivate_on_rehire and not row.is_locked_by_lms)
         is_usable &= bool(row.is_suspended) or not row.observed.get("suspended")  # not if it was suspended by hand
-        account = AccountUse(
-            is_usable, row.completions or 0, row.observed.get("last_login") or "", row.matched == "linked"
-        )
+        last_login = row.observed.get("last_login") or ""
+        account = AccountUse(is_usable, row.completions or 0, last_login, row.matched == "linked")
     return Member(row.vpd, msgspec.convert(row.own_person, Person), row.holder, account)
 
 
@@ -255,12 +148,12 @@ async def _save_person(
     values = {
         "vpd": row.vpd,
         "person_id": row.person_id,
-        "person": msgspec.json.encode(role.person).decode(),
+        "person": to_json(role.person),
         "closes_on": policy and suspension_date(role.person, policy),
         "borrowed_emails": sorted(borrowed),
         "file_no": current.file_no,
         "stream": current.stream,
-        # An operator merges a trust's own records one by one. Between trusts a rule does, so the guard applies.
+        # An operator merges a trust's own records one by one. Between trusts a rule does, so admission applies.
         "is_released": bool(role.person.same_as) and role.holder.startswith(make_idnumber(row.vpd, "")),
     }
     await connection.execute(_SAVE_PERSON, values)
@@ -271,7 +164,65 @@ def _to_columns(keys: Collection[str]) -> dict[str, list[str]]:
     return {"keys": list(keys), "vpd": [part[0] for part in parts], "person_id": [part[2] for part in parts]}
 
 
-_KEYS: Final = "unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[])) AS t(vpd, person_id)"
+async def requeue_all(connection: AsyncConnection, trust: TrustConfig) -> None:
+    """Requeue all of a trust's accounts under its present policy, a page at a time in key order."""
+    query = select(ACCOUNTS.c.person_id, ACCOUNTS.c.person, ACCOUNTS.c.seen).where(ACCOUNTS.c.vpd == trust.vpd)
+    query, after = query.order_by(ACCOUNTS.c.person_id).limit(_PAGE_SIZE).with_for_update(), ""
+    while page := (await connection.execute(query.where(ACCOUNTS.c.person_id > after))).all():
+        rows = []
+        for person_id, person, seen in page:
+            closes_on = suspension_date(msgspec.convert(person, Person), trust.accounts)
+            owned = list_lms_owned(trust, msgspec.convert(seen, Account | None), is_linked=False)
+            rows.append((person_id, closes_on, "suspended" in owned))
+        await execute_bulk(connection, _REQUEUE, ("person_id", "closes_on", "lms_suspends"), rows, vpd=trust.vpd)
+        after = page[-1].person_id
+
+
+_ACCOUNTS: Final = text(f"""
+INSERT INTO outbound.accounts AS held (vpd, person_id, revision, file_no, stream, person, closes_on, look_on, dirty,
+    jobs_dirty)
+SELECT vpd, person_id, revision, file_no, stream, CAST(person AS jsonb), closes_on, closes_on, true, true
+FROM {build_unnest("vpd", "person_id", "stream", "person", revision="bigint", file_no="bigint", closes_on="date")}
+ON CONFLICT (vpd, person_id) DO UPDATE SET revision = GREATEST(held.revision + 1, excluded.revision),
+    own_person = CASE WHEN held.own_person IS NOT NULL THEN excluded.person END, file_no = excluded.file_no,
+    stream = excluded.stream, person = excluded.person, closes_on = excluded.closes_on, look_on = excluded.look_on,
+    dirty = true, jobs_dirty = true, refused = '', jobs_refused = '',
+    released = held.released AND (excluded.closes_on = held.closes_on) IS TRUE,
+    directory_name = CASE WHEN held.person->>'employee_number' IS DISTINCT FROM excluded.person->>'employee_number'
+        THEN '' ELSE held.directory_name END,
+    matched = CASE WHEN held.matched = 'asked' OR held.matched = 'new' AND held.seen IS NULL AND held.not_before IS NULL
+        THEN '' ELSE held.matched END
+WHERE COALESCE(CAST(held.own_person->>'revision' AS bigint), held.revision) < excluded.revision
+""")
+"""The row of a record in a group also changes with the other records, so its revision may be ahead of its own."""
+
+_IS_NEWER: Final = "held.revision < excluded.revision"
+_ITEM_COLUMNS: Final = ("vpd", "kind", "key", "revision", "file_no", "said")
+_HIERARCHY: Final = build_bulk_insert(
+    HIERARCHY, _ITEM_COLUMNS, expressions={"dirty": "true", "refused": "''"}, on_conflict="update", update_if=_IS_NEWER
+)
+
+_HISTORY_COLUMNS: Final = ("vpd", "person_id", "revision", "completions", "removed", "conflicts")
+_HISTORY: Final = build_bulk_insert(TRAINING_HISTORY, _HISTORY_COLUMNS, on_conflict="update", update_if=_IS_NEWER)
+
+_MIRROR_KEY: Final = ("vpd", "person_id", "competence_id", "completed_on")
+_MIRROR_ROWS: Final = build_unnest(*_MIRROR_KEY, revision="bigint", ended="boolean")
+
+_MIRRORS: Final = text(
+    "INSERT INTO outbound.mirrors AS held (vpd, person_id, competence_id, completed_on, revision, ended) "
+    f"SELECT * FROM {_MIRROR_ROWS} ON CONFLICT (vpd, person_id, competence_id, completed_on) "
+    "DO UPDATE SET revision = excluded.revision, ended = excluded.ended "
+    "WHERE (held.revision, NOT held.ended) < (excluded.revision, NOT excluded.ended)"
+)
+
+_RECHECK_COMPLETIONS: Final = text(
+    "UPDATE outbound.completions SET look_on = '0001-01-01' WHERE (vpd, person_id, key) IN ("
+    f"SELECT c.vpd, c.person_id, c.key FROM {_MIRROR_ROWS} JOIN outbound.completions c USING (vpd, person_id) "
+    "WHERE t.ended AND c.state = 'held_by_esr' AND c.content->>'competence_id' = t.competence_id "
+    "AND c.content->>'achieved_on' = t.completed_on ORDER BY 1, 2, 3 FOR UPDATE OF c)"
+)
+
+_KEYS: Final = build_unnest("vpd", "person_id")
 
 _GROUPED: Final = text(f"""
 SELECT t.vpd || '-' || t.person_id FROM {_KEYS}
@@ -321,37 +272,11 @@ WHERE (vpd, person_id) = (:vpd, :person_id)
 
 _PAGE_SIZE: Final = 5_000
 
-
-async def requeue_page(connection: AsyncConnection, trust: TrustConfig, after: str) -> str | None:
-    """Requeue a page of accounts in key order. Return the last key, or None when there are no more."""
-    query = (
-        select(ACCOUNTS.c.person_id, ACCOUNTS.c.person, ACCOUNTS.c.seen)
-        .where(ACCOUNTS.c.vpd == trust.vpd, ACCOUNTS.c.person_id > after)
-        .order_by(ACCOUNTS.c.person_id)
-        .limit(_PAGE_SIZE)
-        .with_for_update()
-    )
-    rows = (await connection.execute(query)).all()
-    if not rows:
-        return None
-    days = [_suspension_day(row.person, trust.accounts) for row in rows]
-    values = {"vpd": trust.vpd, "person_id": [row.person_id for row in rows], "closes_on": days}
-    owned = [list_lms_owned(trust, msgspec.convert(row.seen, Account | None), is_linked=False) for row in rows]
-    await connection.execute(_REQUEUE, values | {"lms_suspends": ["suspended" in parts for parts in owned]})
-    return str(rows[-1].person_id)
-
-
-def _suspension_day(person: dict[str, object], policy: AccountPolicy) -> object:
-    return suspension_date(msgspec.convert(person, Person), policy)
-
-
-_REQUEUE: Final = text(
-    "UPDATE outbound.accounts a SET closes_on = t.closes_on, look_on = t.closes_on, dirty = true, jobs_dirty = true, "
-    "lms_suspends = t.lms_suspends, refused = '', released = a.released AND t.closes_on IS NOT NULL, "
-    "directory_name = '', "
-    "matched = CASE WHEN a.matched = 'asked' OR a.matched = 'new' AND a.seen IS NULL AND a.not_before IS NULL "
-    "THEN '' ELSE a.matched END "
-    "FROM unnest(CAST(:person_id AS text[]), CAST(:closes_on AS date[]), CAST(:lms_suspends AS boolean[])) "
-    "AS t(person_id, closes_on, lms_suspends) "
-    "WHERE a.vpd = :vpd AND a.person_id = t.person_id"
-)
+_REQUEUE: Final = text(f"""
+UPDATE outbound.accounts a SET closes_on = t.closes_on, look_on = t.closes_on, dirty = true, jobs_dirty = true,
+    lms_suspends = t.lms_suspends, refused = '', released = a.released AND t.closes_on IS NOT NULL, directory_name = '',
+    matched = CASE WHEN a.matched = 'asked' OR a.matched = 'new' AND a.seen IS NULL AND a.not_before IS NULL
+        THEN '' ELSE a.matched END
+FROM {build_unnest("person_id", closes_on="date", lms_suspends="boolean")}
+WHERE a.vpd = :vpd AND a.person_id = t.person_id
+""")

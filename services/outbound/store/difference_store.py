@@ -1,6 +1,7 @@
 """Stores the differences that checks have found, and their progress."""
 
 from collections.abc import Iterable, Mapping, Sequence
+from operator import attrgetter
 from typing import Any, Final
 
 import msgspec
@@ -10,7 +11,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.outbound.model.drift import PURGE_CODES, Difference, DifferenceCode, Drift
 from services.outbound.store import counter_store
 from services.outbound.store.schema import ACCEPTED_DIFFERENCES, COUNTERS, DIFFERENCES
-from shared.db.bulk import build_bulk_insert
+from shared.db.bulk import build_bulk_insert, execute_bulk, to_json
 
 
 async def lock_for_people(connection: AsyncConnection, vpd: str, people: Sequence[str]) -> dict[str, Difference]:
@@ -28,29 +29,18 @@ async def replace_all(
 
 async def save(connection: AsyncConnection, vpd: str, differences: Sequence[Difference]) -> None:
     """Insert or update differences."""
-    if not differences:
-        return
-    columns = {
-        "person_id": [difference.drift.person_id for difference in differences],
-        "id": [difference.drift.id for difference in differences],
-        "code": [difference.drift.code.value for difference in differences],
-        "change": [msgspec.json.encode(difference.drift).decode() for difference in differences],
-        "facts": [difference.drift.facts for difference in differences],
-        "state": [difference.state for difference in differences],
-        "found_at": [difference.found_at for difference in differences],
-        "is_approved": [difference.is_approved for difference in differences],
-        "run": [difference.run for difference in differences],
-        "refusal": [difference.refusal for difference in differences],
-    }
-    await connection.execute(_UPSERT, {"vpd": vpd} | columns)
+    rows = [
+        (drift.person_id, drift.id, drift.code.value, to_json(drift), drift.facts, *_get_progress(item))
+        for item in differences
+        for drift in (item.drift,)
+    ]
+    await execute_bulk(connection, _UPSERT, _COLUMNS, rows, vpd=vpd)
 
 
 async def delete(connection: AsyncConnection, vpd: str, differences: Sequence[Difference]) -> None:
     """Delete differences."""
-    if differences:
-        people = [difference.drift.person_id for difference in differences]
-        ids = [difference.drift.id for difference in differences]
-        await connection.execute(_DELETE, {"vpd": vpd, "people": people, "ids": ids})
+    keys = [(item.drift.person_id, item.drift.id) for item in differences]
+    await execute_bulk(connection, _DELETE, ("people", "ids"), keys, vpd=vpd)
 
 
 async def has_any(connection: AsyncConnection, vpd: str) -> bool:
@@ -95,9 +85,7 @@ async def hold_repairs(connection: AsyncConnection, vpd: str, ids: Sequence[str]
 
 async def accept(connection: AsyncConnection, vpd: str, entries: Sequence[tuple[str, str, str]]) -> None:
     """Accept entries, each a person ID, an ID and its facts."""
-    if entries:
-        columns = dict(zip(("person_id", "id", "facts"), map(list, zip(*entries, strict=True)), strict=True))
-        await connection.execute(_ACCEPT, {"vpd": vpd} | columns)
+    await execute_bulk(connection, _ACCEPT, ("person_id", "id", "facts"), entries, vpd=vpd)
 
 
 async def list_checks(connection: AsyncConnection, vpd: str) -> set[str]:
@@ -134,13 +122,10 @@ _LOCK: Final = text(
     f"{_SELECT} WHERE vpd = :vpd AND person_id = ANY(CAST(:people AS text[])) ORDER BY person_id, id FOR UPDATE"
 )
 
-_UPSERT: Final = build_bulk_insert(
-    DIFFERENCES,
-    ("person_id", "id", "code", "change", "facts", "state", "found_at", "is_approved", "run", "refusal"),
-    scalars=("vpd",),
-    on_conflict="update",
-    sort=True,
-)
+_PROGRESS: Final = ("state", "found_at", "is_approved", "run", "refusal")
+_get_progress: Final = attrgetter(*_PROGRESS)
+_COLUMNS: Final = ("person_id", "id", "code", "change", "facts", *_PROGRESS)
+_UPSERT: Final = build_bulk_insert(DIFFERENCES, _COLUMNS, scalars=("vpd",), on_conflict="update", sort=True)
 
 _DELETE: Final = text(
     "DELETE FROM outbound.differences "

@@ -14,17 +14,15 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.outbound.model.changes import EarlierValue, ReplacedBy
 from services.outbound.store.schema import EARLIER_VALUES
 from shared.contracts.reconciliation import OverwriteQuery
-from shared.db.bulk import build_bulk_insert
+from shared.db.bulk import build_bulk_insert, execute_bulk, to_json
 from shared.db.conditions import one_of
 
 
 async def record(connection: AsyncConnection, vpd: str, cause: ReplacedBy, values: Sequence[EarlierValue]) -> None:
     """Store the values that have no record yet."""
-    if values:
-        ordered = sorted(values, key=lambda value: (value.person_id, value.kind, value.key))
-        columns = {name: [getattr(value, name) for value in ordered] for name in ("person_id", "kind", "key")}
-        encoded = [msgspec.json.encode(value).decode() for value in ordered]
-        await connection.execute(_INSERT, {"vpd": vpd, "cause": cause, "value": encoded} | columns)
+    ordered = sorted(values, key=lambda value: (value.person_id, value.kind, value.key))
+    rows = [(value.person_id, value.kind, value.key, to_json(value)) for value in ordered]
+    await execute_bulk(connection, _INSERT, _COLUMNS, rows, vpd=vpd, cause=cause)
 
 
 async def load(
@@ -40,14 +38,8 @@ async def load(
 async def list_overwritten(connection: AsyncConnection, vpd: str, query: OverwriteQuery) -> list[EarlierValue]:
     """Return a page of the values that repairs have overwritten, in order of person."""
     person_id, _, key = query.after.rpartition("/")
-    params = {
-        "vpd": vpd,
-        "person_id": person_id,
-        "key": key,
-        "only": query.only,
-        "day": str(query.day or ""),
-        "limit": query.limit,
-    }
+    params = {"vpd": vpd, "person_id": person_id, "key": key, "limit": query.limit}
+    params |= {"only": query.only, "day": str(query.day or "")}
     return [msgspec.convert(value, EarlierValue) for value in await connection.scalars(_OVERWRITTEN, params)]
 
 
@@ -69,9 +61,8 @@ async def delete_overwritten(connection: AsyncConnection, vpd: str, values: Sequ
         await connection.execute(EARLIER_VALUES.delete().where(is_overwritten))
 
 
-_INSERT: Final = build_bulk_insert(
-    EARLIER_VALUES, ("person_id", "kind", "key", "value"), scalars=("vpd", "cause"), on_conflict="ignore"
-)
+_COLUMNS: Final = ("person_id", "kind", "key", "value")
+_INSERT: Final = build_bulk_insert(EARLIER_VALUES, _COLUMNS, scalars=("vpd", "cause"), on_conflict="ignore")
 
 _LOAD: Final = text(
     "SELECT person_id, value FROM outbound.earlier_values WHERE vpd = :vpd AND cause = :cause "

@@ -19,6 +19,7 @@ from services.outbound.model.matches import StoredMatch
 from services.outbound.model.mergers import FormerOwner, PendingHandover, Transfer
 from shared.common.json_types import Json
 from shared.config import TrustConfig
+from shared.db.bulk import build_unnest, execute_bulk, to_columns
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.events import Person
 from shared.lms.writer_port import JobAssignment
@@ -67,7 +68,57 @@ async def give_back(connection: AsyncConnection, vpd: str, transfers: Sequence[T
 
 
 def _to_params(vpd: str, transfers: Sequence[Transfer]) -> dict[str, object]:
-    return {"vpd": vpd} | {name: [getattr(transfer, name) for transfer in transfers] for name in Transfer._fields}
+    return {"vpd": vpd} | to_columns(Transfer._fields, transfers)
+
+
+async def load_pending_handovers(
+    connection: AsyncConnection, matches: Mapping[str, StoredMatch], old_trusts: Sequence[str]
+) -> dict[str, PendingHandover]:
+    """Return the handovers among these links, by the new person ID."""
+    people = {
+        (old_vpd, old_person_id): person_id
+        for person_id, match in matches.items()
+        if (account := match.candidate(match.lms_id))
+        for old_vpd, _, old_person_id in (account.idnumber.partition("-"),)
+        if old_vpd in old_trusts
+    }
+    rows = await execute_bulk(connection, _OLD_ROWS, ("vpd", "person_id"), list(people))
+    return {
+        people[row.vpd, row.person_id]: PendingHandover(
+            row.key,
+            row.closed_on,
+            list(msgspec.convert(row.jobs, dict[str, JobAssignment]).values()),
+            msgspec.convert(row.training, list[InheritedCopy]),
+        )
+        for row in rows
+    }
+
+
+async def load_inherited(
+    connection: AsyncConnection, vpd: str, people: Collection[str]
+) -> defaultdict[str, list[InheritedCopy]]:
+    """Return the copies that came with these people's accounts."""
+    rows = await connection.execute(_INHERITED, {"vpd": vpd, "people": sorted(people)})
+    return defaultdict(list, {row.person_id: msgspec.convert(row.training, list[InheritedCopy]) for row in rows})
+
+
+async def keep_accounts_open(work: UnitOfWorkFactory, trust: TrustConfig, new_trusts: Sequence[str]) -> int:
+    """Put off the due suspensions until tomorrow, with the end dates of their jobs. Return their number."""
+    if not new_trusts:
+        return 0
+    params = {"vpd": trust.vpd, "day": work.clock.today()}
+    async with work.engine.begin() as connection:
+        await connection.execute(_END_WAITS, params)
+    async with work.engine.begin() as connection:
+        values = params | {"new_trusts": list(new_trusts), "days": trust.accounts.merger_wait_days}
+        return (await connection.execute(_KEEP_OPEN, values)).rowcount
+
+
+async def describe_progress(connection: AsyncConnection, vpd: str, limit: int) -> Json:
+    """Count the accounts taken over, handed over and kept open, and list the first of the last."""
+    counts = (await connection.execute(_COUNTS, {"vpd": vpd})).one()._asdict()
+    waiting = await connection.execute(_WAITING, {"vpd": vpd, "limit": limit})
+    return counts | {"kept_open_people": [{"person_id": key, "since": since.isoformat()} for key, since in waiting]}
 
 
 _IS_MAINTAINED: Final = """o.seen IS NOT NULL AND COALESCE(o.person->>'same_as', '') = '' AND NOT EXISTS (
@@ -91,8 +142,7 @@ WHERE a.vpd = :vpd AND a.inherited IS NOT NULL AND o.handover->>'to' = a.vpd || 
 ORDER BY a.person_id
 """)
 
-_ROWS: Final = """unnest(CAST(:old_vpd AS text[]), CAST(:old_person_id AS text[]), CAST(:person_id AS text[]),
-    CAST(:lms_id AS text[])) AS t(old_vpd, old_person_id, person_id, lms_id)"""
+_ROWS: Final = build_unnest(*Transfer._fields)
 
 _IS_OLD_ROW: Final = "(o.vpd, o.person_id) = (t.old_vpd, t.old_person_id)"
 
@@ -116,7 +166,7 @@ UPDATE outbound.accounts o SET handover = jsonb_build_object('to', CAST(:vpd AS 
 FROM {_ROWS} WHERE {_IS_OLD_ROW} AND {_IS_MAINTAINED} RETURNING t.person_id
 """)
 
-OLD_TRAINING: Final = """COALESCE((
+_OLD_TRAINING: Final = """COALESCE((
     SELECT jsonb_agg(c || jsonb_build_object('competence_id', COALESCE(d.content->>'competence_id', ''),
         'competence_name', COALESCE(d.content->>'competence_name', '')))
     FROM outbound.deliveries d, jsonb_array_elements(d.written) c
@@ -126,7 +176,7 @@ OLD_TRAINING: Final = """COALESCE((
 _INHERIT: Final = text(f"""
 UPDATE outbound.accounts a SET
     closed_on = CASE WHEN CAST(o.handover->'seen'->>'suspended' AS boolean) THEN o.closed_on END,
-    inherited = jsonb_build_object('vpd', o.vpd, 'person_id', o.person_id, 'training', {OLD_TRAINING})
+    inherited = jsonb_build_object('vpd', o.vpd, 'person_id', o.person_id, 'training', {_OLD_TRAINING})
 FROM {_ROWS} JOIN outbound.accounts o ON {_IS_OLD_ROW} WHERE (a.vpd, a.person_id) = (:vpd, t.person_id)
 """)
 """``closed_on`` lets the new trust reopen an account that the old one suspended, but not one suspended by hand."""
@@ -152,73 +202,19 @@ _DISINHERIT: Final = text(
     "WHERE vpd = :vpd AND person_id = ANY(CAST(:person_id AS text[]))"
 )
 
-
 IS_HANDED_OVER: Final = f"""EXISTS (SELECT FROM outbound.accounts a
     WHERE (a.vpd, a.person_id) = (d.vpd, d.person_id) AND a.matched = '{MatchState.HANDED_OVER}')"""
 """SQL condition: another trust has the account of row ``d``."""
 
-
-async def load_pending_handovers(
-    connection: AsyncConnection, matches: Mapping[str, StoredMatch], old_trusts: Sequence[str]
-) -> dict[str, PendingHandover]:
-    """Return the handovers among these links, by the new person ID."""
-    people = {
-        (old_vpd, old_person_id): person_id
-        for person_id, match in matches.items()
-        if (account := match.candidate(match.lms_id))
-        for old_vpd, _, old_person_id in (account.idnumber.partition("-"),)
-        if old_vpd in old_trusts
-    }
-    if not people:
-        return {}
-    rows = await connection.execute(
-        _OLD_ROWS, {"vpd": [vpd for vpd, _ in people], "person": [key for _, key in people]}
-    )
-    return {
-        people[row.vpd, row.person_id]: PendingHandover(
-            row.key,
-            row.closed_on,
-            list(msgspec.convert(row.jobs, dict[str, JobAssignment]).values()),
-            msgspec.convert(row.training, list[InheritedCopy]),
-        )
-        for row in rows
-    }
-
-
 _OLD_ROWS: Final = text(f"""
-SELECT o.vpd, o.person_id, o.seen->>'idnumber' AS key, o.closed_on, o.jobs, {OLD_TRAINING} AS training
-FROM unnest(CAST(:vpd AS text[]), CAST(:person AS text[])) AS t(vpd, person_id)
-JOIN outbound.accounts o USING (vpd, person_id) WHERE o.seen IS NOT NULL
+SELECT o.vpd, o.person_id, o.seen->>'idnumber' AS key, o.closed_on, o.jobs, {_OLD_TRAINING} AS training
+FROM {build_unnest("vpd", "person_id")} JOIN outbound.accounts o USING (vpd, person_id) WHERE o.seen IS NOT NULL
 """)
-
-
-async def load_inherited(
-    connection: AsyncConnection, vpd: str, people: Collection[str]
-) -> defaultdict[str, list[InheritedCopy]]:
-    """Return the copies that came with these people's accounts."""
-    rows = await connection.execute(_INHERITED, {"vpd": vpd, "people": sorted(people)})
-    return defaultdict(list, {row.person_id: msgspec.convert(row.training, list[InheritedCopy]) for row in rows})
-
-
-_THESE_PEOPLE: Final = "vpd = :vpd AND person_id = ANY(CAST(:people AS text[]))"
 
 _INHERITED: Final = text(
     "SELECT person_id, inherited->'training' AS training FROM outbound.accounts "
-    f"WHERE {_THESE_PEOPLE} AND inherited IS NOT NULL"
+    "WHERE vpd = :vpd AND person_id = ANY(CAST(:people AS text[])) AND inherited IS NOT NULL"
 )
-
-
-async def keep_accounts_open(work: UnitOfWorkFactory, trust: TrustConfig, new_trusts: Sequence[str]) -> int:
-    """Put off the due suspensions until tomorrow, with the end dates of their jobs. Return their number."""
-    if not new_trusts:
-        return 0
-    params = {"vpd": trust.vpd, "day": work.clock.today()}
-    async with work.engine.begin() as connection:
-        await connection.execute(_END_WAITS, params)
-    async with work.engine.begin() as connection:
-        values = params | {"new_trusts": list(new_trusts), "days": trust.accounts.merger_wait_days}
-        return (await connection.execute(_KEEP_OPEN, values)).rowcount
-
 
 _END_WAITS: Final = text("""
 UPDATE outbound.accounts SET kept_open_since = NULL WHERE vpd = :vpd AND person_id = ANY(ARRAY(
@@ -257,10 +253,3 @@ _WAITING: Final = text(
     f"SELECT person_id, kept_open_since FROM outbound.accounts WHERE vpd = :vpd AND {_IS_KEPT_OPEN} "
     "ORDER BY kept_open_since, person_id LIMIT :limit"
 )
-
-
-async def describe_progress(connection: AsyncConnection, vpd: str, limit: int) -> Json:
-    """Count the accounts taken over, handed over and kept open, and list the first of the last."""
-    counts = (await connection.execute(_COUNTS, {"vpd": vpd})).one()._asdict()
-    waiting = await connection.execute(_WAITING, {"vpd": vpd, "limit": limit})
-    return counts | {"kept_open_people": [{"person_id": key, "since": since.isoformat()} for key, since in waiting]}

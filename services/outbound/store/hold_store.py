@@ -2,6 +2,7 @@
 
 from collections.abc import Collection, Sequence
 from datetime import date, datetime
+from operator import attrgetter
 from typing import Final
 
 from sqlalchemy import ColumnElement, select, text
@@ -11,7 +12,7 @@ from services.outbound.model.holds import HeldChange, Hold, HoldKind
 from services.outbound.store import counter_store
 from services.outbound.store.conditions import IS_WAITING
 from services.outbound.store.schema import GUARDS, HELD_CHANGES, HOLD_LISTS
-from shared.db.bulk import build_bulk_insert
+from shared.db.bulk import build_bulk_insert, execute_bulk
 from shared.db.conditions import one_of
 from shared.db.locks import lock_for_transaction, make_outbound_key
 
@@ -31,9 +32,7 @@ async def save_changes(
     """Store changes, and delete those with a key in ``gone``."""
     if gone:
         await connection.execute(HELD_CHANGES.delete().where(_is_of_kind(vpd, kind), one_of(HELD_CHANGES.c.key, gone)))
-    if changes:
-        columns = {name: [getattr(change, name) for change in changes] for name in _COLUMNS}
-        await connection.execute(_UPSERT, {"vpd": vpd, "kind": kind.value} | columns)
+    await execute_bulk(connection, _UPSERT, _COLUMNS, [*map(attrgetter(*_COLUMNS), changes)], vpd=vpd, kind=kind.value)
 
 
 async def list_kinds(connection: AsyncConnection, vpd: str) -> list[HoldKind]:

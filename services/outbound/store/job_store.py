@@ -28,6 +28,7 @@ from services.outbound.store.conditions import (
     build_write_condition,
 )
 from shared.config import TrustConfig
+from shared.db.bulk import build_unnest, execute_bulk, to_json
 from shared.events import HierarchyChanged, Person
 from shared.lms.writer_port import Account, HierarchyItem, JobAssignment
 
@@ -41,9 +42,9 @@ async def find_existing_items(
     connection: AsyncConnection, vpd: str, names: Collection[str], *, is_forecast: bool = False
 ) -> set[str]:
     """Return those of these items, each ``<kind>/<idnumber>``, that exist in ESR and in the LMS."""
-    keys = [name.partition(f"/{vpd}-") for name in sorted(names)]
-    params = {"vpd": vpd, "kind": [key[0] for key in keys], "key": [key[2] for key in keys], "is_forecast": is_forecast}
-    return set(await connection.scalars(_KNOWN_ITEMS, params)) if keys else set()
+    keys = [name.partition(f"/{vpd}-")[::2] for name in sorted(names)]
+    rows = await execute_bulk(connection, _KNOWN_ITEMS, ("kind", "key"), keys, vpd=vpd, is_forecast=is_forecast)
+    return {row[0] for row in rows}
 
 
 async def load_references(
@@ -58,12 +59,8 @@ async def load_references(
         f"{kind}/{key}" for job in all_jobs for kind in ("organisation", "position") if (key := getattr(job, kind))
     }
     people = sorted({job.manager.removeprefix(f"{vpd}-") for job in all_jobs if job.manager})
-    managers = {}
-    for row in (
-        await connection.execute(_MANAGERS, {"vpd": vpd, "people": people, "is_forecast": is_forecast})
-        if people
-        else ()
-    ):
+    params, managers = {"vpd": vpd, "people": people, "is_forecast": is_forecast}, {}
+    for row in await connection.execute(_MANAGERS, params) if people else ():
         desired = (make_idnumber(vpd, key) for key in row.assignments)
         held = tuple(key for key in desired if key in row.jobs or row.is_forecast)
         managers[make_idnumber(vpd, row.person_id)] = ManagerJobs(make_idnumber(vpd, row.holder_id), held)
@@ -74,32 +71,14 @@ async def save_item_results(
     connection: AsyncConnection, vpd: str, results: Sequence[tuple[HierarchyRow, HierarchyItem | None, str]]
 ) -> None:
     """Store each item's accepted state or refusal code, and requeue the jobs that depend on it."""
-    if not results:
-        return
-    ordered = sorted(results, key=lambda result: (result[0].event.kind, result[0].event.key))
-    await connection.execute(
-        _SAVE_ITEMS,
-        {
-            "vpd": vpd,
-            "kind": [row.event.kind for row, _, _ in ordered],
-            "key": [row.event.key for row, _, _ in ordered],
-            "revision": [row.event.revision for row, _, _ in ordered],
-            "seen": [msgspec.json.encode(item).decode() if item else None for _, item, _ in ordered],
-            "refused": [code for _, _, code in ordered],
-        },
-    )
-    prefix = len(vpd) + 1
-    await account_store.requeue_dependents(
-        connection, vpd, [f"{row.event.kind}/{vpd}-{row.event.key}" for row, _, _ in ordered]
-    )
-    accepted_keys = [
-        item.idnumber[prefix:] for _, item, _ in ordered if item is not None and item.kind == "organisation"
-    ]
-    ended_keys = [row.event.key for row, _, _ in ordered if not row.event.active]
-    if accepted_keys:
-        await connection.execute(_REQUEUE_CHILDREN, {"vpd": vpd, "keys": accepted_keys})
-    if ended_keys:
-        await connection.execute(_REQUEUE_ORPHANS, {"vpd": vpd, "keys": ended_keys})
+    ordered = sorted(((row.event, item, code) for row, item, code in results), key=lambda r: (r[0].kind, r[0].key))
+    rows = [(event.kind, event.key, item and to_json(item), code, event.revision) for event, item, code in ordered]
+    await execute_bulk(connection, _SAVE_ITEMS, ("kind", "key", "seen", "refused", "revision"), rows, vpd=vpd)
+    await account_store.requeue_dependents(connection, vpd, [f"{kind}/{vpd}-{key}" for kind, key, *_ in rows])
+    if accepted := [item.idnumber[len(vpd) + 1 :] for _, item, _ in ordered if item and item.kind == "organisation"]:
+        await connection.execute(_REQUEUE_CHILDREN, {"vpd": vpd, "keys": accepted})
+    if ended := [event.key for event, _, _ in ordered if not event.active]:
+        await connection.execute(_REQUEUE_ORPHANS, {"vpd": vpd, "keys": ended})
 
 
 async def load_pending_people(connection: AsyncConnection, trust: TrustConfig) -> list[JobsRow]:
@@ -161,13 +140,17 @@ async def find_other_holders(connection: AsyncConnection, vpd: str, jobs: Mappin
 
 async def save_job_results(connection: AsyncConnection, vpd: str, results: Sequence[JobsResult]) -> None:
     """Store people's jobs as accepted, and requeue the people they manage if any changed."""
-    await account_store.apply(
-        connection, vpd, Transition.SAVE_JOBS, {item.person_id: replace(item, moved=()) for item in results}
-    )
+    values = {item.person_id: replace(item, moved=()) for item in results}
+    await account_store.apply(connection, vpd, Transition.SAVE_JOBS, values)
     moved = {name for result in results for job in result.moved for name in (job.idnumber, f"manager/{job.account}")}
     if managers := [result.person_id for result in results if result.moved]:
         moved.update(await connection.scalars(_OTHER_MANAGER_NAMES, {"vpd": vpd, "person_id": managers}))
     await account_store.requeue_dependents(connection, vpd, sorted(moved))
+
+
+async def resend_hierarchy(connection: AsyncConnection, vpd: str) -> None:
+    """Send all organisations and positions again."""
+    await connection.execute(_RESEND_HIERARCHY, {"vpd": vpd})
 
 
 _ITEMS: Final = text(
@@ -177,25 +160,20 @@ _ITEMS: Final = text(
     "ORDER BY h.kind, h.key LIMIT :rows"
 )
 
+_SAVE_ITEMS: Final = text(f"""
+UPDATE outbound.hierarchy h SET seen = COALESCE(CAST(t.seen AS jsonb), h.seen),
+    refused = CASE WHEN h.revision = t.revision THEN t.refused ELSE h.refused END,
+    dirty = h.dirty AND h.revision <> t.revision
+FROM {build_unnest("kind", "key", "seen", "refused", revision="bigint")}
+WHERE h.vpd = :vpd AND (h.kind, h.key) = (t.kind, t.key)
+""")
 
-_REQUEUE_ORPHANS: Final = text(
+_REQUEUE_BY_PARENT: Final = (
     "UPDATE outbound.hierarchy h SET dirty = true WHERE h.vpd = :vpd AND h.kind = 'organisation' "
-    "AND h.said->>'parent' = ANY(CAST(:keys AS text[])) AND h.seen->>'parent' <> ''"
+    "AND h.said->>'parent' = ANY(CAST(:keys AS text[]))"
 )
-
-_SAVE_ITEMS: Final = text(
-    "UPDATE outbound.hierarchy h SET seen = COALESCE(CAST(t.seen AS jsonb), h.seen), "
-    "refused = CASE WHEN h.revision = t.revision THEN t.refused ELSE h.refused END, "
-    "dirty = h.dirty AND h.revision <> t.revision "
-    "FROM unnest(CAST(:kind AS text[]), CAST(:key AS text[]), CAST(:revision AS bigint[]), CAST(:seen AS text[]), "
-    "CAST(:refused AS text[])) AS t(kind, key, revision, seen, refused) "
-    "WHERE h.vpd = :vpd AND (h.kind, h.key) = (t.kind, t.key)"
-)
-
-_REQUEUE_CHILDREN: Final = text(
-    "UPDATE outbound.hierarchy h SET dirty = true WHERE h.vpd = :vpd AND h.kind = 'organisation' "
-    "AND h.said->>'parent' = ANY(CAST(:keys AS text[])) AND h.seen->>'parent' = ''"
-)
+_REQUEUE_CHILDREN: Final = text(f"{_REQUEUE_BY_PARENT} AND h.seen->>'parent' = ''")
+_REQUEUE_ORPHANS: Final = text(f"{_REQUEUE_BY_PARENT} AND h.seen->>'parent' <> ''")
 
 _SELECT_PEOPLE: Final = (
     "SELECT a.person_id, a.revision, a.file_no, a.person, a.seen, a.matched, a.jobs, a.jobs_refused, "
@@ -211,7 +189,6 @@ _BY_PERSON: Final = text(f"{_SELECT_PEOPLE} AND a.person_id = ANY(CAST(:people A
 
 _ALL_ITEMS: Final = text("SELECT said, seen, refused FROM outbound.hierarchy WHERE vpd = :vpd ORDER BY kind, key")
 
-
 _OTHER_MANAGER_NAMES: Final = text(
     "SELECT 'manager/' || unnest(related) FROM outbound.accounts "
     "WHERE vpd = :vpd AND person_id = ANY(CAST(:person_id AS text[]))"
@@ -222,10 +199,9 @@ _HOLDERS: Final = text(
     "WHERE a.vpd = :vpd AND a.jobs ?| CAST(:jobs AS text[])"
 )
 
-
-_KNOWN_ITEMS: Final = text("""
+_KNOWN_ITEMS: Final = text(f"""
 SELECT h.kind || '/' || h.vpd || '-' || h.key FROM outbound.hierarchy h
-JOIN unnest(CAST(:kind AS text[]), CAST(:key AS text[])) AS t(kind, key) USING (kind, key)
+JOIN {build_unnest("kind", "key")} USING (kind, key)
 WHERE h.vpd = :vpd AND (h.seen IS NOT NULL OR :is_forecast AND h.dirty AND h.said->>'name' <> '')
     AND COALESCE(CAST(h.said->>'active' AS boolean), true)
 """)
@@ -239,12 +215,6 @@ WHERE m.vpd = :vpd AND m.person_id = ANY(CAST(:people AS text[])) AND a.person->
     AND (NOT CAST(a.seen->>'suspended' AS boolean)
         OR :is_forecast AND a.dirty AND a.matched IN ('new', 'own', 'linked'))
 """)
-
-
-async def resend_hierarchy(connection: AsyncConnection, vpd: str) -> None:
-    """Send all organisations and positions again."""
-    await connection.execute(_RESEND_HIERARCHY, {"vpd": vpd})
-
 
 _RESEND_HIERARCHY: Final = text("""
 UPDATE outbound.hierarchy SET dirty = true, seen = seen || '{"full_name": "", "parent": ""}'

@@ -1,7 +1,7 @@
 """Per-trust advisory locks. A replica skips any trust that another has locked."""
 
 import asyncio
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from typing import Final
 
@@ -11,6 +11,8 @@ from shared.db import locks
 
 SYNC_LOCK: Final = "reconcile"
 """The purpose of the lock that a trust's sync pass holds."""
+WRITE_LOCK: Final = "completions"
+"""The lock for writing a trust's files and advancing its counters."""
 
 
 @asynccontextmanager
@@ -30,73 +32,44 @@ class TrustLocks:
         self._engine = engine
         self._purpose = purpose
         self._mutex = asyncio.Lock()
-        self._session: _LockSession | None = None
+        self._connection: AsyncConnection | None = None
+        self._lock_count = 0
 
     @asynccontextmanager
     async def hold(self, vpd: str) -> AsyncIterator[bool]:
         """Try to lock a trust, and yield whether that succeeded. Two tasks must not request the same trust."""
         key = locks.make_outbound_key(self._purpose, vpd)
-        session = await self._acquire(key)
+        async with self._mutex:
+            if self._connection is None:
+                opened = await self._engine.connect()
+                self._connection, self._lock_count = await opened.execution_options(isolation_level="AUTOCOMMIT"), 0
+            connection = self._connection
+            async with self._keep_while_locked(connection):
+                acquired = await locks.try_lock_for_session(connection, key)
+                self._lock_count += acquired
         try:
-            yield session is not None
+            yield acquired
         finally:
-            if session is not None:
-                await self._release(session, key)
+            if acquired:
+                await self._release(connection, key)
 
-    async def _acquire(self, key: locks.LockKey) -> "_LockSession | None":
+    async def _release(self, connection: AsyncConnection, key: locks.LockKey) -> None:
         async with self._mutex:
-            if self._session is None:
-                self._session = await _LockSession.open(self._engine)
-            session = self._session
-            acquired = await self._call(session, locks.try_lock_for_session, key)
-            session.lock_count += acquired
-            await self._close_idle(session)
-            return session if acquired else None
+            if connection is self._connection:  # otherwise the lock was lost with its connection
+                async with self._keep_while_locked(connection):
+                    await locks.unlock_for_session(connection, key)
+                    self._lock_count -= 1
 
-    async def _release(self, session: "_LockSession", key: locks.LockKey) -> None:
-        async with self._mutex:
-            if session is self._session:  # otherwise the lock was lost with its connection
-                await self._call(session, locks.unlock_for_session, key)
-                session.lock_count -= 1
-                await self._close_idle(session)
-
-    async def _call(
-        self,
-        session: "_LockSession",
-        function: Callable[[AsyncConnection, locks.LockKey], Awaitable[bool]],
-        key: locks.LockKey,
-    ) -> bool:
+    @asynccontextmanager
+    async def _keep_while_locked(self, connection: AsyncConnection) -> AsyncIterator[None]:
+        """Close the connection once it holds no lock. After a failure it must not return to the pool with any."""
         try:
-            return await function(session.connection, key)
+            yield
         except BaseException:
-            self._session = None
-            await session.discard()
+            self._connection = None
+            await connection.invalidate()
+            await connection.close()
             raise
-
-    async def _close_idle(self, session: "_LockSession") -> None:
-        if not session.lock_count:
-            self._session = None
-            await session.connection.close()
-
-
-class _LockSession:
-    """A connection that holds locks."""
-
-    def __init__(self, connection: AsyncConnection) -> None:
-        self.connection = connection
-        self.lock_count = 0
-
-    @classmethod
-    async def open(cls, engine: AsyncEngine) -> "_LockSession":
-        """Take a connection from the pool, in autocommit mode."""
-        connection = await engine.connect()
-        return cls(await connection.execution_options(isolation_level="AUTOCOMMIT"))
-
-    async def discard(self) -> None:
-        """Release all locks by invalidating the connection, which must not return to the pool holding them."""
-        await self.connection.invalidate()
-        await self.connection.close()
-
-
-WRITE_LOCK: Final = "completions"
-"""The lock for writing a trust's files and advancing its counters."""
+        if not self._lock_count:
+            self._connection = None
+            await connection.close()

@@ -3,51 +3,44 @@
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime
-from typing import Any, Final
+from typing import Final
 
 import msgspec
-from sqlalchemy import select, text
+from sqlalchemy import TextClause, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.matches import StoredMatch
 from services.outbound.store import account_store
 from services.outbound.store.account_store import Transition
-from services.outbound.store.desired_store import REDELIVER
 from services.outbound.store.schema import IS_QUESTION, MATCHES, UNMATCHED_ACCOUNTS
-from shared.db.bulk import build_bulk_insert
-from shared.identity import Evidence
+from shared.db.bulk import build_bulk_insert, execute_bulk, to_json
 from shared.lms.writer_port import Candidate
 
 
 async def load_matches(connection: AsyncConnection, vpd: str, people: Sequence[str]) -> dict[str, StoredMatch]:
     """Return the stored matches of these people."""
-    rows = await connection.execute(_BY_PERSON, {"vpd": vpd, "person_id": sorted(set(people))})
-    return {row.person_id: _row_to_match(row) for row in rows}
+    return {item.person_id: item for item in await _load(connection, _BY_PERSON, vpd=vpd, people=sorted(set(people)))}
 
 
 async def list_by_state(connection: AsyncConnection, vpd: str, state: str, rows: int | None) -> list[StoredMatch]:
     """Return the matches in a state, oldest first."""
-    return [
-        _row_to_match(row) for row in await connection.execute(_BY_STATE, {"vpd": vpd, "state": state, "rows": rows})
-    ]
+    return await _load(connection, _BY_STATE, vpd=vpd, state=state, rows=rows)
 
 
 async def list_questions(connection: AsyncConnection, vpd: str, rows: int | None) -> list[StoredMatch]:
     """Return the matches that wait for an operator, oldest first."""
-    return [_row_to_match(row) for row in await connection.execute(_QUESTIONS, {"vpd": vpd, "rows": rows})]
+    return await _load(connection, _QUESTIONS, vpd=vpd, rows=rows)
 
 
 async def list_asked(connection: AsyncConnection, vpd: str, reason: str) -> list[str]:
     """Return the people who have an open question for one reason."""
-    query = select(MATCHES.c.person_id).where(
-        MATCHES.c.vpd == vpd, MATCHES.c.state == "asked", MATCHES.c.reason == reason
-    )
-    return list(await connection.scalars(query))
+    query = select(MATCHES.c.person_id).where(MATCHES.c.vpd == vpd, MATCHES.c.state == "asked")
+    return list(await connection.scalars(query.where(MATCHES.c.reason == reason)))
 
 
 async def load_claims(connection: AsyncConnection, vpd: str) -> dict[str, StoredMatch]:
     """Return the matches that hold or exclude an account, without their candidates."""
-    return {row.person_id: _row_to_match(row) for row in await connection.execute(_CLAIMS, {"vpd": vpd})}
+    return {match.person_id: match for match in await _load(connection, _CLAIMS, vpd=vpd)}
 
 
 async def find_owners(connection: AsyncConnection, vpd: str, lms_ids: Sequence[str]) -> dict[str, str]:
@@ -62,7 +55,7 @@ async def save_matches(connection: AsyncConnection, vpd: str, matches: Sequence[
     """Store matches, replacing the people's earlier ones."""
     if matches:
         ordered = sorted(matches, key=lambda match: match.person_id)
-        values = {"vpd": vpd, "now": now, "matches": msgspec.json.encode(ordered).decode()}
+        values = {"vpd": vpd, "now": now, "matches": to_json(ordered)}
         await connection.execute(_UPSERT_MATCHES, values)
 
 
@@ -71,7 +64,7 @@ async def requeue_account(connection: AsyncConnection, vpd: str, person_id: str,
     transition = Transition.UNLINK if reset else Transition.REMATCH
     await account_store.apply(connection, vpd, transition, [person_id], matched=matched)
     if reset:
-        await connection.execute(REDELIVER, {"vpd": vpd, "person_id": person_id})
+        await connection.execute(_REDELIVER, {"vpd": vpd, "person_id": person_id})
 
 
 async def finish_unlink(connection: AsyncConnection, vpd: str, stored_match: StoredMatch, now: datetime) -> None:
@@ -85,49 +78,49 @@ async def finish_unlink(connection: AsyncConnection, vpd: str, stored_match: Sto
 async def cancel_relink(connection: AsyncConnection, vpd: str, stored_match: StoredMatch, now: datetime) -> bool:
     """Keep the person's present account. Returns False if an operator has decided something else meanwhile."""
     values = {"vpd": vpd, "person_id": stored_match.person_id, "next_lms_id": stored_match.next_lms_id, "now": now}
-    values["evidence"] = msgspec.json.encode(stored_match.evidence).decode()
+    values["evidence"] = to_json(stored_match.evidence)
     return (await connection.execute(_CANCEL_RELINK, values)).rowcount > 0
 
 
-def _row_to_match(row: Any) -> StoredMatch:  # noqa: ANN401 - a row
-    return StoredMatch(
-        person_id=row.person_id,
-        revision=row.revision,
-        state=row.state,
-        reason=row.reason,
-        candidates=tuple(msgspec.convert(row.candidates, list[Candidate])),
-        lms_id=row.lms_id,
-        idnumber_before=row.idnumber_before,
-        excluded=tuple(row.excluded),
-        next_lms_id=row.next_lms_id,
-        evidence=msgspec.convert(row.evidence, dict[str, Evidence]),
-    )
+async def _load(connection: AsyncConnection, query: TextClause, **params: object) -> list[StoredMatch]:
+    return [msgspec.convert(row._asdict(), StoredMatch) for row in await connection.execute(query, params)]
+
+
+async def replace_unmatched(connection: AsyncConnection, vpd: str, accounts: Sequence[tuple[Candidate, str]]) -> None:
+    """Replace a trust's unmatched accounts. Each comes with the ID of a leaver whose account it may be, or ""."""
+    await connection.execute(UNMATCHED_ACCOUNTS.delete().where(UNMATCHED_ACCOUNTS.c.vpd == vpd))
+    rows = [(account.lms_id, to_json(replace(account, fields={})), person_id) for account, person_id in accounts]
+    await execute_bulk(connection, _INSERT_UNMATCHED, ("lms_id", "account", "person_id"), rows, vpd=vpd)
+
+
+async def load_unmatched_page(
+    connection: AsyncConnection, vpd: str, after: str, limit: int | None
+) -> list[tuple[Candidate, str]]:
+    """Return unmatched accounts by LMS ID, except those linked since and the candidates of open questions."""
+    rows = await connection.execute(_UNMATCHED_PAGE, {"vpd": vpd, "after": after, "limit": limit})
+    return [(msgspec.convert(row.account, Candidate), row.person_id) for row in rows]
+
+
+async def load_unmatched(connection: AsyncConnection, vpd: str, lms_ids: Sequence[str]) -> dict[str, Candidate]:
+    """Return those of these accounts that matched nobody, by LMS ID."""
+    query = UNMATCHED_ACCOUNTS.select().where(UNMATCHED_ACCOUNTS.c.vpd == vpd, UNMATCHED_ACCOUNTS.c.lms_id.in_(lms_ids))
+    return {row.lms_id: msgspec.convert(row.account, Candidate) for row in await connection.execute(query)}
 
 
 _COLUMNS: Final = (
     "person_id, revision, state, reason, candidates, lms_id, idnumber_before, excluded, next_lms_id, evidence"
 )
 
-_BY_PERSON: Final = text(
-    f"SELECT {_COLUMNS} FROM outbound.matches WHERE vpd = :vpd AND person_id = ANY(CAST(:person_id AS text[]))"
-)
-
-_BY_STATE: Final = text(
-    f"SELECT {_COLUMNS} FROM outbound.matches WHERE vpd = :vpd AND state = :state ORDER BY changed_at, person_id "
-    "LIMIT :rows"
-)
-
-_QUESTIONS: Final = text(
-    f"SELECT {_COLUMNS} FROM outbound.matches WHERE vpd = :vpd AND {IS_QUESTION} ORDER BY changed_at, person_id "
-    "LIMIT :rows"
-)
+_SELECT: Final = f"SELECT {_COLUMNS} FROM outbound.matches WHERE vpd = :vpd"
+_BY_PERSON: Final = text(f"{_SELECT} AND person_id = ANY(CAST(:people AS text[]))")
+_BY_STATE: Final = text(f"{_SELECT} AND state = :state ORDER BY changed_at, person_id LIMIT :rows")
+_QUESTIONS: Final = text(f"{_SELECT} AND {IS_QUESTION} ORDER BY changed_at, person_id LIMIT :rows")
 
 _CLAIMS: Final = text(
     "SELECT person_id, revision, state, reason, CAST('[]' AS jsonb) AS candidates, lms_id, idnumber_before, excluded, "
     "next_lms_id, CAST('{}' AS jsonb) AS evidence FROM outbound.matches "
     "WHERE vpd = :vpd AND (lms_id <> '' OR excluded <> '{}')"
 )
-
 
 _OWNERS: Final = text(
     "SELECT lms_id, person_id FROM outbound.matches "
@@ -142,7 +135,6 @@ SELECT :vpd, :now, {_COLUMNS} FROM jsonb_populate_recordset(CAST(NULL AS outboun
 ON CONFLICT (vpd, person_id) DO UPDATE SET (changed_at, {_COLUMNS})
     = (excluded.changed_at, {", ".join(f"excluded.{name}" for name in _COLUMNS.split(", "))})
 """)
-
 
 _CANCEL_RELINK: Final = text("""
 UPDATE outbound.matches SET state = CASE WHEN lms_id <> '' THEN 'linked' ELSE 'new' END, next_lms_id = '',
@@ -160,34 +152,6 @@ WHERE vpd = :vpd AND person_id = :person_id AND state = 'returning' RETURNING st
 """)
 """Reads the next account from the row, because an operator may have chosen it while the unlink was running."""
 
-
-async def replace_unmatched(connection: AsyncConnection, vpd: str, accounts: Sequence[tuple[Candidate, str]]) -> None:
-    """Replace a trust's unmatched accounts. Each comes with the ID of a leaver whose account it may be, or ""."""
-    await connection.execute(UNMATCHED_ACCOUNTS.delete().where(UNMATCHED_ACCOUNTS.c.vpd == vpd))
-    if accounts:
-        values = {
-            "vpd": vpd,
-            "lms_id": [account.lms_id for account, _ in accounts],
-            "account": [msgspec.json.encode(replace(account, fields={})).decode() for account, _ in accounts],
-            "person_id": [person_id for _, person_id in accounts],
-        }
-        await connection.execute(_INSERT_UNMATCHED, values)
-
-
-async def load_unmatched_page(
-    connection: AsyncConnection, vpd: str, after: str, limit: int | None
-) -> list[tuple[Candidate, str]]:
-    """Return unmatched accounts by LMS ID, except those linked since and the candidates of open questions."""
-    rows = await connection.execute(_UNMATCHED_PAGE, {"vpd": vpd, "after": after, "limit": limit})
-    return [(msgspec.convert(row.account, Candidate), row.person_id) for row in rows]
-
-
-async def load_unmatched(connection: AsyncConnection, vpd: str, lms_ids: Sequence[str]) -> dict[str, Candidate]:
-    """Return those of these accounts that matched nobody, by LMS ID."""
-    query = UNMATCHED_ACCOUNTS.select().where(UNMATCHED_ACCOUNTS.c.vpd == vpd, UNMATCHED_ACCOUNTS.c.lms_id.in_(lms_ids))
-    return {row.lms_id: msgspec.convert(row.account, Candidate) for row in await connection.execute(query)}
-
-
 _INSERT_UNMATCHED: Final = build_bulk_insert(UNMATCHED_ACCOUNTS, ("lms_id", "account", "person_id"), scalars=("vpd",))
 
 _UNMATCHED_PAGE: Final = text("""
@@ -197,3 +161,9 @@ WHERE vpd = :vpd AND (length(lms_id), lms_id) > (length(CAST(:after AS text)), :
     SELECT jsonb_array_elements(candidates)->>'lms_id' FROM outbound.matches WHERE vpd = :vpd AND state = 'asked')
 ORDER BY length(lms_id), lms_id LIMIT :limit
 """)
+
+_REDELIVER: Final = text(
+    "UPDATE outbound.deliveries SET state = 'wanted', code = '', there = false, written = '[]' "
+    "WHERE vpd = :vpd AND person_id = :person_id AND state IN ('delivered', 'refused') AND ended = ''"
+)
+"""Requeues deliveries that went to an account that is not the person's."""

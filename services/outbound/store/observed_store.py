@@ -5,14 +5,15 @@ statement then merges them, and writes only the people whose state has changed.
 """
 
 from collections.abc import AsyncIterator, Sequence
-from typing import Final, Literal
+from typing import Any, Final, Literal
 
 import msgspec
-from sqlalchemy import TextClause, select, text
+from sqlalchemy import Select, Table, TextClause, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from services.outbound.model.keys import make_idnumber
-from services.outbound.store.schema import OBSERVED_ACCOUNTS
+from services.outbound.store.schema import OBSERVED_ACCOUNTS, OBSERVED_TRAINING
+from shared.db.bulk import to_json
 from shared.db.conditions import one_of
 from shared.lms.writer_port import Candidate, ObservedTraining
 
@@ -35,9 +36,7 @@ async def store_listing(
         async for page in pages:
             number += 1
             async with engine.begin() as connection:
-                await connection.execute(
-                    _STAGE, scope | {"number": number, "items": msgspec.json.encode(page).decode()}
-                )
+                await connection.execute(_STAGE, scope | {"number": number, "items": to_json(page)})
         async with engine.begin() as connection:
             await connection.execute(_MERGE[part], scope | {"prefix": make_idnumber(vpd, ""), "people": people})
     except BaseException:
@@ -68,6 +67,24 @@ WHERE value IS NOT NULL ON CONFLICT (vpd, person_id) DO UPDATE SET {column} = ex
 """)
 
 
+async def load_observed_accounts(connection: AsyncConnection, vpd: str, people: Sequence[str]) -> dict[str, Candidate]:
+    """Return these people's accounts as they were last read."""
+    rows = await connection.execute(_select_people(OBSERVED_ACCOUNTS, vpd, people))
+    return {row.person_id: msgspec.convert(row.account, Candidate) for row in rows}
+
+
+async def load_observed_training(
+    connection: AsyncConnection, vpd: str, people: Sequence[str]
+) -> dict[str, list[ObservedTraining]]:
+    """Return these people's observed training."""
+    rows = await connection.execute(_select_people(OBSERVED_TRAINING, vpd, people))
+    return {row.person_id: msgspec.convert(row.records, list[ObservedTraining]) for row in rows}
+
+
+def _select_people(table: Table, vpd: str, people: Sequence[str]) -> Select[Any]:
+    return select(table).where(table.c.vpd == vpd, one_of(table.c.person_id, people))
+
+
 _MERGE: Final = {
     # If two accounts share an idnumber, the active one matters.
     "accounts": _build_merge(
@@ -86,25 +103,3 @@ _STAGE: Final = text(
 )
 
 _CLEAR_PAGES: Final = text("DELETE FROM outbound.observed_pages WHERE vpd = :vpd")
-
-
-async def load_observed_accounts(connection: AsyncConnection, vpd: str, people: Sequence[str]) -> dict[str, Candidate]:
-    """Return these people's accounts as they were last read."""
-    query = select(OBSERVED_ACCOUNTS).where(
-        OBSERVED_ACCOUNTS.c.vpd == vpd, one_of(OBSERVED_ACCOUNTS.c.person_id, people)
-    )
-    return {row.person_id: msgspec.convert(row.account, Candidate) for row in await connection.execute(query)}
-
-
-async def load_observed_training(
-    connection: AsyncConnection, vpd: str, people: Sequence[str]
-) -> dict[str, list[ObservedTraining]]:
-    """Return these people's observed training."""
-    rows = await connection.execute(_OBSERVED_TRAINING, {"vpd": vpd, "people": people})
-    return {row.person_id: msgspec.convert(row.records, list[ObservedTraining]) for row in rows}
-
-
-_OBSERVED_TRAINING: Final = text(
-    "SELECT person_id, records FROM outbound.observed_training "
-    "WHERE vpd = :vpd AND person_id = ANY(CAST(:people AS text[]))"
-)

@@ -2,17 +2,18 @@
 
 import hashlib
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass, fields
 from datetime import datetime
 from typing import Any, Final
 
 import msgspec
-from sqlalchemy import select, text, tuple_, update
+from sqlalchemy import Update, select, text, tuple_, update
 from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.esr_records import CompletionContent
 from services.outbound.store.schema import DELIVERED, ITEMS, OUTFILES
+from shared.db.bulk import build_unnest, execute_bulk
 from shared.db.conditions import one_of
 from shared.events import Change
 from shared.network.transport.sent_files import SentFileMarker
@@ -69,30 +70,14 @@ async def latest_file(connection: AsyncConnection, vpd: str) -> OutFile | None:
 
 async def add_file(connection: AsyncConnection, file: OutFile, content: bytes, *, records: int, day: int) -> None:
     """Store a new file. ``day`` (yyyymmdd) is its cut-off, or 0 for none."""
-    await connection.execute(
-        insert(OUTFILES).values(
-            vpd=file.vpd,
-            number=file.number,
-            name=file.name,
-            current_run=file.current_run,
-            content=content,
-            sha256=hashlib.sha256(content).hexdigest(),
-            records=records,
-            day=day,
-        )
-    )
+    values = asdict(file) | {"sha256": hashlib.sha256(content).hexdigest()}
+    await connection.execute(insert(OUTFILES).values(**values, content=content, records=records, day=day))
 
 
 async def add_recovered(connection: AsyncConnection, vpd: str, sent_file: SentFileMarker, timestamp: datetime) -> bool:
     """Record, without content, a sent file that the database lacks. Return False if it already exists."""
-    row = insert(OUTFILES).values(
-        vpd=vpd,
-        number=sent_file.number,
-        name=sent_file.name,
-        current_run=sent_file.current_run,
-        delivered_at=timestamp,
-        announced=True,
-    )
+    file = OutFile(vpd, sent_file.number, sent_file.name, sent_file.current_run, delivered_at=timestamp)
+    row = insert(OUTFILES).values(**asdict(file), announced=True)
     return bool((await connection.execute(row.on_conflict_do_nothing())).rowcount)
 
 
@@ -100,30 +85,13 @@ async def add_records(
     connection: AsyncConnection, file: OutFile, first: int, records: Sequence[NewRecord], timestamp: datetime
 ) -> None:
     """Store records at consecutive positions in the file, starting at ``first``."""
-    if not records:
-        return
-    await connection.execute(
-        insert(ITEMS),
-        [
-            {
-                "vpd": file.vpd,
-                "sent_file": file.name,
-                "position": position,
-                "file_number": file.number,
-                "reference": record.reference,
-                "person_id": record.person_id,
-                "key": record.key,
-                "change": record.change,
-                "replaces": record.replaces,
-                "content": msgspec.to_builtins(record.content),
-                "person": record.person,
-                "person_revision": record.person_revision,
-                "state": "written",
-                "written_at": timestamp,
-            }
-            for position, record in enumerate(records, start=first)
-        ],
-    )
+    common = {"vpd": file.vpd, "sent_file": file.name, "file_number": file.number, "written_at": timestamp}
+    rows = [
+        msgspec.to_builtins(record) | common | {"position": position, "state": "written"}
+        for position, record in enumerate(records, start=first)
+    ]
+    if rows:
+        await connection.execute(insert(ITEMS), rows)
 
 
 async def trusts_with_pending_files(connection: AsyncConnection) -> set[str]:
@@ -164,15 +132,9 @@ async def mark_next_sent(
     if first is None:
         return []
     params |= {"moment": timestamp, "first": first, "end": first + rows}
-    records = [
-        SentRecord(**{**row, "content": msgspec.convert(row["content"], CompletionContent)})
-        for row in (await connection.execute(_TAKE, params)).mappings()
-    ]
-    keys: dict[str, Any] = {
-        "person_id": [record.person_id for record in records],
-        "key": [record.key for record in records],
-    }
-    await connection.execute(_SENT, {"vpd": file.vpd, **keys})
+    records = [msgspec.convert(row._asdict(), SentRecord) for row in await connection.execute(_TAKE, params)]
+    keys = [(record.person_id, record.key) for record in records]
+    await execute_bulk(connection, _SENT, ("person_id", "key"), keys, vpd=file.vpd)
     return sorted(records, key=lambda record: record.position)
 
 
@@ -183,47 +145,12 @@ async def mark_published(connection: AsyncConnection, file: OutFile) -> None:
 
 async def purge_content(connection: AsyncConnection, vpd: str, before: datetime) -> int:
     """Delete the content of files delivered before a time, keeping names and checksums. Return how many."""
-    result = await connection.execute(
-        update(OUTFILES)
-        .where(OUTFILES.c.vpd == vpd, OUTFILES.c.announced, OUTFILES.c.delivered_at < before)
-        .where(OUTFILES.c.content.is_not(None))
-        .values(content=None)
-    )
-    return result.rowcount
+    query = update(OUTFILES).where(OUTFILES.c.vpd == vpd, OUTFILES.c.announced, OUTFILES.c.delivered_at < before)
+    return (await connection.execute(query.where(OUTFILES.c.content.is_not(None)).values(content=None))).rowcount
 
 
-def _update_file(file: OutFile) -> Any:  # noqa: ANN401 - an update
+def _update_file(file: OutFile) -> Update:
     return update(OUTFILES).where(OUTFILES.c.vpd == file.vpd, OUTFILES.c.number == file.number)
-
-
-_FILE_COLUMNS: Final = (
-    OUTFILES.c.vpd,
-    OUTFILES.c.number,
-    OUTFILES.c.name,
-    OUTFILES.c.current_run,
-    OUTFILES.c.sha256,
-    OUTFILES.c.delivered_at,
-)
-
-_ARRIVED: Final = text(
-    "SELECT delivered_at FROM outbound.delivered WHERE (vpd, folder, name, sha256) = (:vpd, :folder, :name, :sha256)"
-)
-
-_FIRST: Final = text(
-    "SELECT min(position) FROM outbound.items WHERE vpd = :vpd AND sent_file = :file AND sent_at IS NULL"
-)
-
-_TAKE: Final = text(
-    "UPDATE outbound.items SET sent_at = :moment, state = CASE WHEN state = 'written' THEN 'sent' ELSE state END "
-    "WHERE vpd = :vpd AND sent_file = :file AND position >= :first AND position < :end AND sent_at IS NULL "
-    "RETURNING position, reference, person_id, key, change, replaces, content"
-)
-"""Selects by a range of positions, because a join would be planned badly before the table is analysed."""
-
-_SENT: Final = text(
-    "UPDATE outbound.completions c SET state = 'sent' FROM unnest(CAST(:person_id AS text[]), CAST(:key AS text[])) "
-    "AS t(person_id, key) WHERE (c.vpd, c.person_id, c.key) = (:vpd, t.person_id, t.key) AND c.state = 'written'"
-)
 
 
 async def list_unconfirmed(
@@ -240,8 +167,7 @@ async def find_delivered(
     connection: AsyncConnection, vpd: str, folder: str, files: Sequence[tuple[str, str]]
 ) -> set[tuple[str, str]]:
     """Return the (name, SHA-256) pairs in ``files`` that have already been delivered."""
-    names, checksums = [name for name, _ in files], [sha256 for _, sha256 in files]
-    rows = await connection.execute(_FIND_DELIVERED, {"vpd": vpd, "folder": folder, "name": names, "sha256": checksums})
+    rows = await execute_bulk(connection, _FIND_DELIVERED, ("name", "sha256"), files, vpd=vpd, folder=folder)
     return {(row.name, row.sha256) for row in rows}
 
 
@@ -259,7 +185,29 @@ async def record_delivery(
     await connection.execute(row.on_conflict_do_nothing())
 
 
+_FILE_COLUMNS: Final = tuple(OUTFILES.c[field.name] for field in fields(OutFile))
+
+_ARRIVED: Final = text(
+    "SELECT delivered_at FROM outbound.delivered WHERE (vpd, folder, name, sha256) = (:vpd, :folder, :name, :sha256)"
+)
+
+_FIRST: Final = text(
+    "SELECT min(position) FROM outbound.items WHERE vpd = :vpd AND sent_file = :file AND sent_at IS NULL"
+)
+
+_TAKE: Final = text(
+    "UPDATE outbound.items SET sent_at = :moment, state = CASE WHEN state = 'written' THEN 'sent' ELSE state END "
+    "WHERE vpd = :vpd AND sent_file = :file AND position >= :first AND position < :end AND sent_at IS NULL "
+    "RETURNING position, reference, person_id, key, change, replaces, content"
+)
+"""Selects by a range of positions, because a join would be planned badly before the table is analysed."""
+
+_SENT: Final = text(
+    f"UPDATE outbound.completions c SET state = 'sent' FROM {build_unnest('person_id', 'key')} "
+    "WHERE (c.vpd, c.person_id, c.key) = (:vpd, t.person_id, t.key) AND c.state = 'written'"
+)
+
 _FIND_DELIVERED: Final = text(
-    "SELECT d.name, d.sha256 FROM outbound.delivered d JOIN unnest(CAST(:name AS text[]), CAST(:sha256 AS text[])) "
-    "AS f(name, sha256) ON (d.vpd, d.folder, d.name, d.sha256) = (:vpd, :folder, f.name, f.sha256)"
+    f"SELECT d.name, d.sha256 FROM outbound.delivered d JOIN {build_unnest('name', 'sha256')} "
+    "ON (d.vpd, d.folder, d.name, d.sha256) = (:vpd, :folder, t.name, t.sha256)"
 )

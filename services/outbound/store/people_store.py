@@ -38,13 +38,6 @@ from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.events import Person
 from shared.lms.writer_port import Account
 
-MANAGER_ACCOUNT: Final = (
-    "COALESCE((SELECT m.holder FROM outbound.accounts m "
-    "WHERE (m.vpd, m.person_id) = (a.vpd, a.person->>'manager_person_id')), '')"
-)
-"""SQL expression: if the manager of ``a`` has several records, the key of the account that they share."""
-
-
 HAS_PENDING: Final = any_of(
     has_rows("outbound.accounts", "dirty"),
     has_rows("outbound.accounts", "look_on <= :today"),
@@ -147,7 +140,9 @@ SELECT CAST(to_json(r) AS text) FROM (
         file_no, taken, holder, dirty AS is_pending, own_person IS NOT NULL AS has_been_grouped,
         CASE WHEN closes_on IS NOT NULL THEN GREATEST(closes_on, '0001-01-01') END AS closes_on,
         COALESCE(borrowed_emails, '{{}}') AS borrowed_emails, string_to_array(login_messages, ' ') AS login_messages,
-        {HAS_SHARED_ADDRESS} AS has_shared_address, {MANAGER_ACCOUNT} AS manager_account,
+        {HAS_SHARED_ADDRESS} AS has_shared_address,
+        COALESCE((SELECT m.holder FROM outbound.accounts m
+            WHERE (m.vpd, m.person_id) = (a.vpd, a.person->>'manager_person_id')), '') AS manager_account,
         CASE WHEN {AWAITS_ADMISSION} THEN COALESCE((SELECT 'held' FROM outbound.held_changes h
             WHERE (h.vpd, h.kind, h.key) = (a.vpd, 'suspensions', a.person_id) AND h.state IN ('held', 'rejected')),
             'new') ELSE '' END AS admission,
@@ -161,6 +156,65 @@ async def load_last_accepted(connection: AsyncConnection, vpd: str, idnumber: st
     """Return the last version of the account that the LMS accepted, or None."""
     accepted = await connection.scalar(_SEEN, {"vpd": vpd, "person_id": idnumber.removeprefix(f"{vpd}-")})
     return msgspec.convert(accepted, Account) if accepted else None
+
+
+async def load_everyone(connection: AsyncConnection, vpd: str) -> dict[str, AccountRow]:
+    """Return all of a trust's people by ID, without their accounts."""
+    return {row.person_id: _to_account_row(row) for row in await connection.execute(_EVERYONE, {"vpd": vpd})}
+
+
+async def lock_unwritten(connection: AsyncConnection, vpd: str, people: Sequence[str]) -> dict[str, AccountRow]:
+    """Lock and return those of these people whose account has not been written to."""
+    rows = await connection.execute(_LOCK_UNWRITTEN, {"vpd": vpd, "people": list(people)})
+    return {row.person_id: _to_account_row(row) for row in rows}
+
+
+def _to_account_row(row: Row[Any]) -> AccountRow:
+    person = msgspec.convert(row.person, Person)
+    return AccountRow(
+        row.person_id, row.revision, person, None, MatchState(row.matched), row.directory_name, row.closes_on
+    )
+
+
+async def lock_people(connection: AsyncConnection, vpd: str, people: Sequence[str]) -> dict[str, MatchSubject]:
+    """Lock these people's rows, as every decision about a match does, and return those that exist."""
+    rows = await connection.execute(_LOCK_PEOPLE, {"vpd": vpd, "people": people})
+    return {row.person_id: msgspec.convert(row._asdict(), MatchSubject) for row in rows}
+
+
+async def lock_rule_links(connection: AsyncConnection, vpd: str) -> list[str]:
+    """Lock and return the people whom a rule has linked."""
+    return list(await connection.scalars(_LOCK_LINKED, {"vpd": vpd}))
+
+
+async def list_unwritten_links(connection: AsyncConnection, vpd: str) -> list[StoredMatch]:
+    """Return the links to accounts that the bridge has not written to, by person ID."""
+    people = list(await connection.scalars(_UNWRITTEN_LINKS, {"vpd": vpd}))
+    return [match for _, match in sorted((await match_store.load_matches(connection, vpd, people)).items())]
+
+
+async def find_owning_trust(
+    connection: AsyncConnection, vpds: Collection[str], lms_ids: Collection[str]
+) -> Row[str, str] | None:
+    """Return the ``vpd`` and ``lms_id`` of one of these accounts that one of these trusts has, if any."""
+    return (await connection.execute(_OWNER, {"vpds": sorted(vpds), "lms_ids": sorted(lms_ids)})).first()
+
+
+async def find_holders(connection: AsyncConnection, vpd: str, people: Collection[str]) -> dict[str, str]:
+    """Return the record that holds the account, for those of these people who have several in the trust."""
+    rows = await connection.execute(_GROUP_HOLDERS, {"vpd": vpd, "people": sorted(people)})
+    return {row.person_id: row.holder.partition("-")[2] for row in rows}
+
+
+async def load_records(connection: AsyncConnection, vpd: str, people: Sequence[str]) -> dict[str, PersonRecords]:
+    """Return these people's records."""
+    rows = await connection.execute(_RECORDS, {"vpd": vpd, "people": people})
+    return {person_id: _RECORDS_DECODER.decode(records) for person_id, records in rows}
+
+
+async def find_newest_survivor(connection: AsyncConnection, vpd: str) -> int:
+    """Return the highest LMS ID that an account still has. A restore cannot have lost an older account."""
+    return int(await connection.scalar(_NEWEST_SURVIVOR, {"vpd": vpd}) or 0)
 
 
 _SEEN: Final = text("SELECT seen FROM outbound.accounts WHERE vpd = :vpd AND person_id = :person_id")
@@ -228,27 +282,7 @@ rows.
 
 _TRUSTS: Final = text(TRUSTS_WITH_WORK)
 
-
-async def load_everyone(connection: AsyncConnection, vpd: str) -> dict[str, AccountRow]:
-    """Return all of a trust's people by ID, without their accounts."""
-    return {row.person_id: _to_account_row(row) for row in await connection.execute(_EVERYONE, {"vpd": vpd})}
-
-
-async def lock_unwritten(connection: AsyncConnection, vpd: str, people: Sequence[str]) -> dict[str, AccountRow]:
-    """Lock and return those of these people whose account has not been written to."""
-    rows = await connection.execute(_LOCK_UNWRITTEN, {"vpd": vpd, "people": list(people)})
-    return {row.person_id: _to_account_row(row) for row in rows}
-
-
-def _to_account_row(row: Row[Any]) -> AccountRow:
-    person = msgspec.convert(row.person, Person)
-    return AccountRow(
-        row.person_id, row.revision, person, None, MatchState(row.matched), row.directory_name, row.closes_on
-    )
-
-
 _SELECT: Final = "SELECT a.person_id, a.revision, a.person, a.matched, a.directory_name, a.closes_on"
-
 
 _EVERYONE: Final = text(f"{_SELECT} FROM outbound.accounts a WHERE a.vpd = :vpd ORDER BY a.person_id")
 
@@ -256,18 +290,6 @@ _LOCK_UNWRITTEN: Final = text(
     f"{_SELECT} FROM outbound.accounts a WHERE a.vpd = :vpd AND a.person_id = ANY(CAST(:people AS text[])) "
     "AND a.seen IS NULL ORDER BY a.person_id FOR UPDATE"
 )
-
-
-async def lock_people(connection: AsyncConnection, vpd: str, people: Sequence[str]) -> dict[str, MatchSubject]:
-    """Lock these people's rows, as every decision about a match does, and return those that exist."""
-    rows = await connection.execute(_LOCK_PEOPLE, {"vpd": vpd, "people": people})
-    return {row.person_id: msgspec.convert(row._asdict(), MatchSubject) for row in rows}
-
-
-async def lock_rule_links(connection: AsyncConnection, vpd: str) -> list[str]:
-    """Lock and return the people whom a rule has linked."""
-    return list(await connection.scalars(_LOCK_LINKED, {"vpd": vpd}))
-
 
 _LOCK_LINKED: Final = text("""
 SELECT person_id FROM outbound.accounts a JOIN outbound.matches m USING (vpd, person_id)
@@ -280,20 +302,10 @@ _LOCK_PEOPLE: Final = text(
     "WHERE vpd = :vpd AND person_id = ANY(CAST(:people AS text[])) ORDER BY person_id FOR UPDATE"
 )
 
-
-async def list_unwritten_links(connection: AsyncConnection, vpd: str) -> list[StoredMatch]:
-    """Return the links to accounts that the bridge has not written to, by person ID."""
-    matches = await match_store.load_matches(
-        connection, vpd, list(await connection.scalars(_UNWRITTEN_LINKS, {"vpd": vpd}))
-    )
-    return [match for _, match in sorted(matches.items())]
-
-
 _UNWRITTEN_LINKS: Final = text(
     "SELECT person_id FROM outbound.matches m JOIN outbound.accounts a USING (vpd, person_id) "
     "WHERE vpd = :vpd AND m.state = 'linked' AND a.seen IS NULL AND a.handover IS NULL"
 )
-
 
 _OWNER: Final = text("""
 SELECT vpd, seen->>'lms_id' AS lms_id FROM outbound.accounts
@@ -303,20 +315,6 @@ SELECT vpd, lms_id FROM outbound.matches
 WHERE vpd = ANY(CAST(:vpds AS text[])) AND lms_id = ANY(CAST(:lms_ids AS text[])) AND lms_id <> ''
 LIMIT 1
 """)
-
-
-async def find_owning_trust(
-    connection: AsyncConnection, vpds: Collection[str], lms_ids: Collection[str]
-) -> Row[str, str] | None:
-    """Return the ``vpd`` and ``lms_id`` of one of these accounts that one of these trusts has, if any."""
-    return (await connection.execute(_OWNER, {"vpds": sorted(vpds), "lms_ids": sorted(lms_ids)})).first()
-
-
-async def find_holders(connection: AsyncConnection, vpd: str, people: Collection[str]) -> dict[str, str]:
-    """Return the record that holds the account, for those of these people who have several in the trust."""
-    rows = await connection.execute(_GROUP_HOLDERS, {"vpd": vpd, "people": sorted(people)})
-    return {row.person_id: row.holder.partition("-")[2] for row in rows}
-
 
 _GROUP_HOLDERS: Final = text(
     "SELECT person_id, holder FROM outbound.accounts "
@@ -331,18 +329,6 @@ HAS_REFUSALS: Final = text(
         has_rows("outbound.deliveries", f"vpd = :vpd AND {REFUSED_LEARNING}"),
     )
 )
-
-
-async def load_records(connection: AsyncConnection, vpd: str, people: Sequence[str]) -> dict[str, PersonRecords]:
-    """Return these people's records."""
-    rows = await connection.execute(_RECORDS, {"vpd": vpd, "people": people})
-    return {person_id: _RECORDS_DECODER.decode(records) for person_id, records in rows}
-
-
-async def find_newest_survivor(connection: AsyncConnection, vpd: str) -> int:
-    """Return the highest LMS ID that an account still has. A restore cannot have lost an older account."""
-    return int(await connection.scalar(_NEWEST_SURVIVOR, {"vpd": vpd}) or 0)
-
 
 _RECORDS_DECODER: Final = msgspec.json.Decoder(PersonRecords)
 

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from sqlalchemy import ColumnElement, Text, func, select, text
+from sqlalchemy import ColumnElement, Table, Text, func, select, text
 
 from services.outbound.store import account_store
 from services.outbound.store.locks import SYNC_LOCK
@@ -52,71 +52,35 @@ def _is_import_state(who: DataSubject) -> ColumnElement[bool]:
     return SITE_MEMORY.c.key.startswith("user") & (idnumber.in_(who.idnumbers) | idnumber.in_(own_idnumbers))
 
 
+def _by_person(table: Table, description: str, retention: str, *excluded_columns: str) -> PersonalDataTable:
+    return PersonalDataTable(table, description, retention, by_person(table), excluded_columns)
+
+
 PERSONAL_DATA: Final = (
-    PersonalDataTable(
-        ACCOUNTS,
-        "the person's LMS account, as it should be and as it currently is",
-        KEPT_WHILE_CURRENT,
-        by_person(ACCOUNTS),
-    ),
-    PersonalDataTable(
-        EARLIER_VALUES, "LMS values that the bridge overwrote", KEPT_INDEFINITELY, by_person(EARLIER_VALUES), ("value",)
-    ),
-    PersonalDataTable(
-        PLAN_ITEMS, "changes that the latest go-live plan lists", KEPT_WHILE_CURRENT, by_person(PLAN_ITEMS), ("before",)
-    ),
-    PersonalDataTable(
+    _by_person(ACCOUNTS, "the person's LMS account, as it should be and as it currently is", KEPT_WHILE_CURRENT),
+    _by_person(EARLIER_VALUES, "LMS values that the bridge overwrote", KEPT_INDEFINITELY, "value"),
+    _by_person(PLAN_ITEMS, "changes that the latest go-live plan lists", KEPT_WHILE_CURRENT, "before"),
+    _by_person(
         SUSPENSION_APPROVALS,
         "the leaving date for which the account's suspension was approved in advance",
         KEPT_WHILE_CURRENT,
-        by_person(SUSPENSION_APPROVALS),
     ),
-    PersonalDataTable(HELD_CHANGES, "changes that wait for approval", KEPT_WHILE_CURRENT, by_person(HELD_CHANGES)),
-    PersonalDataTable(DELIVERIES, "training sent to the LMS", KEPT_WHILE_CURRENT, by_person(DELIVERIES)),
-    PersonalDataTable(
-        TRAINING_HISTORY, "training completed in the LMS", KEPT_WHILE_CURRENT, by_person(TRAINING_HISTORY)
-    ),
-    PersonalDataTable(
-        OBSERVED_ACCOUNTS, "the account as last read from the LMS", KEPT_WHILE_CURRENT, by_person(OBSERVED_ACCOUNTS)
-    ),
-    PersonalDataTable(
-        OBSERVED_TRAINING, "training as last read from the LMS", KEPT_WHILE_CURRENT, by_person(OBSERVED_TRAINING)
-    ),
-    PersonalDataTable(
-        DIFFERENCES, "how the LMS differs from what it should hold", KEPT_WHILE_CURRENT, by_person(DIFFERENCES)
-    ),
-    PersonalDataTable(
-        ACCEPTED_DIFFERENCES,
-        "differences that an operator has accepted",
-        KEPT_WHILE_CURRENT,
-        by_person(ACCEPTED_DIFFERENCES),
-    ),
-    PersonalDataTable(
-        SUSPECTED_ECHOES,
-        "training that may have been sent back to ESR in error",
-        KEPT_INDEFINITELY,
-        by_person(SUSPECTED_ECHOES),
-    ),
-    PersonalDataTable(COMPLETIONS, "training to be reported to ESR", KEPT_WHILE_CURRENT, by_person(COMPLETIONS)),
-    PersonalDataTable(ITEMS, "each record sent to ESR, exactly as sent", KEPT_INDEFINITELY, by_person(ITEMS)),
-    PersonalDataTable(
-        MIRRORS, "completions that ESR already has from another source", KEPT_INDEFINITELY, by_person(MIRRORS)
-    ),
+    _by_person(HELD_CHANGES, "changes that wait for approval", KEPT_WHILE_CURRENT),
+    _by_person(DELIVERIES, "training sent to the LMS", KEPT_WHILE_CURRENT),
+    _by_person(TRAINING_HISTORY, "training completed in the LMS", KEPT_WHILE_CURRENT),
+    _by_person(OBSERVED_ACCOUNTS, "the account as last read from the LMS", KEPT_WHILE_CURRENT),
+    _by_person(OBSERVED_TRAINING, "training as last read from the LMS", KEPT_WHILE_CURRENT),
+    _by_person(DIFFERENCES, "how the LMS differs from what it should hold", KEPT_WHILE_CURRENT),
+    _by_person(ACCEPTED_DIFFERENCES, "differences that an operator has accepted", KEPT_WHILE_CURRENT),
+    _by_person(SUSPECTED_ECHOES, "training that may have been sent back to ESR in error", KEPT_INDEFINITELY),
+    _by_person(COMPLETIONS, "training to be reported to ESR", KEPT_WHILE_CURRENT),
+    _by_person(ITEMS, "each record sent to ESR, exactly as sent", KEPT_INDEFINITELY),
+    _by_person(MIRRORS, "completions that ESR already has from another source", KEPT_INDEFINITELY),
     # The candidates are other LMS accounts, which may belong to other people.
-    PersonalDataTable(
-        MATCHES,
-        "how the person's account was matched",
-        KEPT_INDEFINITELY,
-        by_person(MATCHES),
-        ("candidates", "evidence", "excluded"),
+    _by_person(
+        MATCHES, "how the person's account was matched", KEPT_INDEFINITELY, "candidates", "evidence", "excluded"
     ),
-    PersonalDataTable(
-        UNMATCHED_ACCOUNTS,
-        "LMS accounts that may have been the person's",
-        KEPT_WHILE_CURRENT,
-        by_person(UNMATCHED_ACCOUNTS),
-        ("account",),
-    ),
+    _by_person(UNMATCHED_ACCOUNTS, "LMS accounts that may have been the person's", KEPT_WHILE_CURRENT, "account"),
     PersonalDataTable(
         DECISIONS,
         "decisions about the account, made by rules and operators",

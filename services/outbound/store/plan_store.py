@@ -9,13 +9,12 @@ from sqlalchemy import ColumnElement, delete, insert, select, text, update
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.plans import Approval, PlanGaps, PlannedChange, StoredPlan
+from services.outbound.store import site_store
+from services.outbound.store.run_store import MAX_FAILURES
 from services.outbound.store.schema import ITEM_COLUMNS, PLAN_ITEMS, PLAN_TOTALS, PLANS
 from shared.contracts.plan import STAGE_LABELS, PlanItemQuery
 from shared.db.bulk import build_bulk_insert
 from shared.db.locks import lock_for_transaction, make_outbound_key
-
-MAX_FAILURES: Final = 10
-"""A plan is abandoned after this many interrupted attempts, so that an unreadable site is not read all day."""
 
 SHOWN_STATES: Final = ("ready", "stale", "incomplete")
 """The states of plans that an operator gets to see. A plan that only confirmed an earlier one is not shown."""
@@ -23,7 +22,7 @@ SHOWN_STATES: Final = ("ready", "stale", "incomplete")
 
 async def request(connection: AsyncConnection, vpd: str, now: datetime, approval: Approval | None = None) -> int:
     """Request a plan and return its number. An identical request that is still open is reused."""
-    await connection.execute(_ENSURE_SITE, {"vpd": vpd})
+    await site_store.ensure_site(connection, vpd)
     stored = msgspec.to_builtins(approval)
     is_same = _C.approval == stored if approval else _C.approval.is_(None)
     if existing := await _find(connection, vpd, _IS_OPEN, is_same):
@@ -91,16 +90,6 @@ async def _find(
     return StoredPlan(row.number, row.state, row.requested_at, row.finished_at, row.code, approval, gaps)
 
 
-_C: Final = PLANS.c
-
-_IS_OPEN: Final = _C.state.in_(("requested", "matched"))
-
-_ENSURE_SITE: Final = text(
-    "INSERT INTO outbound.sites (vpd, calls_until) VALUES (:vpd, clock_timestamp()) ON CONFLICT DO NOTHING"
-)
-"""Open plans are loaded with the site's state, so the site needs a row."""
-
-
 async def add_items(
     connection: AsyncConnection, vpd: str, plan: int, first: int, items: Sequence[PlannedChange]
 ) -> None:
@@ -141,6 +130,10 @@ async def list_items(
     rows = await connection.execute(page.order_by(items.position).limit(query.limit))
     return [dict(row) for row in rows.mappings()]
 
+
+_C: Final = PLANS.c
+
+_IS_OPEN: Final = _C.state.in_(("requested", "matched"))
 
 _STAGE_OFFSETS: Final = {stage: index * 100_000_000 for index, stage in enumerate(STAGE_LABELS)}
 _ADD: Final = build_bulk_insert(PLAN_ITEMS, ("position", *ITEM_COLUMNS), scalars=("vpd", "plan"))

@@ -30,11 +30,10 @@ async def apply_policy_changes(engine: AsyncEngine, trust: TrustConfig, now: dat
         stored = (await connection.execute(select(POLICIES).where(POLICIES.c.vpd == trust.vpd))).first()
         has_changed = stored is None or stored.fingerprint != values["fingerprint"]
         has_new_rules = stored is None or stored.link_rules < RULES_VERSION
-        cursor = "" if has_changed else None
-        while cursor is not None:
-            cursor = await desired_store.requeue_page(connection, trust, cursor)
+        if has_changed:
+            await desired_store.requeue_all(connection, trust)
         if has_new_rules:
-            await review_links(connection, trust, now)
+            await _review_links(connection, trust, now)
         if has_changed or has_new_rules:
             row = insert(POLICIES).values(vpd=trust.vpd, **values)
             await connection.execute(row.on_conflict_do_update(index_elements=["vpd"], set_=values))
@@ -46,25 +45,24 @@ def _fingerprint(trust: TrustConfig) -> str:
     return hashlib.sha256("\n".join(settings).encode()).hexdigest()
 
 
-RULES_VERSION: Final = 1
-"""Raise it when the rules become stricter."""
-
-_REVIEW_PAGE_SIZE: Final = 2_000
-
-
-async def review_links(connection: AsyncConnection, trust: TrustConfig, now: datetime) -> None:
+async def _review_links(connection: AsyncConnection, trust: TrustConfig, now: datetime) -> None:
     """Compare each person with their account as it was before the bridge gave it their details."""
     vpd, settings = trust.vpd, get_link_settings(trust.accounts)
     people = await people_store.lock_rule_links(connection, vpd)
     rows = await people_store.load_everyone(connection, vpd) if people else {}
     for first in range(0, len(people), _REVIEW_PAGE_SIZE):
+        matches = await match_store.load_matches(connection, vpd, people[first : first + _REVIEW_PAGE_SIZE])
         doubtful = []
-        for match in (
-            await match_store.load_matches(connection, vpd, people[first : first + _REVIEW_PAGE_SIZE])
-        ).values():
+        for match in matches.values():
             row, account = rows[match.person_id], match.candidate(match.lms_id)
             claimant = Claimant("", row.person, row.directory_name)
             if account and (doubt := review_link(claimant, account, match.evidence.get(match.lms_id), settings)):
                 evidence = {match.lms_id: doubt}
                 doubtful.append(replace(match, reason=DOUBTFUL_LINK, candidates=(account,), evidence=evidence))
         await match_store.save_matches(connection, vpd, doubtful, now)
+
+
+RULES_VERSION: Final = 1
+"""Raise it when the rules become stricter."""
+
+_REVIEW_PAGE_SIZE: Final = 2_000

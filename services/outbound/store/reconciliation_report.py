@@ -3,12 +3,11 @@
 from datetime import datetime
 from typing import Final
 
-from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.drift import Run, RunResult
 from services.outbound.model.holds import HoldKind
-from services.outbound.store import decision_store, difference_store, entry_store, run_store
+from services.outbound.store import decision_store, difference_store, entry_store, run_store, site_store
 from services.outbound.store.entry_store import COUNT_QUERY
 from services.outbound.store.schema import OPEN_RUN
 from shared.common.counts import format_count
@@ -43,7 +42,7 @@ async def describe_run(connection: AsyncConnection, vpd: str, number: int, now: 
         return None
     description = _describe(run, sum((await _count_attention(connection, vpd, now)).values()))
     if run.finished_at is None:
-        description["error"] = await connection.scalar(_LMS_ERROR, {"vpd": vpd}) or run.code
+        description["error"] = await site_store.get_error(connection, vpd) or run.code
     return description
 
 
@@ -58,14 +57,6 @@ def format_summary(result: RunResult, needs_attention: int) -> str:
     clauses += [f"{result.states[state]:,} {words}" for state, words in _STATE_WORDS.items() if state in result.states]
     clauses.append(format_count(needs_attention, "needs attention", "need attention"))
     return "; ".join(clauses)
-
-
-_STATE_WORDS: Final = {
-    "found": "to repair",
-    "held": "waiting for approval",
-    "queued": "queued for repair",
-    "watched": "to check again",
-}
 
 
 async def _find_rejection(connection: AsyncConnection, vpd: str, held: int) -> Json | None:
@@ -108,7 +99,12 @@ def _describe_part(checked: int | None, reason: str) -> Json:
     return {"verified": checked is not None, "checked": checked or 0, "reason": reason}
 
 
-_LMS_ERROR: Final = text("SELECT code FROM outbound.sites WHERE vpd = :vpd")
+_STATE_WORDS: Final = {
+    "found": "to repair",
+    "held": "waiting for approval",
+    "queued": "queued for repair",
+    "watched": "to check again",
+}
 
 RECONCILIATION_ISSUES: Final = f"""
 SELECT vpd, '{IssueKind.LMS_DIFFERS}', '', count(*) FROM outbound.differences d

@@ -13,12 +13,9 @@ from services.outbound.store.reconciliation_report import RECONCILIATION_ISSUES
 from services.outbound.store.schema import (
     CANNOT_SIGN_IN,
     COMPLETION_CASES,
-    DELIVERIES,
-    DIFFERENCES,
     GUARDS,
     IS_QUESTION,
     REFUSED_LEARNING,
-    SITES,
     WITHDRAWAL_HELD,
 )
 from shared.common.clock import LONDON
@@ -41,13 +38,148 @@ async def count_by_state(connection: AsyncConnection, vpd: str) -> dict[str, dic
     return totals
 
 
-HAS_ACCOUNT_WARNINGS: Final = has_rows("outbound.accounts", "warnings <> ''")
-
-
 async def count_account_warnings(connection: AsyncConnection, vpd: str) -> dict[str, int]:
     """Count open accounts with substituted values, by warning code."""
     return {row.code: row.number for row in await connection.execute(_ACCOUNT_WARNINGS, {"vpd": vpd})}
 
+
+async def list_guard_days(connection: AsyncConnection, vpd: str) -> list[Json]:
+    """Return the days on which suspensions were held, newest first. ``waiting`` counts those still held."""
+    query = select(GUARDS).where(GUARDS.c.vpd == vpd).order_by(GUARDS.c.day.desc()).limit(MAX_ROWS)
+    rows = (await connection.execute(query)).all()
+    held = (await count_pending_decisions(connection, vpd))["suspensions"]
+    newest = next((row.day for row in rows if row.released_at is None), None)
+    return [
+        {
+            "day": row.day.isoformat(),
+            "suspensions": row.suspensions,
+            "accounts": row.accounts,
+            "held_at": row.held_at.isoformat(),
+            "released_at": row.released_at.isoformat() if row.released_at else None,
+            "waiting": held if row.day == newest else 0,
+        }
+        for row in rows
+    ]
+
+
+async def get_account_status(connection: AsyncConnection, vpd: str, person_id: str) -> Json | None:
+    """Return an account's status as keys, states and codes, without personal values."""
+    result = await connection.execute(_ACCOUNT, {"vpd": vpd, "person_id": person_id})
+    row = result.mappings().one_or_none()
+    return None if row is None else _status_json(row)
+
+
+async def list_pending_accounts(
+    connection: AsyncConnection, vpd: str, after: str = "", limit: int = MAX_ROWS, *, warnings: bool = False
+) -> list[Json]:
+    """Return the status of accounts that are not created, were refused or have uncleared values, by person ID.
+
+    With ``warnings``, return instead the active accounts that have a substituted value.
+    """
+    query, params = _WITH_WARNINGS if warnings else _WAITING, {"vpd": vpd, "after": after, "limit": limit}
+    return [_status_json(row) for row in (await connection.execute(query, params)).mappings()]
+
+
+def _status_json(row: RowMapping) -> Json:
+    return {**row, "closes_on": row["closes_on"].isoformat() if row["closes_on"] else None}
+
+
+async def count_pending_decisions(connection: AsyncConnection, vpd: str) -> dict[str, int]:
+    """Count the ``matches`` and ``suspensions`` awaiting an operator's decision."""
+    return dict((await connection.execute(_DECISIONS, {"vpd": vpd})).mappings().one())
+
+
+async def load_starter_statuses(connection: AsyncConnection, vpd: str, first: date, last: date) -> dict[str, str]:
+    """Return the status of the accounts of applicants, and of those hired in a period, by person ID."""
+    params = {"vpd": vpd, "first": first.isoformat(), "last": last.isoformat()}
+    return {row.person_id: row.status for row in await connection.execute(_STATUSES, params)}
+
+
+async def load_learner_status(connection: AsyncConnection, vpd: str, people: list[str], *, is_planning: bool) -> Json:
+    """Return the account of a person with these records, and the state of their training."""
+    params = {"vpd": vpd, "people": people}
+    accounts = (await connection.execute(_LEARNER_ACCOUNTS, params | {"is_planning": is_planning})).all()
+    # Of merged records, the one that holds the account has no `same_as`.
+    holder = min(accounts, key=lambda row: (bool(row.same_as), row.seen is None), default=None)
+    differences: Sequence[Json] = (await connection.scalars(_LEARNER_DIFFERENCES, params)).all()
+    by_delivery = {
+        (change.get("source_person_id") or change["person_id"], change.get("source_key")): change["code"]
+        for change in differences
+    }
+    deliveries = await connection.execute(_LEARNER_DELIVERIES, params)
+    return {
+        "account": _describe_account(vpd, holder, differences) if holder else None,
+        "to_lms": [row._asdict() | {"difference": by_delivery.get((row.person_id, row.key), "")} for row in deliveries],
+        "to_esr": [row._asdict() for row in await connection.execute(_LEARNER_COMPLETIONS, params)],
+        "closed_stages": [stage for stage in _STAGES if not (getattr(holder, stage) if holder else not is_planning)],
+        "lms_error": await site_store.get_error(connection, vpd),
+    }
+
+
+def _describe_account(vpd: str, row: Row[Any], differences: Sequence[Json]) -> Json:
+    seen = row.seen or {}
+    holder_vpd = row.holder.partition("-")[0]
+    other_trust = holder_vpd if holder_vpd != vpd else ""
+    return {
+        "person_id": row.person_id,
+        "exists": row.seen is not None,
+        "username": seen.get("username", ""),
+        "is_suspended": bool(seen.get("suspended")),
+        "is_temporary": seen.get("account_type") == "TEMP",
+        "is_waiting": row.dirty,
+        "refused": row.refused,
+        "needs_match": row.matched == "asked",
+        "may_be_duplicate": not other_trust and row.same_as not in ("", row.own_same_as),
+        "other_trust": other_trust,
+        "closes_on": row.closes_on.isoformat() if row.closes_on else "",
+        "warnings": row.warnings.split(),
+        "differences": [change["code"] for change in differences if change.get("kind", "account") == "account"],
+    }
+
+
+async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Issue]:
+    """Return the decisions waiting for an operator, and the records that an LMS has not accepted."""
+    sites = await site_store.load_states(connection, [trust.vpd for trust in trusts])
+    # A busy LMS is only slow, until its changes are overdue.
+    unavailable = {
+        vpd: site.circuit.code for vpd, site in sites.items() if site.circuit.code not in ("", LmsBusyError.code)
+    }
+    issues = [Issue(vpd, IssueKind.LMS_WAITS, 1, code) for vpd, code in unavailable.items()]
+    issues += merge_issues(
+        Issue(vpd, IssueKind.LMS_UNHEALTHY, problem.count, problem.code)
+        for vpd, site in sites.items()
+        for problem in site.problems
+    )
+    upcoming = await suspension_store.find_days_to_be_held(connection, trusts, now.astimezone(LONDON).date())
+    issues += [Issue(day.vpd, IssueKind.UPCOMING_SUSPENSIONS, day.unapproved, day.day.isoformat()) for day in upcoming]
+    params = {
+        "vpds": [trust.vpd for trust in trusts],
+        "day": now.date(),
+        "overdue_since": now - MAX_PENDING_TIME,
+        "long_ago": now - GRACE_PERIOD,
+    }
+    params["planning"] = [trust.vpd for trust in trusts if trust.is_planning]
+    rows = await connection.execute(_ISSUES, params)
+    return issues + [Issue(row.vpd, IssueKind(row.what), row.number, row.code) for row in rows]
+
+
+async def inspect_erasure(connection: AsyncConnection, subject: DataSubject) -> Findings:
+    """Find what would be left undone. After an erasure, nothing would suspend the account or send the completions."""
+    findings, params = Findings(), {"vpd": subject.vpd, "people": subject.person_ids}
+    for row in await connection.execute(_ERASURE_ACCOUNTS, params):
+        if row.is_active and row.holds_for_others:
+            findings.refusals[row.person_id] = "their LMS account is in use for a job at another trust on the same site"
+        elif row.is_active or row.awaits_suspension:
+            findings.waits[row.person_id] = AWAITS_SUSPENSION
+    for row in await connection.execute(_ERASURE_COMPLETIONS, params):
+        if row.is_written:
+            findings.refusals[row.person_id] = "a completion of theirs is in a file that has not been delivered to ESR"
+        else:
+            findings.waits.setdefault(row.person_id, "a completion of theirs is still on its way to ESR")
+    return findings
+
+
+HAS_ACCOUNT_WARNINGS: Final = has_rows("outbound.accounts", "warnings <> ''")
 
 _ACCOUNT_WARNINGS: Final = text(
     "SELECT code, count(*) AS number FROM outbound.accounts, unnest(string_to_array(warnings, ' ')) AS code "
@@ -69,50 +201,6 @@ UNION ALL
 SELECT 'completions', state, count(*) FROM outbound.completions WHERE vpd = :vpd GROUP BY 2
 """)
 """A merged record's pending training is left out, because the holder's record delivers it."""
-
-
-async def list_guard_days(connection: AsyncConnection, vpd: str) -> list[dict[str, Any]]:
-    """Return the days on which suspensions were held, newest first. ``waiting`` counts those still held."""
-    query = select(GUARDS).where(GUARDS.c.vpd == vpd).order_by(GUARDS.c.day.desc()).limit(MAX_ROWS)
-    rows = (await connection.execute(query)).all()
-    held = (await count_pending_decisions(connection, vpd))["suspensions"]
-    newest = next((row.day for row in rows if row.released_at is None), None)
-    return [
-        {
-            "day": row.day.isoformat(),
-            "suspensions": row.suspensions,
-            "accounts": row.accounts,
-            "held_at": row.held_at.isoformat(),
-            "released_at": row.released_at.isoformat() if row.released_at else None,
-            "waiting": held if row.day == newest else 0,
-        }
-        for row in rows
-    ]
-
-
-async def get_account_status(connection: AsyncConnection, vpd: str, person_id: str) -> dict[str, Any] | None:
-    """Return an account's status as keys, states and codes, without personal values."""
-    result = await connection.execute(_ACCOUNT, {"vpd": vpd, "person_id": person_id})
-    row = result.mappings().one_or_none()
-    return None if row is None else _status_json(row)
-
-
-async def list_pending_accounts(
-    connection: AsyncConnection, vpd: str, after: str = "", limit: int = MAX_ROWS, *, warnings: bool = False
-) -> list[dict[str, Any]]:
-    """Return the status of accounts that are not created, were refused or have uncleared values, by person ID.
-
-    With ``warnings``, return instead the active accounts that have a substituted value.
-    """
-    rows = await connection.execute(
-        _WITH_WARNINGS if warnings else _WAITING, {"vpd": vpd, "after": after, "limit": limit}
-    )
-    return [_status_json(row) for row in rows.mappings()]
-
-
-def _status_json(row: RowMapping) -> dict[str, Any]:
-    return {**row, "closes_on": row["closes_on"].isoformat() if row["closes_on"] else None}
-
 
 _POSSIBLE_DUPLICATE: Final = (
     "CASE WHEN own_person IS NOT NULL AND holder IN ('', vpd || '-' || person_id) "
@@ -146,12 +234,6 @@ _WAITING: Final = text(
 
 HAS_QUESTIONS: Final = any_of(has_rows("outbound.matches", IS_QUESTION), has_rows("outbound.held_changes", IS_WAITING))
 
-
-async def count_pending_decisions(connection: AsyncConnection, vpd: str) -> dict[str, int]:
-    """Count the ``matches`` and ``suspensions`` awaiting an operator's decision."""
-    return dict((await connection.execute(_DECISIONS, {"vpd": vpd})).mappings().one())
-
-
 _DECISIONS: Final = text(f"""
 SELECT (SELECT count(*) FROM outbound.matches WHERE vpd = :vpd AND {IS_QUESTION}) AS matches,
     (SELECT count(*) FROM outbound.held_changes WHERE vpd = :vpd AND kind = 'suspensions' AND {IS_WAITING})
@@ -176,13 +258,6 @@ FROM outbound.accounts
 WHERE vpd = :vpd AND person_id = ANY(ARRAY(SELECT person_id FROM starters UNION SELECT same_as FROM starters))
 """)
 
-
-async def load_starter_statuses(connection: AsyncConnection, vpd: str, first: date, last: date) -> dict[str, str]:
-    """Return the status of the accounts of applicants, and of those hired in a period, by person ID."""
-    params = {"vpd": vpd, "first": first.isoformat(), "last": last.isoformat()}
-    return {row.person_id: row.status for row in await connection.execute(_STATUSES, params)}
-
-
 _STAGES: Final = ("accounts", "training", "completions")
 
 _LEARNER_ACCOUNTS: Final = text(f"""
@@ -193,6 +268,9 @@ SELECT a.person_id, a.seen, a.dirty, a.refused, a.matched, a.closes_on, a.warnin
 FROM outbound.accounts a WHERE a.vpd = :vpd AND a.person_id = ANY(CAST(:people AS text[])) ORDER BY a.person_id
 """)
 
+_OWN_ROWS: Final = "vpd = :vpd AND person_id = ANY(CAST(:people AS text[]))"
+_LEARNER_DIFFERENCES: Final = text(f"SELECT change FROM outbound.differences WHERE {_OWN_ROWS} AND state <> 'repaired'")
+_LEARNER_DELIVERIES: Final = text(f"SELECT person_id, key, state, code FROM outbound.deliveries WHERE {_OWN_ROWS}")
 _LEARNER_COMPLETIONS: Final = text("""
 SELECT c.person_id, c.key, c.state, c.code, COALESCE((
     SELECT i.reference FROM outbound.items i WHERE (i.vpd, i.person_id, i.key) = (c.vpd, c.person_id, c.key)
@@ -200,92 +278,25 @@ SELECT c.person_id, c.key, c.state, c.code, COALESCE((
 FROM outbound.completions c WHERE c.vpd = :vpd AND c.person_id = ANY(CAST(:people AS text[]))
 """)
 
-
-async def load_learner_status(connection: AsyncConnection, vpd: str, people: list[str], *, is_planning: bool) -> Json:
-    """Return the account of a person with these records, and the state of their training."""
-    params = {"vpd": vpd, "people": people}
-    accounts = (await connection.execute(_LEARNER_ACCOUNTS, params | {"is_planning": is_planning})).all()
-    # Of merged records, the one that holds the account has no `same_as`.
-    holder = min(accounts, key=lambda row: (bool(row.same_as), row.seen is None), default=None)
-    differences: Sequence[Json] = (
-        await connection.scalars(
-            select(DIFFERENCES.c.change).where(
-                DIFFERENCES.c.vpd == vpd, DIFFERENCES.c.person_id.in_(people), DIFFERENCES.c.state != "repaired"
-            )
-        )
-    ).all()
-    by_delivery = {
-        (change.get("source_person_id") or change["person_id"], change.get("source_key")): change["code"]
-        for change in differences
-    }
-    deliveries = await connection.execute(
-        select(DELIVERIES.c.person_id, DELIVERIES.c.key, DELIVERIES.c.state, DELIVERIES.c.code).where(
-            DELIVERIES.c.vpd == vpd, DELIVERIES.c.person_id.in_(people)
-        )
-    )
-    return {
-        "account": _describe_account(vpd, holder, differences) if holder else None,
-        "to_lms": [row._asdict() | {"difference": by_delivery.get((row.person_id, row.key), "")} for row in deliveries],
-        "to_esr": [row._asdict() for row in await connection.execute(_LEARNER_COMPLETIONS, params)],
-        "closed_stages": [stage for stage in _STAGES if not (getattr(holder, stage) if holder else not is_planning)],
-        "lms_error": await connection.scalar(select(SITES.c.code).where(SITES.c.vpd == vpd)) or "",
-    }
-
-
-def _describe_account(vpd: str, row: Row[Any], differences: Sequence[Json]) -> Json:
-    seen = row.seen or {}
-    holder_vpd = row.holder.partition("-")[0]
-    other_trust = holder_vpd if holder_vpd != vpd else ""
-    return {
-        "person_id": row.person_id,
-        "exists": row.seen is not None,
-        "username": seen.get("username", ""),
-        "is_suspended": bool(seen.get("suspended")),
-        "is_temporary": seen.get("account_type") == "TEMP",
-        "is_waiting": row.dirty,
-        "refused": row.refused,
-        "needs_match": row.matched == "asked",
-        "may_be_duplicate": not other_trust and row.same_as not in ("", row.own_same_as),
-        "other_trust": other_trust,
-        "closes_on": row.closes_on.isoformat() if row.closes_on else "",
-        "warnings": row.warnings.split(),
-        "differences": [change["code"] for change in differences if change.get("kind", "account") == "account"],
-    }
-
-
 MAX_PENDING_TIME: Final = timedelta(days=1)
 """Work that is still pending after this needs attention, whatever the cause."""
 MAX_COUNTED: Final = 10_000
 """The most items counted per trust. A higher count would not change what to do."""
 
-
-async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Issue]:
-    """Return the decisions waiting for an operator, and the records that an LMS has not accepted."""
-    sites = await site_store.load_states(connection, [trust.vpd for trust in trusts])
-    # A busy LMS is only slow, until its changes are overdue.
-    unavailable = {
-        vpd: site.circuit.code for vpd, site in sites.items() if site.circuit.code not in ("", LmsBusyError.code)
-    }
-    issues = [Issue(vpd, IssueKind.LMS_WAITS, 1, code) for vpd, code in unavailable.items()]
-    issues += merge_issues(
-        Issue(vpd, IssueKind.LMS_UNHEALTHY, problem.count, problem.code)
-        for vpd, site in sites.items()
-        for problem in site.problems
-    )
-    upcoming = await suspension_store.find_days_to_be_held(connection, trusts, now.astimezone(LONDON).date())
-    issues += [Issue(day.vpd, IssueKind.UPCOMING_SUSPENSIONS, day.unapproved, day.day.isoformat()) for day in upcoming]
-    params = {
-        "vpds": [trust.vpd for trust in trusts],
-        "day": now.date(),
-        "overdue_since": now - MAX_PENDING_TIME,
-        "long_ago": now - GRACE_PERIOD,
-    }
-    params["planning"] = [trust.vpd for trust in trusts if trust.is_planning]
-    rows = await connection.execute(_ISSUES, params)
-    return issues + [Issue(row.vpd, IssueKind(row.what), row.number, row.code) for row in rows]
-
-
 _IS_PLANNING: Final = "a.vpd = ANY(CAST(:planning AS text[]))"
+_REFUSAL_CODES: Final = {
+    IssueKind.ACCOUNTS_REFUSED: "SELECT a.refused AS code FROM outbound.accounts a "
+    "WHERE a.vpd = t.vpd AND a.refused <> ''",
+    IssueKind.LEARNING_REFUSED: f"SELECT d.code FROM outbound.deliveries d WHERE d.vpd = t.vpd AND {REFUSED_LEARNING}",
+    IssueKind.JOBS_REFUSED: "SELECT a.jobs_refused AS code FROM outbound.accounts a WHERE a.vpd = t.vpd "
+    "AND a.jobs_refused <> '' "
+    "UNION ALL SELECT h.refused FROM outbound.hierarchy h WHERE h.vpd = t.vpd AND h.refused <> ''",
+}
+_REFUSALS: Final = " UNION ALL ".join(
+    f"SELECT t.vpd, '{kind}', refused.code, count(*) FROM unnest(CAST(:vpds AS text[])) AS t(vpd) "
+    f"CROSS JOIN LATERAL ({codes} LIMIT {MAX_COUNTED}) refused GROUP BY t.vpd, refused.code"
+    for kind, codes in _REFUSAL_CODES.items()
+)
 _ISSUES: Final = text(f"""
 SELECT site.vpd, COALESCE(pending.what, '{IssueKind.CHANGES_OVERDUE}') AS what, '' AS code, count(*) AS number
 FROM outbound.sites site LEFT JOIN LATERAL (
@@ -297,22 +308,7 @@ FROM outbound.sites site LEFT JOIN LATERAL (
     WHERE d.vpd = site.vpd AND d.state IN ('wanted', 'withdrawing') AND a.seen IS NOT NULL
         AND {build_stage_condition("training", "a", _IS_PLANNING)} LIMIT {MAX_COUNTED}
 ) pending ON true WHERE site.vpd = ANY(CAST(:vpds AS text[])) AND site.pending_since <= :overdue_since GROUP BY 1, 2
-UNION ALL
-SELECT t.vpd, '{IssueKind.ACCOUNTS_REFUSED}', refused.code, count(*)
-FROM unnest(CAST(:vpds AS text[])) AS t(vpd) CROSS JOIN LATERAL (
-    SELECT a.refused AS code FROM outbound.accounts a WHERE a.vpd = t.vpd AND a.refused <> '' LIMIT {MAX_COUNTED}
-) refused GROUP BY t.vpd, refused.code
-UNION ALL
-SELECT t.vpd, '{IssueKind.LEARNING_REFUSED}', refused.code, count(*)
-FROM unnest(CAST(:vpds AS text[])) AS t(vpd) CROSS JOIN LATERAL (
-    SELECT d.code FROM outbound.deliveries d WHERE d.vpd = t.vpd AND {REFUSED_LEARNING} LIMIT {MAX_COUNTED}
-) refused GROUP BY t.vpd, refused.code
-UNION ALL
-SELECT t.vpd, '{IssueKind.JOBS_REFUSED}', refused.code, count(*)
-FROM unnest(CAST(:vpds AS text[])) AS t(vpd) CROSS JOIN LATERAL (
-    SELECT a.jobs_refused AS code FROM outbound.accounts a WHERE a.vpd = t.vpd AND a.jobs_refused <> ''
-    UNION ALL SELECT h.refused FROM outbound.hierarchy h WHERE h.vpd = t.vpd AND h.refused <> '' LIMIT {MAX_COUNTED}
-) refused GROUP BY t.vpd, refused.code
+UNION ALL {_REFUSALS}
 UNION ALL
 SELECT c.vpd, '{IssueKind.COMPLETIONS}', c.code, count(*)
 FROM outbound.completions c WHERE c.vpd = ANY(CAST(:vpds AS text[])) AND {COMPLETION_CASES}
@@ -335,24 +331,6 @@ UNION ALL {RECONCILIATION_ISSUES}
 """)
 """A hold's kind is that of its issue. Purged training is among the differences, and resets are the site's problems."""
 
-
-async def inspect_erasure(connection: AsyncConnection, subject: DataSubject) -> Findings:
-    """Find what would be left undone. After an erasure, nothing would suspend the account or send the completions."""
-    findings, params = Findings(), {"vpd": subject.vpd, "people": subject.person_ids}
-    for row in await connection.execute(_ERASURE_ACCOUNTS, params):
-        if row.is_active and row.holds_for_others:
-            findings.refusals[row.person_id] = "their LMS account is in use for a job at another trust on the same site"
-        elif row.is_active or row.awaits_suspension:
-            findings.waits[row.person_id] = AWAITS_SUSPENSION
-    for row in await connection.execute(_ERASURE_COMPLETIONS, params):
-        if row.is_written:
-            findings.refusals[row.person_id] = "a completion of theirs is in a file that has not been delivered to ESR"
-        else:
-            findings.waits.setdefault(row.person_id, "a completion of theirs is still on its way to ESR")
-    return findings
-
-
-_OWN_ROWS: Final = "vpd = :vpd AND person_id = ANY(CAST(:people AS text[]))"
 _ERASURE_ACCOUNTS: Final = text(f"""
 SELECT person_id, person->>'state' IN ('applicant', 'employee', 'non_staff') AS is_active,
     holder = vpd || '-' || person_id AND own_person->>'state' <> person->>'state' AS holds_for_others,

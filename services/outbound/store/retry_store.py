@@ -94,18 +94,6 @@ async def _requeue(
         await connection.execute(_REQUEUE_ITEMS, {"vpd": vpd})
 
 
-_REQUEUE: Final[Mapping[SyncPart, TextClause]] = {
-    "accounts": RETRY_ACCOUNTS,
-    "jobs": RETRY_JOBS,
-    "learning": build_retry(
-        "outbound.deliveries", "person_id, key", "code", f"state = 'refused' AND {REFUSED_LEARNING}", "state = 'wanted'"
-    ),
-}
-
-_REQUEUE_ITEMS: Final = text("UPDATE outbound.hierarchy SET dirty = true WHERE vpd = :vpd AND refused <> ''")
-"""Requeues all refused organisations and positions: there are few, and others depend on them."""
-
-
 async def record_refusal(connection: AsyncConnection, vpd: str, result: DeferredResult, day: date) -> list[int]:
     """Take back what was recorded as accepted, and return the revisions of the rows concerned."""
     key, code = result.key.removeprefix(f"{vpd}-"), result.result.code or "refused"
@@ -118,16 +106,6 @@ async def record_refusal(connection: AsyncConnection, vpd: str, result: Deferred
     return list(await connection.scalars(statement, {"vpd": vpd, "key": key, "code": code}))
 
 
-_REFUSE_ITEM: Final = text(
-    "UPDATE outbound.hierarchy SET refused = :code, seen = NULL WHERE vpd = :vpd AND key = :key AND refused = '' "
-    "RETURNING revision"
-)
-_REFUSE_DELIVERY: Final = text(
-    "UPDATE outbound.deliveries SET state = 'refused', code = :code "
-    "WHERE vpd = :vpd AND key = :key AND state = 'delivered' RETURNING revision"
-)
-
-
 async def forget_accounts(connection: AsyncConnection, vpd: str, people: Sequence[str]) -> None:
     """Record that these accounts are gone with all that they held, and queue them."""
     await account_store.apply(connection, vpd, Transition.LOSE, people)
@@ -137,9 +115,8 @@ async def forget_accounts(connection: AsyncConnection, vpd: str, people: Sequenc
 
 async def requeue_copies(connection: AsyncConnection, vpd: str, changes: Sequence[Drift]) -> None:
     """Queue these deliveries to be written again."""
-    await delivery_store.change_deliveries(
-        connection, {(vpd, item.source_person_id, item.source_key): partial(_requeue_copy, item) for item in changes}
-    )
+    updates = {(vpd, item.source_person_id, item.source_key): partial(_requeue_copy, item) for item in changes}
+    await delivery_store.change_deliveries(connection, updates)
 
 
 def _requeue_copy(change: Drift, delivery: Delivery) -> Delivery:
@@ -148,6 +125,53 @@ def _requeue_copy(change: Drift, delivery: Delivery) -> Delivery:
         return replace(delivery, written=written)
     return replace(delivery, written=written, state="wanted", code="")
 
+
+async def requeue_skipped(connection: AsyncConnection, vpd: str, people: Collection[str]) -> None:
+    """Make the skipped training pending again, because the next account of these people will not have it."""
+    inherited = await handover_store.load_inherited(connection, vpd, people)
+    changes: dict[DeliveryKey, DeliveryUpdate] = {
+        (vpd, row.person_id, row.key): partial(replace, state="wanted", ended="")
+        for row in await connection.execute(_SUPERSEDED, {"vpd": vpd, "people": sorted(people)})
+        if any(copy.is_copy_of(row.content) for copy in inherited[row.person_id])
+    }
+    await delivery_store.change_deliveries(connection, changes)
+
+
+async def has_written_training(engine: AsyncEngine, vpd: str) -> bool:
+    """Whether any of a trust's training has reached its LMS."""
+    async with engine.connect() as connection:
+        return bool(await connection.scalar(_HAS_WRITTEN, {"vpd": vpd}))
+
+
+async def requeue_for_new_driver(engine: AsyncEngine, vpd: str) -> None:
+    """Requeue in one transaction, so that an interrupted change is made again in full."""
+    async with engine.begin() as connection:
+        await connection.execute(_FORGET_APPROVALS, {"vpd": vpd})
+        keys = [(vpd, row.person_id, row.key) for row in await connection.execute(_SETTLED, {"vpd": vpd})]
+        for first in range(0, len(keys), PAGE_SIZE):
+            page = keys[first : first + PAGE_SIZE]
+            await delivery_store.change_deliveries(connection, dict.fromkeys(page, record_driver_change))
+
+
+_REQUEUE: Final[Mapping[SyncPart, TextClause]] = {
+    "accounts": RETRY_ACCOUNTS,
+    "jobs": RETRY_JOBS,
+    "learning": build_retry(
+        "outbound.deliveries", "person_id, key", "code", f"state = 'refused' AND {REFUSED_LEARNING}", "state = 'wanted'"
+    ),
+}
+
+_REQUEUE_ITEMS: Final = text("UPDATE outbound.hierarchy SET dirty = true WHERE vpd = :vpd AND refused <> ''")
+"""Requeues all refused organisations and positions: there are few, and others depend on them."""
+
+_REFUSE_ITEM: Final = text(
+    "UPDATE outbound.hierarchy SET refused = :code, seen = NULL WHERE vpd = :vpd AND key = :key AND refused = '' "
+    "RETURNING revision"
+)
+_REFUSE_DELIVERY: Final = text(
+    "UPDATE outbound.deliveries SET state = 'refused', code = :code "
+    "WHERE vpd = :vpd AND key = :key AND state = 'delivered' RETURNING revision"
+)
 
 _FORGET_MATCHES: Final = text("""
 UPDATE outbound.matches SET state = 'new', reason = 'account-gone', lms_id = '', candidates = '[]'
@@ -166,41 +190,12 @@ UPDATE outbound.deliveries d SET there = false, written = '[]', code = '',
 FROM locked WHERE (d.vpd, d.person_id, d.key) = (locked.vpd, locked.person_id, locked.key)
 """)
 
-
-async def requeue_skipped(connection: AsyncConnection, vpd: str, people: Collection[str]) -> None:
-    """Make the skipped training pending again, because the next account of these people will not have it."""
-    inherited = await handover_store.load_inherited(connection, vpd, people)
-    changes: dict[DeliveryKey, DeliveryUpdate] = {
-        (vpd, row.person_id, row.key): partial(replace, state="wanted", ended="")
-        for row in await connection.execute(_SUPERSEDED, {"vpd": vpd, "people": sorted(people)})
-        if any(copy.is_copy_of(row.content) for copy in inherited[row.person_id])
-    }
-    await delivery_store.change_deliveries(connection, changes)
-
-
 _SUPERSEDED: Final = text(
     "SELECT person_id, key, content FROM outbound.deliveries "
     "WHERE vpd = :vpd AND person_id = ANY(CAST(:people AS text[])) AND state = 'superseded'"
 )
 
 PAGE_SIZE: Final = 5_000
-
-
-async def has_written_training(engine: AsyncEngine, vpd: str) -> bool:
-    """Whether any of a trust's training has reached its LMS."""
-    async with engine.connect() as connection:
-        return bool(await connection.scalar(_HAS_WRITTEN, {"vpd": vpd}))
-
-
-async def requeue_for_new_driver(engine: AsyncEngine, vpd: str) -> None:
-    """Requeue in one transaction, so that an interrupted change is made again in full."""
-    async with engine.begin() as connection:
-        await connection.execute(_FORGET_APPROVALS, {"vpd": vpd})
-        keys = [(vpd, row.person_id, row.key) for row in await connection.execute(_SETTLED, {"vpd": vpd})]
-        for first in range(0, len(keys), PAGE_SIZE):
-            page = keys[first : first + PAGE_SIZE]
-            await delivery_store.change_deliveries(connection, dict.fromkeys(page, record_driver_change))
-
 
 _HAS_WRITTEN: Final = text(
     "SELECT EXISTS (SELECT FROM outbound.deliveries WHERE vpd = :vpd AND (there OR state = 'delivered'))"

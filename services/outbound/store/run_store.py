@@ -8,15 +8,16 @@ from sqlalchemy import ColumnElement, func, select, text, update
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.drift import Run, RunResult
+from services.outbound.store import site_store
 from services.outbound.store.schema import OPEN_RUN, RECONCILIATIONS
 
 MAX_FAILURES: Final = 10
-"""A run is abandoned after this many interrupted attempts, so that an unreadable site is not read all day."""
+"""A run or a plan is abandoned after this many interruptions, so that an unreadable site is not read all day."""
 
 
 async def request(connection: AsyncConnection, vpd: str, now: datetime, *, is_dry_run: bool = False) -> int:
     """Request a run and return its number. An identical request that has not started yet is reused."""
-    await connection.execute(_ENSURE_SITE, {"vpd": vpd})
+    await site_store.ensure_site(connection, vpd)
     params = {"vpd": vpd, "now": now, "is_dry_run": is_dry_run}
     return int(await connection.scalar(_REUSE, params) or await connection.scalar(_INSERT, params) or 0)
 
@@ -84,11 +85,6 @@ async def _find(
 
 
 _C: Final = RECONCILIATIONS.c
-
-_ENSURE_SITE: Final = text(
-    "INSERT INTO outbound.sites (vpd, calls_until) VALUES (:vpd, clock_timestamp()) ON CONFLICT DO NOTHING"
-)
-"""Open runs are loaded with the site's state, so the site needs a row."""
 
 _REUSE: Final = text(
     "UPDATE outbound.reconciliations SET requested_at = :now "

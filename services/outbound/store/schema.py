@@ -1,6 +1,6 @@
 """The tables of ``outbound``: desired state, accepted state, pending decisions and files sent."""
 
-from typing import Final
+from typing import Any, Final
 
 from sqlalchemy import (
     BigInteger,
@@ -19,6 +19,8 @@ from sqlalchemy import (
     text,
 )
 from sqlalchemy.dialects.postgresql import ARRAY, JSONB
+from sqlalchemy.schema import SchemaItem
+from sqlalchemy.types import TypeEngine
 
 from shared.db import tables
 
@@ -33,6 +35,26 @@ RETELLINGS: Final = tables.retellings(METADATA)
 GATES: Final = tables.gates(METADATA)
 WAITING: Final = tables.waiting(METADATA)
 HEARD: Final = tables.heard(METADATA)
+
+_Type = TypeEngine[Any] | type[TypeEngine[Any]]
+
+
+def _define_table(name: str, *items: SchemaItem) -> Table:
+    """Every primary key starts with the trust."""
+    return Table(name, METADATA, *_text_keys("vpd"), *items)
+
+
+def _text_keys(*names: str) -> list[Column[str]]:
+    return [Column(name, Text, primary_key=True) for name in names]
+
+
+def _defaulted(name: str, kind: _Type, default: str, comment: str | None = None) -> Column[Any]:
+    return Column(name, kind, nullable=False, server_default=default, comment=comment)
+
+
+def _flag(name: str, comment: str | None = None) -> Column[bool]:
+    return Column(name, Boolean, nullable=False, server_default=false(), comment=comment)
+
 
 USES_ADDRESS: Final = (
     "person->>'email' <> '' AND person->>'state' IN ('applicant', 'employee', 'non_staff') "
@@ -51,53 +73,43 @@ HAS_LEAVING_DATE: Final = (
 )
 """SQL condition: the account is active, and its owner has left or may have a day on which they will."""
 
-ACCOUNTS: Final = Table(
+ACCOUNTS: Final = _define_table(
     "accounts",
-    METADATA,
-    Column("vpd", Text, primary_key=True),
-    Column("person_id", Text, primary_key=True),
+    *_text_keys("person_id"),
     Column("revision", BigInteger, nullable=False),
     Column("file_no", BigInteger, nullable=False, comment="effects wait until this file is accounted for"),
     Column("person", JSONB, nullable=False),
     Column("seen", JSONB, comment="the account as the LMS last accepted it"),
     Column("dirty", Boolean, nullable=False),
-    Column("refused", Text, nullable=False, server_default="", comment="the LMS's code, until the person changes"),
-    Column("stream", Text, nullable=False, server_default="feed", comment="which kind of file it rests on"),
+    _defaulted("refused", Text, "", comment="the LMS's code, until the person changes"),
+    _defaulted("stream", Text, "feed", comment="which kind of file it rests on"),
     Column("look_on", Date, comment="business day on which the account may have to change by itself"),
     Column("closes_on", Date, comment="first day on which the account should be closed"),
     Column("closed_on", Date, comment="business day on which it was last closed"),
-    Column(
-        "released",
-        Boolean,
-        nullable=False,
-        server_default=false(),
-        comment="closing was released by an operator, or had passed the guard and was refused",
-    ),
+    _flag("released", comment="closing was released by an operator, or had passed the guard and was refused"),
     Column("not_before", DateTime(timezone=True), comment="an outcome is unknown; it can be looked up from then on"),
-    Column("matched", Text, nullable=False, server_default="", comment="new, linked, asked; empty: not looked at yet"),
-    Column("warnings", Text, nullable=False, server_default="", comment="codes of substituted values, blank-separated"),
-    Column("directory_name", Text, nullable=False, server_default=""),
-    Column("jobs", JSONB, nullable=False, server_default="{}", comment="job assignments as the LMS accepted them"),
-    Column("jobs_refused", Text, nullable=False, server_default=""),
-    Column("jobs_dirty", Boolean, nullable=False, server_default=false()),
-    Column("refers_to", ARRAY(Text), nullable=False, server_default="{}", comment="what the jobs name"),
+    _defaulted("matched", Text, "", comment="new, linked, asked; empty: not looked at yet"),
+    _defaulted("warnings", Text, "", comment="codes of substituted values, blank-separated"),
+    _defaulted("directory_name", Text, ""),
+    _defaulted("jobs", JSONB, "{}", comment="job assignments as the LMS accepted them"),
+    _defaulted("jobs_refused", Text, ""),
+    _flag("jobs_dirty"),
+    _defaulted("refers_to", ARRAY(Text), "{}", comment="what the jobs name"),
     Column("training_read_for", Text, comment="the LMS ID of the account whose training was read"),
     Column("awaited", JSONB, comment="its own completions, which competency must know first"),
     Column("awaited_until", DateTime(timezone=True), comment="when its deliveries stop waiting for them"),
-    Column(
-        "uncleared", JSONB, nullable=False, server_default="{}", comment="values that ESR cleared and the LMS still has"
-    ),
-    Column("taken", JSONB, nullable=False, server_default="{}", comment="values that another account holds"),
-    Column("lms_suspends", Boolean, nullable=False, server_default=false(), comment="the LMS owns its suspension"),
-    Column("login_messages", Text, nullable=False, server_default="", comment="kinds still to send, blank-separated"),
+    _defaulted("uncleared", JSONB, "{}", comment="values that ESR cleared and the LMS still has"),
+    _defaulted("taken", JSONB, "{}", comment="values that another account holds"),
+    _flag("lms_suspends", comment="the LMS owns its suspension"),
+    _defaulted("login_messages", Text, "", comment="kinds still to send, blank-separated"),
     Column("own_person", JSONB, comment="the record as published, if it has ever had links"),
-    Column("holder", Text, nullable=False, server_default="", comment="key of the group's account"),
-    Column("related", ARRAY(Text), nullable=False, server_default="{}", comment="keys it links to"),
+    _defaulted("holder", Text, "", comment="key of the group's account"),
+    _defaulted("related", ARRAY(Text), "{}", comment="keys it links to"),
     Column("borrowed_emails", ARRAY(Text), comment="from other records, in lower case"),
     Column("handover", JSONB, comment="who has the account since a merger, and its state before"),
     Column("inherited", JSONB, comment="whose account it was before a merger, and its training"),
     Column("kept_open_since", Date, comment="its suspension waits for a merger"),
-    Column("suspended_by", Text, nullable=False, server_default="", comment="administrator, if the bridge found it so"),
+    _defaulted("suspended_by", Text, "", comment="administrator, if the bridge found it so"),
     Index("accounts_related", "related", postgresql_using="gin", postgresql_where=text("related <> '{}'")),
     Index("accounts_uncleared", "vpd", "person_id", postgresql_where=text("uncleared <> '{}'")),
     Index("accounts_dirty", "vpd", "file_no", postgresql_where=text("dirty")),
@@ -129,12 +141,9 @@ UNWANTED_IN_LMS: Final = (
 )
 """SQL condition: a copy stayed in the LMS after ESR corrected or removed it, by policy or after a refusal."""
 
-DELIVERIES: Final = Table(
+DELIVERIES: Final = _define_table(
     "deliveries",
-    METADATA,
-    Column("vpd", Text, primary_key=True),
-    Column("person_id", Text, primary_key=True),
-    Column("key", Text, primary_key=True),
+    *_text_keys("person_id", "key"),
     Column("revision", BigInteger, nullable=False),
     Column("file_no", BigInteger, nullable=False),
     Column("kind", Text, nullable=False, comment="certification or evidence"),
@@ -142,23 +151,13 @@ DELIVERIES: Final = Table(
     # The state can also be "withdrawing" (it has ended, and copies are still to be withdrawn), "held" (that
     # waits for approval) or "superseded".
     Column("state", Text, nullable=False, comment="wanted, delivered, refused or withdrawn"),
-    Column("code", Text, nullable=False, server_default=""),
-    Column(
-        "there", Boolean, nullable=False, server_default=false(), comment="the LMS held it when it was last changed"
-    ),
-    Column("retired", JSONB, nullable=False, server_default="[]", comment="copies that must not be in the LMS"),
-    Column("written", JSONB, nullable=False, server_default="[]", comment="copies that the LMS accepted"),
-    Column("withdrawals", JSONB, nullable=False, server_default="[]", comment="retired copies still to withdraw"),
-    Column(
-        "ended", Text, nullable=False, server_default="", comment="superseded, withdrawn or reported; empty if live"
-    ),
-    Column(
-        "approved_revision",
-        BigInteger,
-        nullable=False,
-        server_default="-1",
-        comment="the revision whose withdrawal passed the guard",
-    ),
+    _defaulted("code", Text, ""),
+    _flag("there", comment="the LMS held it when it was last changed"),
+    _defaulted("retired", JSONB, "[]", comment="copies that must not be in the LMS"),
+    _defaulted("written", JSONB, "[]", comment="copies that the LMS accepted"),
+    _defaulted("withdrawals", JSONB, "[]", comment="retired copies still to withdraw"),
+    _defaulted("ended", Text, "", comment="superseded, withdrawn or reported; empty if live"),
+    _defaulted("approved_revision", BigInteger, "-1", comment="the revision whose withdrawal passed the guard"),
     Index("deliveries_held", "vpd", "person_id", postgresql_where=text("state = 'held'")),
     Index("deliveries_due", "vpd", "file_no", postgresql_where=text("state IN ('wanted', 'withdrawing')")),
     Index("deliveries_of_people", "vpd", "person_id", postgresql_where=text("state IN ('wanted', 'withdrawing')")),
@@ -166,11 +165,9 @@ DELIVERIES: Final = Table(
     Index("deliveries_unwanted", "vpd", "person_id", postgresql_where=text(UNWANTED_IN_LMS)),
 )
 
-TRAINING_HISTORY: Final = Table(
+TRAINING_HISTORY: Final = _define_table(
     "training_history",
-    METADATA,
-    Column("vpd", Text, primary_key=True),
-    Column("person_id", Text, primary_key=True),
+    *_text_keys("person_id"),
     Column("revision", BigInteger, nullable=False),
     Column("completions", JSONB, nullable=False, comment="the LMS's own completions"),
     Column("removed", JSONB, nullable=False, comment="own completions that the LMS removed or re-dated"),
@@ -192,59 +189,48 @@ records that ESR already holds are excluded.
 WITHDRAWAL_HELD: Final = "(code = 'O105' AND withdrawn AND NOT barred)"
 """SQL condition: a completion's withdrawal from ESR waits for approval."""
 
-COMPLETIONS: Final = Table(
+COMPLETIONS: Final = _define_table(
     "completions",
-    METADATA,
-    Column("vpd", Text, primary_key=True),
-    Column("person_id", Text, primary_key=True),
-    Column("key", Text, primary_key=True),
+    *_text_keys("person_id", "key"),
     Column("revision", BigInteger, nullable=False),
     Column("file_no", BigInteger, nullable=False),
     Column("content", JSONB, nullable=False),
     # The states written, sent, confirmed, rejected and overdue mirror the latest item. held_by_esr means that ESR
     # obtained the completion from another source.
     Column("state", Text, nullable=False, comment="where it stands; see services.outbound.towards_esr.terms"),
-    Column("code", Text, nullable=False, server_default=""),
-    Column("content_revision", BigInteger, nullable=False, server_default="0", comment="of the content"),
-    Column("withdrawn", Boolean, nullable=False, server_default=false(), comment="the LMS took it back"),
-    Column("barred", Boolean, nullable=False, server_default=false(), comment="an operator withdrew it"),
+    _defaulted("code", Text, ""),
+    _defaulted("content_revision", BigInteger, "0", comment="of the content"),
+    _flag("withdrawn", comment="the LMS took it back"),
+    _flag("barred", comment="an operator withdrew it"),
     Column("given_up", BigInteger, comment="revision that an operator gave up"),
-    Column("asked", Boolean, nullable=False, server_default=false(), comment="an operator wants it sent again"),
-    Column("waits_for", Text, nullable=False, server_default="", comment="answer, person, content, day or operator"),
+    _flag("asked", comment="an operator wants it sent again"),
+    _defaulted("waits_for", Text, "", comment="answer, person, content, day or operator"),
     Column("look_on", Date, comment="business day from which it has to be decided on again"),
-    Column("fault_column", Text, nullable=False, server_default="", comment="that makes it unsendable"),
-    Column(
-        "approved_revision",
-        BigInteger,
-        nullable=False,
-        server_default="-1",
-        comment="the revision whose withdrawal passed the guard",
-    ),
+    _defaulted("fault_column", Text, "", comment="that makes it unsendable"),
+    _defaulted("approved_revision", BigInteger, "-1", comment="the revision whose withdrawal passed the guard"),
     Index("completions_held", "vpd", "person_id", postgresql_where=text(WITHDRAWAL_HELD)),
     Index("completions_due", "vpd", "person_id", "key", postgresql_where=text("look_on IS NOT NULL")),
     Index("completions_cases", "vpd", "person_id", "key", postgresql_where=text("waits_for = 'operator'")),
     Index("completions_stopped", "vpd", "person_id", "key", postgresql_where=text(COMPLETION_CASES)),
 )
 
-ITEMS: Final = Table(
+ITEMS: Final = _define_table(
     "items",
-    METADATA,
-    Column("vpd", Text, primary_key=True),
-    Column("sent_file", Text, primary_key=True),
+    *_text_keys("sent_file"),
     Column("position", Integer, primary_key=True),
     Column("file_number", BigInteger, nullable=False, comment="of the file: items are in order of number and position"),
     Column("reference", Text, nullable=False),
     Column("person_id", Text, nullable=False),
     Column("key", Text, nullable=False),
     Column("change", Text, nullable=False, comment="new, correction, resend or withdrawal"),
-    Column("replaces", Text, nullable=False, server_default=""),
+    _defaulted("replaces", Text, ""),
     Column("content", JSONB, nullable=False, comment="of the achievement, as sent"),
-    Column("person", JSONB, nullable=False, server_default="{}", comment="the columns that name the person, as sent"),
-    Column("person_revision", BigInteger, nullable=False, server_default="0"),
+    _defaulted("person", JSONB, "{}", comment="the columns that name the person, as sent"),
+    _defaulted("person_revision", BigInteger, "0"),
     Column("state", Text, nullable=False, comment="written, sent, confirmed or rejected"),
-    Column("code", Text, nullable=False, server_default=""),
-    Column("esr_record_id", Text, nullable=False, server_default=""),
-    Column("answer_revision", BigInteger, nullable=False, server_default="-1"),
+    _defaulted("code", Text, ""),
+    _defaulted("esr_record_id", Text, ""),
+    _defaulted("answer_revision", BigInteger, "-1"),
     Column("overdue_since", DateTime(timezone=True), comment="when its answer was due, once it was told to be late"),
     Column("written_at", DateTime(timezone=True), nullable=False),
     Column("sent_at", DateTime(timezone=True)),
@@ -254,49 +240,40 @@ ITEMS: Final = Table(
 )
 """One record in one completion file, never reused. A reference appears at most once in a file."""
 
-MIRRORS: Final = Table(
+MIRRORS: Final = _define_table(
     "mirrors",
-    METADATA,
-    Column("vpd", Text, primary_key=True),
-    Column("person_id", Text, primary_key=True),
-    Column("competence_id", Text, primary_key=True),
+    *_text_keys("person_id", "competence_id"),
     Column("completed_on", Text, primary_key=True, comment="day of a completion that ESR holds by itself"),
-    Column("revision", BigInteger, nullable=False, server_default="0", comment="the newest word that was heard"),
-    Column("ended", Boolean, nullable=False, server_default=false(), comment="ESR holds it no longer"),
+    _defaulted("revision", BigInteger, "0", comment="the newest word that was heard"),
+    _flag("ended", comment="ESR holds it no longer"),
 )
 
-OUTFILES: Final = Table(
+OUTFILES: Final = _define_table(
     "outfiles",
-    METADATA,
-    Column("vpd", Text, primary_key=True),
     Column("number", BigInteger, primary_key=True, comment="sequence of the counter cmp"),
     Column("name", Text, nullable=False),
     Column("current_run", DateTime, nullable=False, comment="UK local time; the next file's window begins here"),
     Column("content", LargeBinary, comment="never rebuilt; dropped when it was delivered archive_days ago"),
     Column("delivered_at", DateTime(timezone=True), comment="when it stood where ESR collects"),
-    Column("announced", Boolean, nullable=False, server_default=false(), comment="each of its items was told of"),
-    Column("sha256", Text, nullable=False, server_default=""),
-    Column("records", Integer, nullable=False, server_default="0"),
-    Column("day", Integer, nullable=False, server_default="0", comment="of the cut-off (yyyymmdd); 0: on demand"),
-    Column("answer", Text, nullable=False, server_default="", comment="ESR's status of the whole file"),
-    Column("answer_code", Text, nullable=False, server_default=""),
-    Column("answer_no", BigInteger, nullable=False, server_default="0", comment="number of the file that answered"),
+    _flag("announced", comment="each of its items was told of"),
+    _defaulted("sha256", Text, ""),
+    _defaulted("records", Integer, "0"),
+    _defaulted("day", Integer, "0", comment="of the cut-off (yyyymmdd); 0: on demand"),
+    _defaulted("answer", Text, "", comment="ESR's status of the whole file"),
+    _defaulted("answer_code", Text, ""),
+    _defaulted("answer_no", BigInteger, "0", comment="number of the file that answered"),
     Index("outfiles_to_do", "vpd", "number", postgresql_where=text("NOT announced")),
     Index("outfiles_by_name", "vpd", "name", unique=True),
 )
 
-COUNTERS: Final = Table(
+COUNTERS: Final = _define_table(
     "counters",
-    METADATA,
-    Column("vpd", Text, primary_key=True),
-    Column("name", Text, primary_key=True),
+    *_text_keys("name"),
     Column("value", BigInteger, nullable=False),
 )
 
-DELIVERED: Final = Table(
+DELIVERED: Final = _define_table(
     "delivered",
-    METADATA,
-    Column("vpd", Text, primary_key=True),
     Column("folder", Text, primary_key=True, comment="esr or lms, and the folder on the other side"),
     Column("name", Text, primary_key=True),
     Column("sha256", Text, primary_key=True),
@@ -305,10 +282,8 @@ DELIVERED: Final = Table(
 )
 """Files delivered to remote systems. Rows are never deleted."""
 
-HIERARCHY: Final = Table(
+HIERARCHY: Final = _define_table(
     "hierarchy",
-    METADATA,
-    Column("vpd", Text, primary_key=True),
     Column("kind", Text, primary_key=True, comment="organisation or position"),
     Column("key", Text, primary_key=True),
     Column("revision", BigInteger, nullable=False),
@@ -316,15 +291,13 @@ HIERARCHY: Final = Table(
     Column("said", JSONB, nullable=False),
     Column("seen", JSONB, comment="the item as the LMS last accepted it"),
     Column("dirty", Boolean, nullable=False),
-    Column("refused", Text, nullable=False, server_default=""),
+    _defaulted("refused", Text, ""),
     Index("hierarchy_dirty", "vpd", postgresql_where=text("dirty")),
     Index("hierarchy_refused", "vpd", "refused", postgresql_where=text("refused <> ''")),
 )
 
-EARLIER_VALUES: Final = Table(
+EARLIER_VALUES: Final = _define_table(
     "earlier_values",
-    METADATA,
-    Column("vpd", Text, primary_key=True),
     Column("cause", Text, primary_key=True, comment="link, or the stage that was applied"),
     Column("person_id", Text, primary_key=True),
     Column("kind", Text, primary_key=True, comment="account, job or training"),
@@ -333,10 +306,8 @@ EARLIER_VALUES: Final = Table(
 )
 """What the LMS held before the bridge first wrote to it, so that a link or a stage can be reverted."""
 
-DECISIONS: Final = Table(
+DECISIONS: Final = _define_table(
     "decisions",
-    METADATA,
-    Column("vpd", Text, primary_key=True),
     Column("number", BigInteger, Identity(always=True), primary_key=True),
     Column("subject", Text, nullable=False, comment="a person ID, or suspensions"),
     Column("decision", Text, nullable=False),
@@ -349,10 +320,8 @@ DECISIONS: Final = Table(
 )
 """Decisions made by rules and operators. Append-only."""
 
-GUARDS: Final = Table(
+GUARDS: Final = _define_table(
     "guards",
-    METADATA,
-    Column("vpd", Text, primary_key=True),
     Column("day", Date, primary_key=True),
     Column("suspensions", Integer, nullable=False, comment="accounts that wait to be closed"),
     Column("accounts", Integer, nullable=False, comment="open accounts"),
@@ -360,110 +329,88 @@ GUARDS: Final = Table(
     Column("released_at", DateTime(timezone=True)),
 )
 
-SUSPENSION_APPROVALS: Final = Table(
+SUSPENSION_APPROVALS: Final = _define_table(
     "suspension_approvals",
-    METADATA,
-    Column("vpd", Text, primary_key=True),
-    Column("person_id", Text, primary_key=True),
+    *_text_keys("person_id"),
     Column("last_day", Text, nullable=False, comment="the termination date that was approved; empty if ESR has none"),
     Column("day", Date, nullable=False, comment="the day of the suspension, as forecast then"),
 )
 """Only the previous release uses it. Its rows were copied to ``held_changes``."""
 
-ERASED_SUSPENSIONS: Final = Table(
+ERASED_SUSPENSIONS: Final = _define_table(
     "erased_suspensions",
-    METADATA,
-    Column("vpd", Text, primary_key=True),
-    Column("person_id", Text, primary_key=True),
+    *_text_keys("person_id"),
 )
 """Erased people whose accounts the bridge suspended. Otherwise a rehire would take that for an administrator's."""
 
-HELD_CHANGES: Final = Table(
+HELD_CHANGES: Final = _define_table(
     "held_changes",
-    METADATA,
-    Column("vpd", Text, primary_key=True),
-    Column("kind", Text, primary_key=True),
-    Column("key", Text, primary_key=True),
-    *(Column(name, Text, nullable=False, server_default="") for name in ("person_id", "fingerprint", "subject")),
-    *(Column(name, Text, nullable=False, server_default="") for name in ("before", "after")),
+    *_text_keys("kind", "key"),
+    *(_defaulted(name, Text, "") for name in ("person_id", "fingerprint", "subject")),
+    *(_defaulted(name, Text, "") for name in ("before", "after")),
     Column("state", Text, nullable=False, comment="held, rejected, approved or scheduled"),
     Column("since", DateTime(timezone=True)),
 )
 
-HOLD_LISTS: Final = Table(
+HOLD_LISTS: Final = _define_table(
     "hold_lists",
-    METADATA,
-    Column("vpd", Text, primary_key=True),
-    Column("hold", Text, primary_key=True),
-    Column("checksum", Text, primary_key=True),
+    *_text_keys("hold", "checksum"),
     Column("digests", ARRAY(Text), nullable=False),
     Column("created_at", DateTime(timezone=True), nullable=False),
     Column("shown_at", DateTime(timezone=True)),
-    Column("is_decided", Boolean, nullable=False, server_default=false(), comment="a later decision has been made"),
+    _flag("is_decided", comment="a later decision has been made"),
 )
 """The lists that a hold has had, so that a decision covers the changes that were shown and no others."""
 
-POLICIES: Final = Table(
+POLICIES: Final = _define_table(
     "policies",
-    METADATA,
-    Column("vpd", Text, primary_key=True),
     Column("fingerprint", Text, nullable=False, comment="of the settings accounts were last derived by"),
-    Column("link_rules", Integer, nullable=False, server_default="0", comment="version that its links were checked by"),
+    _defaulted("link_rules", Integer, "0", comment="version that its links were checked by"),
 )
 
-SITES: Final = Table(
+SITES: Final = _define_table(
     "sites",
-    METADATA,
-    Column("vpd", Text, primary_key=True),
-    Column("kept_by", Text, nullable=False, server_default="", comment="the process that worked there last"),
+    _defaulted("kept_by", Text, "", comment="the process that worked there last"),
     Column("kept_until", DateTime(timezone=True), comment="others leave the site to it until then"),
     Column("waits_until", DateTime(timezone=True), comment="nobody speaks to the site before"),
-    Column("code", Text, nullable=False, server_default="", comment="why it waits"),
-    Column("failures", Integer, nullable=False, server_default="0", comment="in a row"),
-    Column("findings", JSONB, nullable=False, server_default="[]"),
-    Column("tried_with", Text, nullable=False, server_default="", comment="salted digest of settings and secrets"),
+    _defaulted("code", Text, "", comment="why it waits"),
+    _defaulted("failures", Integer, "0", comment="in a row"),
+    _defaulted("findings", JSONB, "[]"),
+    _defaulted("tried_with", Text, "", comment="salted digest of settings and secrets"),
     Column(
         "calls_until", DateTime(timezone=True), comment="the calls made so far are allowed for by then; none: at work"
     ),
     Column("news_at", DateTime(timezone=True), comment="when it is asked for news next"),
     Column("looked_on", Date, comment="business day on which missing accounts were looked for"),
-    Column("problems", JSONB, nullable=False, server_default="[]", comment="the plugin's last report on its site"),
+    _defaulted("problems", JSONB, "[]", comment="the plugin's last report on its site"),
     Column("pending_since", DateTime(timezone=True), comment="since when it has always had work due"),
 )
 """The state of each trust's LMS, shared by all processes. Timestamps use the database's clock."""
 
-SITE_MEMORY: Final = Table(
+SITE_MEMORY: Final = _define_table(
     "site_memory",
-    METADATA,
-    Column("vpd", Text, primary_key=True),
-    Column("driver", Text, primary_key=True),
+    *_text_keys("driver"),
     Column("key", Text, primary_key=True, comment="chapter and key"),
     Column("said", JSONB, nullable=False),
 )
 """State that drivers store for sites that cannot be queried."""
 
-OBSERVED_ACCOUNTS: Final = Table(
+OBSERVED_ACCOUNTS: Final = _define_table(
     "observed_accounts",
-    METADATA,
-    Column("vpd", Text, primary_key=True),
-    Column("person_id", Text, primary_key=True),
+    *_text_keys("person_id"),
     Column("account", JSONB, nullable=False),
 )
 """Each account with one of the trust's idnumbers, as of the last complete read."""
 
-OBSERVED_TRAINING: Final = Table(
+OBSERVED_TRAINING: Final = _define_table(
     "observed_training",
-    METADATA,
-    Column("vpd", Text, primary_key=True),
-    Column("person_id", Text, primary_key=True),
+    *_text_keys("person_id"),
     Column("records", JSONB, nullable=False),
 )
 """The training in each of those accounts, as of the last complete read."""
 
-OBSERVED_PAGES: Final = Table(
+OBSERVED_PAGES: Final = _define_table(
     "observed_pages",
-    METADATA,
-    Column("vpd", Text, primary_key=True),
     Column("number", Integer, primary_key=True),
     Column("items", JSONB, nullable=False),
 )
@@ -472,30 +419,25 @@ OBSERVED_PAGES: Final = Table(
 OPEN_RUN: Final = "state IN ('requested', 'repairing')"
 """SQL condition: a reconciliation has not finished."""
 
-RECONCILIATIONS: Final = Table(
+RECONCILIATIONS: Final = _define_table(
     "reconciliations",
-    METADATA,
-    Column("vpd", Text, primary_key=True),
     Column("number", BigInteger, Identity(always=True), primary_key=True),
     Column("is_dry_run", Boolean, nullable=False),
     Column("state", Text, nullable=False, comment="requested, repairing, done or failed"),
     Column("requested_at", DateTime(timezone=True), nullable=False),
     Column("finished_at", DateTime(timezone=True)),
-    Column("rounds", Integer, nullable=False, server_default="0", comment="of repairs"),
-    Column("failures", Integer, nullable=False, server_default="0", comment="attempts in a row that did not finish"),
-    Column("code", Text, nullable=False, server_default="", comment="why the last attempt failed"),
-    Column("unapproved", Integer, nullable=False, server_default="0", comment="repairs that needed no approval"),
+    _defaulted("rounds", Integer, "0", comment="of repairs"),
+    _defaulted("failures", Integer, "0", comment="attempts in a row that did not finish"),
+    _defaulted("code", Text, "", comment="why the last attempt failed"),
+    _defaulted("unapproved", Integer, "0", comment="repairs that needed no approval"),
     Column("repaired_on", Date, comment="business day of those repairs"),
-    Column("result", JSONB, nullable=False, server_default="{}"),
+    _defaulted("result", JSONB, "{}"),
     Index("reconciliations_open", "vpd", postgresql_where=text(OPEN_RUN)),
 )
 
-DIFFERENCES: Final = Table(
+DIFFERENCES: Final = _define_table(
     "differences",
-    METADATA,
-    Column("vpd", Text, primary_key=True),
-    Column("person_id", Text, primary_key=True),
-    Column("id", Text, primary_key=True),
+    *_text_keys("person_id", "id"),
     Column("code", Text, nullable=False),
     Column("change", JSONB, nullable=False),
     Column("facts", Text, nullable=False, comment="digest of the details that a decision depends on"),
@@ -505,64 +447,52 @@ DIFFERENCES: Final = Table(
     Column("run", BigInteger, nullable=False, comment="that last tried to repair it"),
     Column("refusal", Text, nullable=False, comment="the LMS's code"),
 )
-"""Differences between the LMS and its desired state. See ``reconciliation.tracking``."""
+"""Differences between the LMS and its desired state. See ``rules.tracking``."""
 
-ACCEPTED_DIFFERENCES: Final = Table(
+ACCEPTED_DIFFERENCES: Final = _define_table(
     "accepted_differences",
-    METADATA,
-    Column("vpd", Text, primary_key=True),
-    Column("person_id", Text, primary_key=True),
-    Column("id", Text, primary_key=True),
+    *_text_keys("person_id", "id"),
     Column("facts", Text, nullable=False),
 )
 """Entries that an operator has accepted. The reasons are in ``decisions``."""
 
-SUSPECTED_ECHOES: Final = Table(
+SUSPECTED_ECHOES: Final = _define_table(
     "suspected_echoes",
-    METADATA,
-    Column("vpd", Text, primary_key=True),
-    Column("person_id", Text, primary_key=True),
-    Column("key", Text, primary_key=True),
+    *_text_keys("person_id", "key"),
     Column("achieved_on", Text, nullable=False),
 )
 """Completions that an earlier release may have sent to ESR although they came from there. Filled once, on upgrade."""
 
 IS_QUESTION: Final = "(state = 'asked' OR state = 'linked' AND reason = 'doubtful-link')"
 
-MATCHES: Final = Table(
+MATCHES: Final = _define_table(
     "matches",
-    METADATA,
-    Column("vpd", Text, primary_key=True),
-    Column("person_id", Text, primary_key=True),
+    *_text_keys("person_id"),
     Column("revision", BigInteger, nullable=False),
     Column("state", Text, nullable=False, comment="asked, linked, new, returning"),
     Column("reason", Text, nullable=False),
     Column("candidates", JSONB, nullable=False, comment="accounts as the LMS held them when it was asked"),
-    Column("lms_id", Text, nullable=False, server_default="", comment="the account that is linked"),
-    Column("idnumber_before", Text, nullable=False, server_default="", comment="what it was called, to undo a link"),
-    Column("excluded", ARRAY(Text), nullable=False, server_default="{}", comment="accounts said not to be theirs"),
+    _defaulted("lms_id", Text, "", comment="the account that is linked"),
+    _defaulted("idnumber_before", Text, "", comment="what it was called, to undo a link"),
+    _defaulted("excluded", ARRAY(Text), "{}", comment="accounts said not to be theirs"),
     Column("changed_at", DateTime(timezone=True), nullable=False),
-    Column("next_lms_id", Text, nullable=False, server_default="", comment="to link after an unlink"),
-    Column("evidence", JSONB, nullable=False, server_default="{}", comment="by candidate"),
+    _defaulted("next_lms_id", Text, "", comment="to link after an unlink"),
+    _defaulted("evidence", JSONB, "{}", comment="by candidate"),
     Index("matches_asked", "vpd", postgresql_where=text("state = 'asked'")),
     Index("matches_doubtful", "vpd", postgresql_where=text("reason = 'doubtful-link'")),
     Index("matches_linked", "vpd", "lms_id", unique=True, postgresql_where=text("lms_id <> ''")),
 )
 """One more state, ``chosen``, comes before ``linked``: the link is decided, but the LMS has not confirmed it."""
 
-UNMATCHED_ACCOUNTS: Final = Table(
+UNMATCHED_ACCOUNTS: Final = _define_table(
     "unmatched_accounts",
-    METADATA,
-    Column("vpd", Text, primary_key=True),
-    Column("lms_id", Text, primary_key=True),
+    *_text_keys("lms_id"),
     Column("account", JSONB, nullable=False, comment="as last listed, without profile fields"),
     Column("person_id", Text, nullable=False, comment="a leaver whose account it may be, or empty"),
 )
 
-STAGES: Final = Table(
+STAGES: Final = _define_table(
     "stages",
-    METADATA,
-    Column("vpd", Text, primary_key=True),
     Column("stage", Text, primary_key=True, comment="accounts, training or completions"),
     Column("state", Text, nullable=False, comment="approved or rolling-back"),
     Column("organisations", ARRAY(Text), comment="whose people are covered; none: everyone"),
@@ -573,37 +503,31 @@ STAGES: Final = Table(
 OPEN_PLAN: Final = "state IN ('requested', 'matched')"
 """SQL condition: a plan has been requested and is not finished."""
 
-PLANS: Final = Table(
+PLANS: Final = _define_table(
     "plans",
-    METADATA,
-    Column("vpd", Text, primary_key=True),
     Column("number", BigInteger, Identity(always=True), primary_key=True),
     Column("state", Text, nullable=False, comment="see shared.contracts.plan.PlanState"),
     Column("requested_at", DateTime(timezone=True), nullable=False),
     Column("finished_at", DateTime(timezone=True)),
-    Column("failures", Integer, nullable=False, server_default="0"),
-    Column("code", Text, nullable=False, server_default="", comment="why the last attempt failed"),
+    _defaulted("failures", Integer, "0"),
+    _defaulted("code", Text, "", comment="why the last attempt failed"),
     Column("approval", JSONB(none_as_null=True), comment="the stage to approve if the plan has not changed"),
-    Column("gaps", JSONB, nullable=False, server_default="{}", comment="what it could not know"),
+    _defaulted("gaps", JSONB, "{}", comment="what it could not know"),
     Index("plans_open", "vpd", postgresql_where=text(OPEN_PLAN)),
 )
 
 ITEM_COLUMNS: Final = ("stage", "kind", "person_id", "organisation_id", "subject", "before", "after")
 
-PLAN_ITEMS: Final = Table(
+PLAN_ITEMS: Final = _define_table(
     "plan_items",
-    METADATA,
-    Column("vpd", Text, primary_key=True),
     Column("plan", BigInteger, primary_key=True),
     Column("position", Integer, primary_key=True),
     *(Column(name, Text, nullable=False) for name in ITEM_COLUMNS),
 )
 """The changes that a plan lists. Only the trust's latest plan keeps them, because they hold personal values."""
 
-PLAN_TOTALS: Final = Table(
+PLAN_TOTALS: Final = _define_table(
     "plan_totals",
-    METADATA,
-    Column("vpd", Text, primary_key=True),
     Column("plan", BigInteger, primary_key=True),
     Column("stage", Text, primary_key=True),
     Column("organisation_id", Text, primary_key=True),

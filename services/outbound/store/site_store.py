@@ -10,16 +10,16 @@ from time import monotonic
 from typing import Any, Final
 
 import msgspec
-from sqlalchemy import Row, text
+from sqlalchemy import Row, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from services.outbound.lms.circuit import Circuit
 from services.outbound.model.keys import make_idnumber
 from services.outbound.store import people_store
 from services.outbound.store.people_store import TRUSTS_WITH_WORK
-from services.outbound.store.schema import OPEN_PLAN, OPEN_RUN, SITE_MEMORY
+from services.outbound.store.schema import OPEN_PLAN, OPEN_RUN, SITE_MEMORY, SITES
 from shared.config import TrustConfig
-from shared.db.bulk import build_bulk_insert
+from shared.db.bulk import build_bulk_insert, execute_bulk, to_json
 from shared.db.conditions import any_of, has_rows
 from shared.lms.driver_state import StateEntries
 from shared.lms.writer_port import Account, Finding, SiteProblem
@@ -95,14 +95,24 @@ async def save_state(connection: AsyncConnection, trust: TrustConfig, state: Lms
         "waits": None if until is None else until - now_monotonic,
         "code": state.circuit.code,
         "failures": state.circuit.failures,
-        "findings": msgspec.json.encode(state.findings).decode(),
-        "problems": msgspec.json.encode(state.problems).decode(),
+        "findings": to_json(state.findings),
+        "problems": to_json(state.problems),
         "tried_with": state.credentials_hash,
         "calls": None if calls is None else calls - now_monotonic,
         "news": state.next_results_poll - now_monotonic,
         "looked_on": state.checked_on,
     }
     await connection.execute(_SAVE, params)
+
+
+async def get_error(connection: AsyncConnection, vpd: str) -> str:
+    """Return the code of the error for which a trust's LMS waits, or an empty string."""
+    return await connection.scalar(select(SITES.c.code).where(SITES.c.vpd == vpd)) or ""
+
+
+async def ensure_site(connection: AsyncConnection, vpd: str) -> None:
+    """Give a site its row before a plan or a run is requested, because the open ones are loaded with its state."""
+    await connection.execute(_ENSURE_SITE, {"vpd": vpd})
 
 
 async def end_backoff(connection: AsyncConnection, vpd: str) -> None:
@@ -113,51 +123,6 @@ async def end_backoff(connection: AsyncConnection, vpd: str) -> None:
 async def reset_all(connection: AsyncConnection) -> None:
     """Clear all leases and backoffs. Use only when no other process is running."""
     await connection.execute(_RESET)
-
-
-_LOAD: Final = text(f"""
-SELECT vpd, kept_by, COALESCE(kept_until > clock_timestamp(), false) AS kept, code, failures, findings, tried_with,
-    CAST(extract(epoch FROM waits_until - clock_timestamp()) AS float8) AS waits,
-    CAST(extract(epoch FROM calls_until - clock_timestamp()) AS float8) AS calls,
-    CAST(COALESCE(extract(epoch FROM news_at - clock_timestamp()), 0) AS float8) AS news, looked_on, problems,
-    COALESCE((SELECT true FROM outbound.reconciliations r WHERE r.vpd = s.vpd AND {OPEN_RUN} LIMIT 1),
-        (SELECT true FROM outbound.plans p WHERE p.vpd = s.vpd AND {OPEN_PLAN} LIMIT 1), false)
-        AS has_open_run
-FROM outbound.sites s WHERE vpd = ANY(CAST(:vpds AS text[]))
-""")
-
-HAS_OPEN_RUN: Final = any_of(has_rows("outbound.reconciliations", OPEN_RUN), has_rows("outbound.plans", OPEN_PLAN))
-
-_ACQUIRE: Final = text(f"""
-WITH acquired AS (
-INSERT INTO outbound.sites AS held (vpd, kept_by, kept_until)
-VALUES (:vpd, :keeper, clock_timestamp() + make_interval(secs => CAST(:seconds AS float8)))
-ON CONFLICT (vpd) DO UPDATE SET kept_by = excluded.kept_by, kept_until = excluded.kept_until, calls_until = NULL
-WHERE held.kept_by = excluded.kept_by OR held.kept_until IS NULL OR held.kept_until <= clock_timestamp()
-RETURNING true)
-SELECT previous.* FROM acquired LEFT JOIN ({_LOAD.text}) previous ON true
-""")
-"""A statement does not see its own changes, so this returns the state from before the lease."""
-
-_RENEW: Final = text("""
-UPDATE outbound.sites SET kept_until = clock_timestamp() + make_interval(secs => CAST(:seconds AS float8))
-WHERE vpd = ANY(CAST(:vpds AS text[])) AND kept_by = :keeper
-""")
-
-_SAVE: Final = text(f"""
-UPDATE outbound.sites SET waits_until = clock_timestamp() + make_interval(secs => CAST(:waits AS float8)),
-    code = :code, failures = :failures, findings = CAST(:findings AS jsonb), tried_with = :tried_with,
-    calls_until = clock_timestamp() + make_interval(secs => CAST(:calls AS float8)),
-    news_at = clock_timestamp() + make_interval(secs => CAST(:news AS float8)), looked_on = :looked_on,
-    problems = CAST(:problems AS jsonb), pending_since = CASE WHEN EXISTS ({TRUSTS_WITH_WORK})
-        OR {has_rows("outbound.reconciliations", f"vpd = :vpd AND {OPEN_RUN}")} THEN COALESCE(pending_since, :now) END
-WHERE vpd = :vpd AND kept_by = :keeper
-""")
-
-_RESET: Final = text(
-    "UPDATE outbound.sites SET kept_by = '', kept_until = NULL, waits_until = NULL, code = '', failures = 0, "
-    "findings = '[]'"
-)
 
 
 class DriverStore:
@@ -201,14 +166,64 @@ class DriverStateStorage:
 
     async def save(self, changed: StateEntries) -> None:
         """Save all changes in one transaction. A value of None deletes its entry."""
-        encoded = {
-            key: msgspec.json.encode(value).decode() for key, value in sorted(changed.items()) if value is not None
-        }
-        entries: dict[str, Any] = {"key": list(encoded), "said": list(encoded.values())}
+        entries = [(key, to_json(value)) for key, value in sorted(changed.items()) if value is not None]
+        deleted = [(key,) for key, value in changed.items() if value is None]
         async with self._engine.begin() as connection:
-            await connection.execute(_UPSERT, self._scope | entries)
-            await connection.execute(_DELETE, self._scope | {"keys": [key for key in changed if key not in encoded]})
+            await execute_bulk(connection, _UPSERT, ("key", "said"), entries, **self._scope)
+            await execute_bulk(connection, _DELETE, ("keys",), deleted, **self._scope)
 
+
+async def list_certifications_in_use(connection: AsyncConnection, vpd: str, among: Sequence[str]) -> list[str]:
+    """Return those of these certifications that ESR's live training leads to."""
+    return list(await connection.scalars(_IN_USE, {"vpd": vpd, "certifications": among}))
+
+
+_LOAD: Final = text(f"""
+SELECT vpd, kept_by, COALESCE(kept_until > clock_timestamp(), false) AS kept, code, failures, findings, tried_with,
+    CAST(extract(epoch FROM waits_until - clock_timestamp()) AS float8) AS waits,
+    CAST(extract(epoch FROM calls_until - clock_timestamp()) AS float8) AS calls,
+    CAST(COALESCE(extract(epoch FROM news_at - clock_timestamp()), 0) AS float8) AS news, looked_on, problems,
+    COALESCE((SELECT true FROM outbound.reconciliations r WHERE r.vpd = s.vpd AND {OPEN_RUN} LIMIT 1),
+        (SELECT true FROM outbound.plans p WHERE p.vpd = s.vpd AND {OPEN_PLAN} LIMIT 1), false)
+        AS has_open_run
+FROM outbound.sites s WHERE vpd = ANY(CAST(:vpds AS text[]))
+""")
+
+HAS_OPEN_RUN: Final = any_of(has_rows("outbound.reconciliations", OPEN_RUN), has_rows("outbound.plans", OPEN_PLAN))
+
+_ACQUIRE: Final = text(f"""
+WITH acquired AS (
+INSERT INTO outbound.sites AS held (vpd, kept_by, kept_until)
+VALUES (:vpd, :keeper, clock_timestamp() + make_interval(secs => CAST(:seconds AS float8)))
+ON CONFLICT (vpd) DO UPDATE SET kept_by = excluded.kept_by, kept_until = excluded.kept_until, calls_until = NULL
+WHERE held.kept_by = excluded.kept_by OR held.kept_until IS NULL OR held.kept_until <= clock_timestamp()
+RETURNING true)
+SELECT previous.* FROM acquired LEFT JOIN ({_LOAD.text}) previous ON true
+""")
+"""A statement does not see its own changes, so this returns the state from before the lease."""
+
+_ENSURE_SITE: Final = text(
+    "INSERT INTO outbound.sites (vpd, calls_until) VALUES (:vpd, clock_timestamp()) ON CONFLICT DO NOTHING"
+)
+_RENEW: Final = text("""
+UPDATE outbound.sites SET kept_until = clock_timestamp() + make_interval(secs => CAST(:seconds AS float8))
+WHERE vpd = ANY(CAST(:vpds AS text[])) AND kept_by = :keeper
+""")
+
+_SAVE: Final = text(f"""
+UPDATE outbound.sites SET waits_until = clock_timestamp() + make_interval(secs => CAST(:waits AS float8)),
+    code = :code, failures = :failures, findings = CAST(:findings AS jsonb), tried_with = :tried_with,
+    calls_until = clock_timestamp() + make_interval(secs => CAST(:calls AS float8)),
+    news_at = clock_timestamp() + make_interval(secs => CAST(:news AS float8)), looked_on = :looked_on,
+    problems = CAST(:problems AS jsonb), pending_since = CASE WHEN EXISTS ({TRUSTS_WITH_WORK})
+        OR {has_rows("outbound.reconciliations", f"vpd = :vpd AND {OPEN_RUN}")} THEN COALESCE(pending_since, :now) END
+WHERE vpd = :vpd AND kept_by = :keeper
+""")
+
+_RESET: Final = text(
+    "UPDATE outbound.sites SET kept_by = '', kept_until = NULL, waits_until = NULL, code = '', failures = 0, "
+    "findings = '[]'"
+)
 
 _CERTIFICATIONS: Final = text("""
 SELECT DISTINCT copy->>'certification' FROM outbound.deliveries,
@@ -224,13 +239,7 @@ _DELETE: Final = text(
     "DELETE FROM outbound.site_memory WHERE vpd = :vpd AND driver = :driver AND key = ANY(CAST(:keys AS text[]))"
 )
 
-
 _IN_USE: Final = text("""
 SELECT DISTINCT content->>'certification' FROM outbound.deliveries
 WHERE vpd = :vpd AND ended = '' AND content->>'certification' = ANY(CAST(:certifications AS text[]))
 """)
-
-
-async def list_certifications_in_use(connection: AsyncConnection, vpd: str, among: Sequence[str]) -> list[str]:
-    """Return those of these certifications that ESR's live training leads to."""
-    return list(await connection.scalars(_IN_USE, {"vpd": vpd, "certifications": among}))

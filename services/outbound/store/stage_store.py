@@ -70,6 +70,48 @@ async def count_to_restore(connection: AsyncConnection, vpd: str, stage: Stage) 
     return int(await connection.scalar(_TO_RESTORE, {"vpd": vpd, "stage": stage}) or 0)
 
 
+async def list_stages_to_roll_back(connection: AsyncConnection, vpd: str) -> list[ReplacedBy]:
+    """Return the stages that are being rolled back in the LMS, training first."""
+    return list(await connection.scalars(_ROLLING_BACK, {"vpd": vpd}))
+
+
+async def finish_rollback(connection: AsyncConnection, vpd: str, stage: ReplacedBy) -> None:
+    """Remove a stage's approval."""
+    await connection.execute(_FINISH_ROLLBACK, {"vpd": vpd, "stage": stage})
+
+
+async def find_gaps(
+    connection: AsyncConnection, vpd: str, now: datetime, *, can_link: bool, can_withdraw: bool
+) -> PlanGaps:
+    """Count the people about whom the bridge does not know everything yet."""
+    counts = (await connection.execute(_GAPS, {"vpd": vpd, "now": now})).one()._asdict()
+    linked = counts.pop("linked")
+    return PlanGaps(**counts, unreadable_history=0 if can_link else linked, can_withdraw_training=can_withdraw)
+
+
+async def list_only_linked(connection: AsyncConnection, vpd: str) -> list[str]:
+    """Return the people who are linked to an account that the bridge has not written to."""
+    return list(await connection.scalars(_LINKED, {"vpd": vpd}))
+
+
+async def list_doubtful_dates(
+    connection: AsyncConnection, vpd: str, today: date
+) -> list[tuple[str, str, ObservedTraining]]:
+    """Return the observed completions whose dates may be impossible, each with its person and organisation."""
+    params = {"vpd": vpd, "first": FIRST_PLAUSIBLE_DAY.isoformat(), "today": today.isoformat()}
+    return [
+        (*row[:2], msgspec.convert(row.record, ObservedTraining))
+        for row in await connection.execute(_DOUBTFUL_DATES, params)
+    ]
+
+
+async def list_matched_people(
+    connection: AsyncConnection, vpd: str, after: str, limit: int
+) -> Sequence[Row[str, str, str]]:
+    """Return the ID, organisation and name of the next people with a question, or a link that is not written to."""
+    return (await connection.execute(_PEOPLE, {"vpd": vpd, "after": after, "rows": limit})).all()
+
+
 _IS_KNOWN: Final = text("""
 SELECT EXISTS (SELECT FROM outbound.hierarchy WHERE (vpd, kind, key) = (:vpd, 'organisation', :organisation))
     OR EXISTS (SELECT FROM outbound.accounts WHERE vpd = :vpd AND person->>'organisation_id' = :organisation)
@@ -105,17 +147,6 @@ FROM outbound.completions c WHERE c.vpd = :vpd AND {MAY_BE_SENT}
 """),
 }
 
-
-async def list_stages_to_roll_back(connection: AsyncConnection, vpd: str) -> list[ReplacedBy]:
-    """Return the stages that are being rolled back in the LMS, training first."""
-    return list(await connection.scalars(_ROLLING_BACK, {"vpd": vpd}))
-
-
-async def finish_rollback(connection: AsyncConnection, vpd: str, stage: ReplacedBy) -> None:
-    """Remove a stage's approval."""
-    await connection.execute(_FINISH_ROLLBACK, {"vpd": vpd, "stage": stage})
-
-
 _ROLLING_BACK: Final = text(
     "SELECT stage FROM outbound.stages WHERE vpd = :vpd AND state = 'rolling-back' "
     "AND stage IN ('accounts', 'training') ORDER BY stage DESC"
@@ -125,38 +156,11 @@ _FINISH_ROLLBACK: Final = text(
     "DELETE FROM outbound.stages WHERE vpd = :vpd AND stage = :stage AND state = 'rolling-back'"
 )
 
-
-async def find_gaps(
-    connection: AsyncConnection, vpd: str, now: datetime, *, can_link: bool, can_withdraw: bool
-) -> PlanGaps:
-    """Count the people about whom the bridge does not know everything yet."""
-    counts = (await connection.execute(_GAPS, {"vpd": vpd, "now": now})).one()._asdict()
-    linked = counts.pop("linked")
-    return PlanGaps(**counts, unreadable_history=0 if can_link else linked, can_withdraw_training=can_withdraw)
-
-
-async def list_only_linked(connection: AsyncConnection, vpd: str) -> list[str]:
-    """Return the people who are linked to an account that the bridge has not written to."""
-    return list(await connection.scalars(_LINKED, {"vpd": vpd}))
-
-
-async def list_doubtful_dates(
-    connection: AsyncConnection, vpd: str, today: date
-) -> list[tuple[str, str, ObservedTraining]]:
-    """Return the observed completions whose dates may be impossible, each with its person and organisation."""
-    params = {"vpd": vpd, "first": FIRST_PLAUSIBLE_DAY.isoformat(), "today": today.isoformat()}
-    return [
-        (*row[:2], msgspec.convert(row.record, ObservedTraining))
-        for row in await connection.execute(_DOUBTFUL_DATES, params)
-    ]
-
-
 _IS_ONLY_LINKED: Final = "a.matched = 'linked' AND a.seen IS NULL"
 
 _LINKED: Final = text(
     f"SELECT a.person_id FROM outbound.accounts a WHERE a.vpd = :vpd AND {_IS_ONLY_LINKED} ORDER BY 1"
 )
-
 
 _DOUBTFUL_DATES: Final = text("""
 SELECT o.person_id, COALESCE(a.person->>'organisation_id', '') AS organisation_id, record
@@ -183,7 +187,6 @@ FROM outbound.accounts a WHERE a.vpd = :vpd
 """)
 """``linked`` counts the accounts that a site without links cannot find by their key yet."""
 
-
 _PEOPLE: Final = text("""
 SELECT a.person_id, COALESCE(a.person->>'organisation_id', '') AS organisation_id,
     concat_ws(' ', a.person->>'first_name', a.person->>'last_name') AS name
@@ -192,10 +195,3 @@ WHERE m.vpd = :vpd AND m.person_id > :after AND (m.state = 'asked' OR m.state = 
     AND a.handover IS NULL
 ORDER BY m.person_id LIMIT :rows
 """)
-
-
-async def list_matched_people(
-    connection: AsyncConnection, vpd: str, after: str, limit: int
-) -> Sequence[Row[str, str, str]]:
-    """Return the ID, organisation and name of the next people with a question, or a link that is not written to."""
-    return (await connection.execute(_PEOPLE, {"vpd": vpd, "after": after, "rows": limit})).all()

@@ -72,6 +72,33 @@ def _build_params(trusts: Sequence[TrustConfig], today: date, last: date) -> dic
     }
 
 
+def forecast_limits(
+    trust: TrustConfig, days: Iterable[SuspensionDay], active: int
+) -> Iterator[tuple[SuspensionDay, int, int]]:
+    """Yield each day with its active accounts and its limit, assuming that the earlier suspensions go ahead."""
+    for day in days:
+        yield day, active, compute_suspension_limit(trust.accounts, active)
+        active -= day.suspensions
+
+
+async def find_days_to_be_held(
+    connection: AsyncConnection, trusts: Sequence[TrustConfig], today: date
+) -> list[SuspensionDay]:
+    """Return the next days whose unapproved suspensions are over the limit."""
+    by_vpd, held = {trust.vpd: trust for trust in trusts}, []
+    counts = await count_upcoming(connection, trusts, today, today + timedelta(days=NOTICE_DAYS))
+    for vpd, group in groupby(counts, key=lambda day: day.vpd):
+        days, policy = list(group), by_vpd[vpd].accounts
+        most = max(day.unapproved for day in days)
+        if most > policy.max_suspensions_always:
+            # This runs at every poll, so accounts are counted only until there are enough to allow the busiest day.
+            enough = ceil((most + 1) * 100 / policy.max_suspensions_percent) if policy.max_suspensions_percent else 0
+            limit = enough + sum(day.suspensions for day in days)
+            active = await count_active(connection, vpd, limit=limit)
+            held += [day for day, _, allowed in forecast_limits(by_vpd[vpd], days, active) if day.unapproved > allowed]
+    return held
+
+
 _LAST_DAY: Final = "COALESCE(a.person->'leaving'->>'last_day', a.person->>'termination_date', '')"
 _FINGERPRINT: Final = f"""CASE WHEN a.person->>'same_as' <> '' THEN 'merged'
     WHEN a.person->>'state' NOT IN ('employee', 'non_staff', 'leaver') THEN a.person->>'state'
@@ -116,30 +143,3 @@ SELECT count(*) FROM (SELECT FROM outbound.accounts
 
 NOTICE_DAYS: Final = 14
 """Operators are notified this long before a day whose suspensions would be held."""
-
-
-def forecast_limits(
-    trust: TrustConfig, days: Iterable[SuspensionDay], active: int
-) -> Iterator[tuple[SuspensionDay, int, int]]:
-    """Yield each day with its active accounts and its limit, assuming that the earlier suspensions go ahead."""
-    for day in days:
-        yield day, active, compute_suspension_limit(trust.accounts, active)
-        active -= day.suspensions
-
-
-async def find_days_to_be_held(
-    connection: AsyncConnection, trusts: Sequence[TrustConfig], today: date
-) -> list[SuspensionDay]:
-    """Return the next days whose unapproved suspensions are over the limit."""
-    by_vpd, held = {trust.vpd: trust for trust in trusts}, []
-    counts = await count_upcoming(connection, trusts, today, today + timedelta(days=NOTICE_DAYS))
-    for vpd, group in groupby(counts, key=lambda day: day.vpd):
-        days, policy = list(group), by_vpd[vpd].accounts
-        most = max(day.unapproved for day in days)
-        if most > policy.max_suspensions_always:
-            # This runs at every poll, so accounts are counted only until there are enough to allow the busiest day.
-            enough = ceil((most + 1) * 100 / policy.max_suspensions_percent) if policy.max_suspensions_percent else 0
-            limit = enough + sum(day.suspensions for day in days)
-            active = await count_active(connection, vpd, limit=limit)
-            held += [day for day, _, allowed in forecast_limits(by_vpd[vpd], days, active) if day.unapproved > allowed]
-    return held

@@ -13,6 +13,7 @@ from services.outbound.store.completion_store import IS_SENDABLE
 from services.outbound.store.conditions import FILE_BARRIER, NEEDS_APPROVAL
 from services.outbound.store.schema import WITHDRAWAL_HELD
 from shared.config import TrustConfig
+from shared.db.bulk import execute_bulk
 
 WithdrawalMark = Literal["approved", "held", "rejected"]
 
@@ -39,14 +40,10 @@ async def mark_withdrawals(
     connection: AsyncConnection, vpd: str, kind: HoldKind, mark: WithdrawalMark, changes: Sequence[HeldChange]
 ) -> Sequence[Row[str, str, int, Any]]:
     """Mark those of these withdrawals that no event has changed since, and return their rows."""
-    params = {
-        "vpd": vpd,
-        "person_id": [change.person_id for change in changes],
-        "key": [change.own_key for change in changes],
-        "revision": [int(change.fingerprint) for change in changes],
-    }
     table = "deliveries" if kind is HoldKind.LMS_WITHDRAWALS else "completions"
-    return (await connection.execute(text(_MARK.format(table=table, change=_MARKS[table, mark])), params)).all()
+    statement = text(_MARK.format(table=table, change=_MARKS[table, mark]))
+    rows = [(change.person_id, change.own_key, int(change.fingerprint)) for change in changes]
+    return await execute_bulk(connection, statement, ("person_id", "key", "revision"), rows, vpd=vpd)
 
 
 def _to_change(person_id: str, key: str, revision: int, name: str, day: str, state: HoldState) -> HeldChange:

@@ -11,8 +11,8 @@ from typing import Final
 
 from services.outbound.holds.trust_holds import TrustHolds
 from services.outbound.model.holds import HoldKind
-from services.outbound.store import completion_store, counter_store, history_store
-from services.outbound.store.history_store import WITHHELD_CODE
+from services.outbound.store import completion_store, counter_store
+from services.outbound.store.completion_store import WITHHELD_CODE
 from services.outbound.store.locks import WRITE_LOCK, trust_lock
 from services.outbound.to_esr.delivery import CompletionFileDelivery
 from services.outbound.to_esr.file_builder import COMPLETION_FILE_KIND, CompletionFileBuilder
@@ -124,8 +124,8 @@ class CompletionFileService:
             if not await check_condition(connection, condition, self._clock.now()):
                 return False
         async with self._work.engine.begin() as connection:
-            await history_store.fix_go_live_day(connection, trust, today)
-            await history_store.requeue_no_longer_outdated(connection, trust, today)
+            await completion_store.fix_go_live_day(connection, trust, today)
+            await completion_store.requeue_no_longer_outdated(connection, trust, today)
         await TrustHolds(self._work, trust).admit(HoldKind.ESR_WITHDRAWALS)
         return True
 
