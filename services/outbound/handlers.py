@@ -1,7 +1,7 @@
 """Folds events into desired state. Events carry state and a revision, so the highest revision wins."""
 
 from collections import Counter
-from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Final, TypeVar
 
 from services.outbound.model.copies import DeliveryEvent
@@ -16,6 +16,7 @@ from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.message import Message
 
 QUEUE: Final = "outbound.events"
+BARRIER_JOB: Final = "gates"
 
 EventT = TypeVar("EventT", bound=events.Event)
 
@@ -40,56 +41,42 @@ class OutboundHandlers:
         """``policies`` holds each trust's account policy, by VPD."""
         self._work = work
         self._policies = policies
-        self.barrier_opener = BarrierOpener(work, policies)
+        self.barrier = BarrierStore(SCHEMA, SEQUENCED_SERVICES)
 
     async def on_events(self, messages: Sequence[Message]) -> None:
         """Apply a batch of events to the desired state."""
         received = [events.decode(message.type, message.body) for message in messages if message.type in events.TYPES]
-        completed = _of_type(received, events.FileCompleted)
+        completed, people = _of_type(received, events.FileCompleted), _of_type(received, events.PersonEvent)
+        achievements = [event for event in received if isinstance(event, DeliveryEvent)]
         for write, kinds in _SEPARATE_WRITERS:
             if matching := _of_type(received, *kinds):
                 async with self._work.engine.begin() as connection:
                     await write(connection, matching)
         async with self._work.engine.begin() as connection:
-            await desired_store.upsert_people(connection, _of_type(received, events.PersonEvent), self._policies)
-            await desired_store.regroup_people(connection, _of_type(received, events.PersonEvent), self._policies)
+            await desired_store.upsert_people(connection, people, self._policies)
+            await desired_store.regroup_people(connection, people, self._policies)
             await desired_store.upsert_hierarchies(connection, _of_type(received, events.HierarchyChanged))
-            await delivery_store.upsert_achievements(
-                connection, [event for event in received if isinstance(event, DeliveryEvent)]
-            )
+            await delivery_store.upsert_achievements(connection, achievements)
             # In the same transaction, because a new history releases deliveries that these events may cancel.
             await desired_store.upsert_training_history(connection, _of_type(received, events.TrainingHistoryChanged))
-            await confirmation_store.requeue_for_people(connection, _of_type(received, events.PersonEvent))
-            await self.barrier_opener.barrier.record_received(connection, messages, completed)
+            await confirmation_store.requeue_for_people(connection, people)
+            await self.barrier.record_received(connection, messages, completed)
         if completed:
-            await self.barrier_opener.open()
+            await self.open_barriers()
+
+    async def open_barriers(self) -> int:
+        """Open the barrier of each file whose last event any replica has received, and return their number."""
+        async with self._work.engine.begin() as connection:
+            opened, closed = await self.barrier.open_ready(connection, self._work.metrics)
+        waiting = Counter(file.vpd for file in closed)
+        for vpd in self._policies:
+            self._work.metrics.gates_waiting.labels(vpd).set(waiting[vpd])
+        return len(opened)
 
     async def dead_letter_event(self, message: Message, queue: str, error: Exception) -> None:
         """Dead-letter an event that can never be handled, so that no barrier waits for it."""
-        await self.barrier_opener.barrier.dead_letter(self._work, message, queue, error)
+        await self.barrier.dead_letter(self._work, message, queue, error)
 
 
 def _of_type(received: Sequence[events.Event], *kinds: type[EventT]) -> list[EventT]:
     return [event for event in received if isinstance(event, kinds)]
-
-
-BARRIER_JOB: Final = "gates"
-
-
-class BarrierOpener:
-    """Opens a file's barrier when any replica has received the last of its events."""
-
-    def __init__(self, work: UnitOfWorkFactory, vpds: Iterable[str]) -> None:
-        """Create the barrier. Waiting files are counted for the trusts in ``vpds``."""
-        self.barrier = BarrierStore(SCHEMA, SEQUENCED_SERVICES)
-        self._work = work
-        self._vpds = tuple(vpds)
-
-    async def open(self) -> int:
-        """Open the barriers that are ready, and return their number."""
-        async with self._work.engine.begin() as connection:
-            opened, closed = await self.barrier.open_ready(connection, self._work.metrics)
-        waiting = Counter(file.vpd for file in closed)
-        for vpd in self._vpds:
-            self._work.metrics.gates_waiting.labels(vpd).set(waiting[vpd])
-        return len(opened)

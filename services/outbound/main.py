@@ -5,11 +5,10 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
-from services.outbound import handlers, scheduled_tasks
+from services.outbound import scheduled_tasks
 from services.outbound.delivery.deliverer import JOB, FileDeliverer
-from services.outbound.handlers import BARRIER_JOB, OutboundHandlers
-from services.outbound.lms.directory import make_directory
-from services.outbound.lms.drivers import DriverFactory, create_drivers
+from services.outbound.handlers import BARRIER_JOB, QUEUE, OutboundHandlers
+from services.outbound.lms.drivers import DriverFactory, create_drivers, make_directory
 from services.outbound.model.mergers import find_partners
 from services.outbound.modes.all_trusts import JOB as SYNC_JOB
 from services.outbound.modes.all_trusts import SyncScheduler
@@ -40,84 +39,72 @@ NAME = "outbound"
 
 def build(context: Context, site: DriverFactory = create_drivers) -> Component:
     """Build the service. ``site`` lets the embedded mode reach an LMS without a socket."""
-    trusts = context.config.trusts
+    work, reader, config, trusts = context.work, context.reader, context.config, context.config.trusts
 
     def build_trust_sync(trust: TrustConfig) -> TrustSync:
-        records = DriverStore(context.work.engine, trust.vpd)
+        records = DriverStore(work.engine, trust.vpd)
         create_drivers = partial(site, trust, context.files, context.clock, records)
-        partners = find_partners(context.config, trust.vpd)
-        return TrustSync(context.work, trust, create_drivers, partial(make_directory, trust), partners)
+        partners = find_partners(config, trust.vpd)
+        return TrustSync(work, trust, create_drivers, partial(make_directory, trust), partners)
 
-    outbound = OutboundHandlers(context.work, {trust.vpd: trust.accounts for trust in context.config.known})
+    outbound = OutboundHandlers(work, {trust.vpd: trust.accounts for trust in config.known})
     syncs = SyncScheduler(
-        context.work,
-        [*map(build_trust_sync, trusts)],
-        claim_seconds=context.claim_seconds,
-        checks_on_demand=context.embedded,
+        work, [*map(build_trust_sync, trusts)], claim_seconds=context.claim_seconds, checks_on_demand=context.embedded
     )
     profiles = load_profiles(trusts)
-    completions = CompletionFileService(context.work, trusts, profiles, context.files, context.clock)
-    deliverer = FileDeliverer(context.work, context.config, context.files)
+    completions = CompletionFileService(work, trusts, profiles, context.files, context.clock)
+    deliverer = FileDeliverer(work, config, context.files)
     tasks = [
         scheduled_tasks.build_completion_task(completions, profiles),
-        scheduled_tasks.build_reconciliation_task(context.work, trusts),
-        scheduled_tasks.build_purge_task(context.work, trusts, context.files),
+        scheduled_tasks.build_reconciliation_task(work, trusts),
+        scheduled_tasks.build_purge_task(work, trusts, context.files),
     ]
-    scheduler = Scheduler(context.work, trusts, tasks, METADATA)
+    scheduler = Scheduler(work, trusts, tasks, METADATA)
 
     def build_router() -> APIRouter:
         from services.outbound.api.accounts import make_people_router
         from services.outbound.api.completions import make_router
         from services.outbound.api.counted_holds import make_counted_router
         from services.outbound.api.holds import make_holds_router
+        from services.outbound.api.matches import make_match_router
         from services.outbound.api.mergers import make_merger_router
         from services.outbound.api.plans import make_plan_router
         from services.outbound.api.reconciliation import make_reconciliation_router
-        from services.outbound.api.routing import make_trust_lookup
         from services.outbound.connection_checks import check_connections
         from shared.platform.connection_checks import make_connections_router
         from shared.platform.erasure.api import add_erasure_route
-        from shared.platform.service.routing import join_routers
+        from shared.platform.service.routing import join_routers, require_trust
         from shared.platform.subject_access_api import add_export_route
 
         check = partial(check_connections, site, context.files, context.clock)
-        get_trust = make_trust_lookup(context.config)
+        get_trust = partial(require_trust, config)
         router = join_routers(
-            make_holds_router(context.work, get_trust),
-            make_counted_router(context.work, context.reader, get_trust),
-            make_router(context.reader, context.config, completions, context.work),
-            make_people_router(context.work, context.reader, context.config, get_trust),
-            make_reconciliation_router(context.work, context.reader, get_trust, syncs),
-            make_plan_router(context.work, context.reader, get_trust),
-            make_connections_router(context.config, check),
-            make_merger_router(context.work, context.reader, context.config),
+            make_holds_router(work, get_trust),
+            make_counted_router(work, reader, get_trust),
+            make_router(reader, config, completions, work),
+            make_match_router(work, reader, config),
+            make_people_router(work, reader, config),
+            make_reconciliation_router(work, reader, get_trust, syncs),
+            make_plan_router(work, reader, get_trust),
+            make_connections_router(config, check),
+            make_merger_router(work, reader, config),
         )
-        add_erasure_route(router, context.reader, PERSONAL_DATA, report_store.inspect_erasure)
-        return add_export_route(router, NAME, context.reader, PERSONAL_DATA)
+        add_erasure_route(router, reader, PERSONAL_DATA, report_store.inspect_erasure)
+        return add_export_route(router, NAME, reader, PERSONAL_DATA)
 
     async def write_now() -> int:
         written = sum([await completions.write(trust.vpd) for trust in trusts])
         return written + await completions.deliver()
 
-    eraser = Eraser(context.work, PERSONAL_DATA, erase_people)
-    screen = MessageScreen(context.work, eraser)
-    republisher = StateRepublisher(context.work, context.broker, context.config.trusts, PUBLISHERS, METADATA)
+    eraser = Eraser(work, PERSONAL_DATA, erase_people)
+    on_events = MessageScreen(work, eraser).for_events(outbound.on_events)
+    republisher = StateRepublisher(work, context.broker, trusts, PUBLISHERS, METADATA)
     return Component(
         name=NAME,
-        work=context.work,
-        consumers=(
-            Consumer(
-                context.broker,
-                handlers.QUEUE,
-                screen.for_events(outbound.on_events),
-                outbound.dead_letter_event,
-                lanes=context.lanes,
-            ),
-        ),
+        work=work,
+        consumers=(Consumer(context.broker, QUEUE, on_events, outbound.dead_letter_event, lanes=context.lanes),),
         jobs=(
-            BackgroundTask(
-                BARRIER_JOB, outbound.barrier_opener.open, prompt=True, when=outbound.barrier_opener.barrier.has_closed
-            ),
+            BackgroundTask(BARRIER_JOB, outbound.open_barriers, prompt=True, when=outbound.barrier.has_closed),
             BackgroundTask(SYNC_JOB, syncs.run, lambda: syncs.waiting, prompt=True, when=syncs.get_condition),
             BackgroundTask(
                 "completion-files",

@@ -9,7 +9,7 @@ from esrbridge.once import log_file
 from sandbox.moodle import http as moodle_http
 from sandbox.moodle.schema import TOKEN
 from sandbox.products import KNOWN_USER_IDNUMBER, create_moodle_site
-from services.outbound.api.match_views import list_open_matches
+from services.outbound.api.matches import list_open_matches
 from services.outbound.lms.ldap_directory import LdapDirectory
 from services.outbound.rules import account_values
 from services.outbound.store import report_store, run_store

@@ -6,7 +6,7 @@ from dataclasses import asdict
 from datetime import date, datetime, timedelta
 from typing import Any, Final
 
-from fastapi import APIRouter, HTTPException
+from fastapi import APIRouter
 from sqlalchemy import select
 from sqlalchemy.ext.asyncio import AsyncConnection
 
@@ -21,7 +21,7 @@ from shared.contracts import ingest as contract
 from shared.db.conditions import one_of
 from shared.esr.specification.layout import SEQUENCE_SPAN
 from shared.platform.service.component import Context
-from shared.platform.service.routing import Vpd, handle
+from shared.platform.service.routing import Vpd, handle, require_trust
 
 _IN_PROGRESS: Final = frozenset({"received", "checked", "ready", "splitting", "split"})
 
@@ -39,9 +39,7 @@ def make_feed_days_router(context: Context) -> APIRouter:
     @handle(router, contract.LIST_FEED_DAYS)
     async def list_for_trust(vpd: Vpd, query: contract.FeedDayQuery) -> list[dict[str, Any]]:
         """List, for each day, whether ESR's file was applied that night, and the issues by kind."""
-        trust = context.config.trust(vpd)
-        if trust is None:
-            raise HTTPException(404, "trust not found on this bridge")
+        trust = require_trust(context.config, vpd)
         async with context.reader.trust(vpd) as connection:
             return await list_feed_days(connection, [trust], query.days, context.clock.now())
 

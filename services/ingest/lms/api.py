@@ -28,7 +28,7 @@ from shared.db.ledger import OutcomeLedger
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.lms.files import FIELDS, MANDATORY, WITHDRAWN, native_profile, non_staff_profile, read_completions
 from shared.platform.service.component import Context
-from shared.platform.service.routing import Vpd, handle
+from shared.platform.service.routing import Vpd, handle, require_trust
 
 MAX_BODY_BYTES: Final = 10 * 1024 * 1024
 """The size limit of a request body."""
@@ -82,9 +82,7 @@ def _add_batch_route(
     @handle(router, contract.SEND_COMPLETIONS, raw_body=True, openapi_extra=_BODY, responses=BATCH_ERRORS)
     async def accept_completions(vpd: Vpd, request: Request, response: Response) -> Json | Response:
         """Accept a batch of completions atomically. Resending a batch is safe and returns the same receipt."""
-        trust = config.trust(vpd)
-        if trust is None:
-            raise HTTPException(404, "trust not found on this bridge")
+        trust = require_trust(config, vpd)
         try:
             batch = read_batch(vpd, await read_body(request), work.clock.today(), list_neighbours(config, trust))
         except BatchTooLargeError:

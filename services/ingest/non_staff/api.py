@@ -12,7 +12,7 @@ from services.ingest.non_staff.batch import COLUMNS, read_people
 from shared.common.json_types import Json
 from shared.contracts import ingest as contract
 from shared.platform.service.component import Context
-from shared.platform.service.routing import Vpd, handle
+from shared.platform.service.routing import Vpd, handle, require_trust
 
 _PEOPLE: Final = {
     "type": "array",
@@ -42,8 +42,7 @@ def add_non_staff_route(router: APIRouter, context: Context, archive_path: Archi
     @handle(router, contract.SEND_NON_STAFF, raw_body=True, openapi_extra=_BODY, responses=BATCH_ERRORS)
     async def accept_non_staff(vpd: Vpd, request: Request, response: Response) -> Json | Response:
         """Accept a batch of people atomically. Resending a batch is safe and returns the same receipt."""
-        if context.config.trust(vpd) is None:
-            raise HTTPException(404, "trust not found on this bridge")
+        require_trust(context.config, vpd)
         try:
             batch = read_people(await read_body(request))
         except BatchTooLargeError:

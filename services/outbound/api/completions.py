@@ -1,6 +1,6 @@
 """HTTP API of the ``outbound`` service, covering its summary, completion files and completion decisions."""
 
-from fastapi import APIRouter, HTTPException
+from fastapi import APIRouter
 
 from services.outbound.store import case_store, report_store
 from services.outbound.store.case_store import CompletionCommands
@@ -10,7 +10,7 @@ from shared.config import BridgeConfig
 from shared.contracts import outbound as contract
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
-from shared.platform.service.routing import Vpd, handle
+from shared.platform.service.routing import Vpd, handle, require_trust
 
 
 def make_router(
@@ -28,8 +28,7 @@ def make_router(
     @handle(router, contract.WRITE_COMPLETION_FILE, refusal_code=False)
     async def write_completion_file(vpd: Vpd, body: contract.FileOrder | None = None) -> Json:
         """Write and deliver a completion file now, or rerun a given day's cut-off. Empty files are skipped."""
-        if config.trust(vpd) is None:
-            raise HTTPException(404, "trust not found on this bridge")
+        require_trust(config, vpd)
         day = int(body.day.strftime("%Y%m%d")) if body and body.day else 0
         written = await (completions.rerun_cut_off(vpd, day) if day else completions.write(vpd))
         await completions.deliver()
@@ -53,6 +52,6 @@ def make_router(
     @handle(router, contract.DECIDE_COMPLETION, refusal_code=False)
     async def decide_completion(vpd: Vpd, body: contract.CompletionDecision) -> Json:
         """Resend, withdraw or abandon a completion in the next file. Returns 409 if its state does not allow it."""
-        return await case_store.apply_decision(CompletionCommands(work, body.who), vpd, body)
+        return await CompletionCommands(work, body.who).apply(vpd, body)
 
     return router

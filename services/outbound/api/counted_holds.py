@@ -5,7 +5,6 @@ from typing import Final
 
 from fastapi import APIRouter
 
-from services.outbound.api.routing import TrustLookup
 from services.outbound.holds.trust_holds import TrustHolds
 from services.outbound.model.holds import WAITING_STATES, HeldChange, Hold, HoldKind, Verdict
 from services.outbound.rules.admission import compute_suspension_limit
@@ -23,7 +22,7 @@ from shared.contracts import accounts, reconciliation, suspensions, withdrawals
 from shared.contracts.base import Reason
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
-from shared.platform.service.routing import Vpd, handle
+from shared.platform.service.routing import TrustLookup, Vpd, handle
 
 _WITHDRAWAL_KINDS: Final = {"esr": HoldKind.ESR_WITHDRAWALS, "lms": HoldKind.LMS_WITHDRAWALS}
 

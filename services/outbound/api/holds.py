@@ -5,7 +5,6 @@ from typing import Final
 from fastapi import APIRouter
 
 from services.outbound.api.plans import count_changes, describe_plan, list_masked_items
-from services.outbound.api.routing import TrustLookup
 from services.outbound.decisions.stages import PLAN_SUBJECT, request_approval
 from services.outbound.holds.trust_holds import TrustHolds
 from services.outbound.model.drift import DifferenceCode
@@ -19,7 +18,7 @@ from shared.contracts import approvals as contract
 from shared.contracts.plan import MASK, STAGE_LABELS, PlanItemQuery, StageApproval
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError
-from shared.platform.service.routing import Vpd, handle
+from shared.platform.service.routing import TrustLookup, Vpd, handle
 
 _STAGE_PREFIX: Final = f"{HoldKind.GO_LIVE}-"
 

@@ -8,7 +8,6 @@ from typing import Final
 from fastapi import APIRouter, HTTPException
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.api.routing import TrustLookup
 from services.outbound.decisions.stages import request_approval, require_plan_mode, start_rollback
 from services.outbound.model.plans import ADVISORY_KINDS, PlanGaps, Scope, Stage, StoredPlan, StoredStage
 from services.outbound.store import plan_store, report_store, site_store, stage_store
@@ -21,25 +20,14 @@ from shared.contracts.plan import CANNOT_WITHDRAW_NOTE, KIND_LABELS, MASK, STAGE
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError
-from shared.platform.service.routing import Vpd, handle
+from shared.platform.service.routing import TrustLookup, Vpd, handle
+
+_IMPERSONAL_ACCOUNT_KINDS: Final = ("hierarchy", "suspension", "reactivation")
 
 
 def make_plan_router(work: UnitOfWorkFactory, reader: TrustReader, get_trust: TrustLookup) -> APIRouter:
     """Return the routes."""
     router = APIRouter(tags=["plan"])
-    _add_plans(router, work, reader, get_trust)
-    _add_stages(router, work, reader, get_trust)
-    return router
-
-
-def _add_plans(router: APIRouter, work: UnitOfWorkFactory, reader: TrustReader, get_trust: TrustLookup) -> None:
-    async def describe(vpd: str, number: int, organisation: str = "") -> Json:
-        async with reader.trust(vpd) as connection:
-            plan = await plan_store.get(connection, vpd, number)
-            if plan is None:
-                raise HTTPException(404, "plan not found in this trust")
-            scope = await stage_store.resolve_scope(connection, vpd, organisation)
-            return await describe_plan(connection, vpd, plan, scope)
 
     @handle(router, contract.REQUEST_PLAN, refusal_code=False)
     async def request_plan(vpd: Vpd, body: StrictReason) -> Json:
@@ -47,32 +35,29 @@ def _add_plans(router: APIRouter, work: UnitOfWorkFactory, reader: TrustReader, 
         require_plan_mode(get_trust(vpd))
         async with work.engine.begin() as connection:
             number = await plan_store.request(connection, vpd, work.clock.now())
-        return await describe(vpd, number)
+        return await get_plan(vpd, number, contract.PlanQuery())
 
     @handle(router, contract.GET_PLAN, refusal_code=False)
     async def get_plan(vpd: Vpd, number: contract.PlanNumber, query: contract.PlanQuery) -> Json:
         """Show the state and the counts of a plan."""
-        return await describe(vpd, number, query.organisation)
+        async with reader.trust(vpd) as connection:
+            plan = await _get_plan(connection, vpd, number)
+            scope = await stage_store.resolve_scope(connection, vpd, query.organisation)
+            return await describe_plan(connection, vpd, plan, scope)
 
     @handle(router, contract.LIST_PLAN_ITEMS, refusal_code=False)
     async def list_plan_items(vpd: Vpd, number: contract.PlanNumber, query: contract.PlanItemQuery) -> list[Json]:
         """List what the latest plan would do. To get the next page, set ``after`` to the last ``position``."""
         async with reader.trust(vpd) as connection:
-            if await plan_store.get(connection, vpd, number) is None:
-                raise HTTPException(404, "plan not found in this trust")
+            await _get_plan(connection, vpd, number)
             return await list_masked_items(connection, vpd, number, query)
-
-
-def _add_stages(router: APIRouter, work: UnitOfWorkFactory, reader: TrustReader, get_trust: TrustLookup) -> None:
-    async def describe(vpd: str, organisation: str = "") -> Json:
-        trust = get_trust(vpd)
-        async with reader.trust(vpd) as connection:
-            return await describe_status(connection, trust, work.clock.today(), organisation)
 
     @handle(router, contract.GET_PLAN_STATUS, refusal_code=False)
     async def get_plan_status(vpd: Vpd, query: contract.PlanQuery) -> Json:
         """Show the latest plan, and the approval and progress of each stage."""
-        return await describe(vpd, query.organisation)
+        trust = get_trust(vpd)
+        async with reader.trust(vpd) as connection:
+            return await _describe_status(connection, trust, work.clock.today(), query.organisation)
 
     @handle(router, contract.APPROVE_STAGE, refusal_code=False)
     async def approve_stage(vpd: Vpd, body: contract.StageApproval) -> Json:
@@ -83,13 +68,18 @@ def _add_stages(router: APIRouter, work: UnitOfWorkFactory, reader: TrustReader,
     async def roll_back_stage(vpd: Vpd, body: contract.StageRollback) -> Json:
         """Start to reverse what was written under a stage. Poll the status until the stage is not approved."""
         await start_rollback(work, get_trust(vpd), body)
-        return await describe(vpd)
+        return await get_plan_status(vpd, contract.PlanQuery())
+
+    return router
 
 
-_IMPERSONAL_ACCOUNT_KINDS: Final = ("hierarchy", "suspension", "reactivation")
+async def _get_plan(connection: AsyncConnection, vpd: str, number: int) -> StoredPlan:
+    if (plan := await plan_store.get(connection, vpd, number)) is None:
+        raise HTTPException(404, "plan not found in this trust")
+    return plan
 
 
-async def describe_status(connection: AsyncConnection, trust: TrustConfig, day: date, organisation: str = "") -> Json:
+async def _describe_status(connection: AsyncConnection, trust: TrustConfig, day: date, organisation: str) -> Json:
     """Return the latest plan and the state of each stage. Raises DecisionError for an unknown organisation."""
     vpd = trust.vpd
     scope = await stage_store.resolve_scope(connection, vpd, organisation)

@@ -3,7 +3,6 @@
 from fastapi import APIRouter, HTTPException
 
 from services.outbound.api.holds import describe_change
-from services.outbound.api.routing import TrustLookup
 from services.outbound.holds.trust_holds import TrustHolds
 from services.outbound.model.drift import Difference
 from services.outbound.model.holds import HoldKind
@@ -17,7 +16,7 @@ from shared.contracts import reconciliation as contract
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError
-from shared.platform.service.routing import Vpd, handle
+from shared.platform.service.routing import TrustLookup, Vpd, handle
 
 
 def make_reconciliation_router(
@@ -105,15 +104,11 @@ def _add_decisions(router: APIRouter, work: UnitOfWorkFactory, reader: TrustRead
     async def undo_repairs(vpd: Vpd, body: contract.RepairUndo) -> Json:
         """Put overwritten values back, and accept the differences. Returns 409 unless there are ``expected``."""
         get_trust(vpd)
-        now, query = (
-            work.clock.now(),
-            contract.OverwriteQuery.model_construct(only=body.only, day=body.day, limit=2**31 - 1),
-        )
+        query = contract.OverwriteQuery.model_construct(only=body.only, day=body.day, limit=2**31 - 1)
+        now = work.clock.now()
         async with work.engine.begin() as connection:
-            values = sorted(
-                await earlier_store.list_overwritten(connection, vpd, query),
-                key=lambda value: str(value.overwritten_on),
-            )
+            values = await earlier_store.list_overwritten(connection, vpd, query)
+            values.sort(key=lambda value: str(value.overwritten_on))
             drifts = [value.drift for value in values if value.drift and value.drift.code in UNDOABLE_CODES]
             if len(drifts) != body.expected:
                 raise DecisionError(

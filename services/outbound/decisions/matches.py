@@ -8,7 +8,7 @@ from typing import Final
 import msgspec
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.matching.matcher import Claimant, explain_candidates, get_link_settings
+from services.outbound.matching.matcher import explain_candidates, get_link_settings
 from services.outbound.model.keys import make_idnumber
 from services.outbound.model.matches import CONFLICT_REASONS, DOUBTFUL_LINK, SECOND_ACCOUNT, MatchSubject, StoredMatch
 from services.outbound.store import decision_store, desired_store, match_store, people_store
@@ -128,20 +128,19 @@ async def _apply_to_groups(
     problems: list[str] = []
     now = datetime.fromtimestamp(uow.timestamp, UTC)
     remaining = []
-    grouped = await desired_store.find_grouped(
-        uow.connection, [make_idnumber(vpd, item.person_id) for item in decisions]
-    )
+    keys = [make_idnumber(vpd, item.person_id) for item in decisions]
+    grouped = await desired_store.find_grouped(uow.connection, keys)
     for decision in decisions:
         if make_idnumber(vpd, decision.person_id) not in grouped:
             remaining.append(decision)
             continue
         try:
-            outcome = await apply_to_group(uow.connection, vpd, decision.person_id, decision.lms_id, policies)
+            holder = await _apply_to_group(uow.connection, vpd, decision.person_id, decision.lms_id, policies)
         except DecisionError as error:
             problems.append(f"person {decision.person_id}: {error.sentence}" if is_bulk else error.sentence)
             continue
-        if not outcome.is_done:
-            remaining.append(replace(decision, person_id=outcome.person_id))
+        if holder is not None:
+            remaining.append(replace(decision, person_id=holder))
             continue
         entry = AuditedDecision(decision.person_id, "choose", *actor, {"lms_id": decision.lms_id})
         await decision_store.record_decision(uow.connection, vpd, entry, now)
@@ -179,8 +178,7 @@ def _find_evidence(
     """Return what is known about the chosen account. The sync asks again about any contradiction that this lacks."""
     evidence = decision.evidence or match.evidence.get(decision.lms_id)
     if evidence is None and account is not None:
-        claimant = Claimant("", row.person, row.directory_name)
-        return explain_candidates(claimant, [account], get_link_settings(policy))[account.lms_id]
+        return explain_candidates(row, [account], get_link_settings(policy))[account.lms_id]
     return evidence or Evidence()
 
 
@@ -247,31 +245,25 @@ async def _save(
     # ``own``: the desired user name or e-mail address belongs to someone else.
     is_conflict = before.reason in (*CONFLICT_REASONS.values(), SECOND_ACCOUNT)
     matched = "" if after.state == "chosen" else "own" if is_conflict else "new"
-    await match_store.requeue_account(
-        uow.connection, vpd, after.person_id, matched, reset=before.reason == "account-gone"
-    )
+    is_gone = before.reason == "account-gone"
+    await match_store.requeue_account(uow.connection, vpd, after.person_id, matched, reset=is_gone)
 
 
-@dataclass(frozen=True, slots=True)
-class GroupOutcome:
-    """``person_id`` is the record that the decision is about. With ``is_done``, the group had that account."""
-
-    person_id: str
-    is_done: bool = False
-
-
-async def apply_to_group(
+async def _apply_to_group(
     connection: AsyncConnection, vpd: str, person_id: str, lms_id: str, policies: Policies
-) -> GroupOutcome:
-    """Switch to ``lms_id`` if another of the person's records has it, or else name the holder. Raises DecisionError."""
+) -> str | None:
+    """Switch to ``lms_id`` if another of the person's records has it. Otherwise return the record to decide about.
+
+    Raises DecisionError.
+    """
     key = make_idnumber(vpd, person_id)
     rows = await desired_store.lock_related(connection, [key])
     if key not in rows:
-        return GroupOutcome(person_id)
+        return person_id
     holder_key = rows[key].holder or key
     holder = rows.get(holder_key, rows[key])
     if lms_id and holder_key != key and lms_id == holder.lms_id:
-        return GroupOutcome(person_id, is_done=True)
+        return None
     if holder.vpd != vpd:
         raise DecisionError(f"trust {holder.vpd} maintains this person's account. Ask it to make the change")
     person = msgspec.convert(holder.person, Person)
@@ -283,8 +275,8 @@ async def apply_to_group(
     for other_key, row in rows.items():
         if lms_id and (row.vpd, row.holder, row.lms_id) == (vpd, holder_key, lms_id) and other_key != holder_key:
             await desired_store.choose_holder(connection, other_key, holder_key, policies)
-            return GroupOutcome(person_id, is_done=True)
-    return GroupOutcome(holder.person_id)
+            return None
+    return str(holder.person_id)
 
 
 async def refuse_neighbours_accounts(

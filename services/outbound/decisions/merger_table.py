@@ -5,7 +5,6 @@ from collections.abc import Mapping, Sequence
 
 from services.outbound.decisions.matches import MatchDecision, decide_matches
 from services.outbound.model.keys import make_idnumber
-from services.outbound.model.matches import StoredMatch
 from services.outbound.model.mergers import FormerOwner
 from services.outbound.store import handover_store, match_store, people_store
 from services.outbound.store.desired_store import Policies
@@ -65,7 +64,8 @@ async def import_table(
     async with work.reading() as connection:
         rows = await people_store.load_accounts(connection, vpd, [person_id for _, _, person_id in pairs])
         holders = await match_store.find_owners(connection, vpd, [owner.lms_id for _, owner, _ in pairs])
-    taken = set() if table.replace else {row.person_id for row in rows if row.seen} | _list_linked(matches)
+    linked = {person_id for person_id, match in matches.items() if match.lms_id}
+    taken = set() if table.replace else {row.person_id for row in rows if row.seen} | linked
     confirmed = {pair.row or position for position, pair in enumerate(table.rows, 1) if pair.confirmed}
     decisions, counts = [], {"linked": 0, "already_linked": 0, "without_account": 0}
     for line, owner, person_id in pairs:
@@ -127,10 +127,6 @@ def _resolve(
             first_rows |= dict.fromkeys(keys, (line, old_key, new_key))
             pairs.append((line, owners[old_key], people[new_key].person_id))
     return pairs, problems
-
-
-def _list_linked(matches: Mapping[str, StoredMatch]) -> set[str]:
-    return {person_id for person_id, match in matches.items() if match.lms_id}
 
 
 def _normalise(number: str) -> str:

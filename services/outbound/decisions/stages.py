@@ -54,9 +54,8 @@ async def request_approval(work: UnitOfWorkFactory, trust: TrustConfig, request:
             raise DecisionError(f"{missing}. Run 'esrbridge plan' and review it first")
         approval = Approval(request.stage, reviewed.number, request.organisation)
         details = {"stage": request.stage, "organisation": request.organisation, "plan": reviewed.number}
-        await decision_store.record_decision(
-            connection, vpd, AuditedDecision(PLAN_SUBJECT, "apply", request.who, request.why, details), now
-        )
+        decision = AuditedDecision(PLAN_SUBJECT, "apply", request.who, request.why, details)
+        await decision_store.record_decision(connection, vpd, decision, now)
         return await plan_store.request(connection, vpd, now, approval)
 
 
@@ -81,10 +80,8 @@ async def decide_approval(
         widened = None if scope is None or earlier is None else scope | earlier
         await stage_store.save_stage(connection, vpd, approval.stage, "approved", widened, now)
     details = {"stage": approval.stage, "plan": number, "changed": changed, **asdict(gaps)}
-    why = f"compared with plan {approval.baseline}"
-    await decision_store.record_decision(
-        connection, vpd, AuditedDecision(PLAN_SUBJECT, state, "rule", why, details), now
-    )
+    decision = AuditedDecision(PLAN_SUBJECT, state, "rule", f"compared with plan {approval.baseline}", details)
+    await decision_store.record_decision(connection, vpd, decision, now)
     return state, msgspec.structs.replace(approval, changed=changed)
 
 

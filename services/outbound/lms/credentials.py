@@ -16,23 +16,12 @@ PBKDF2_ITERATIONS: Final = 200_000
 """Slows brute-force attacks on a weak password by anyone who can read the stored hash."""
 
 
-class CredentialFingerprint:
-    """Fingerprints the settings of a trust's LMS and directory, and the secret files they name."""
+async def read_credentials(trust: TrustConfig) -> bytes:
+    """Return a fingerprint of the settings of a trust's LMS and directory, and of the secret files they name.
 
-    def __init__(self, trust: TrustConfig) -> None:
-        self._sections: tuple[BaseModel, ...] = (trust.lms, trust.accounts.directory)
-
-    async def read(self) -> bytes:
-        """Return the fingerprint. It is unsalted, so it must stay in this process and never be stored."""
-        return await asyncio.to_thread(self._read)
-
-    def _read(self) -> bytes:
-        digest = hashlib.sha256()
-        for section in self._sections:
-            digest.update(section.model_dump_json().encode())
-            for path in _secret_paths(section):
-                digest.update(_file_digest(path))
-        return digest.digest()
+    It is unsalted, so it must stay in this process and never be stored.
+    """
+    return await asyncio.to_thread(_fingerprint, trust.lms, trust.accounts.directory)
 
 
 async def hash_credentials(credentials: bytes) -> str:
@@ -42,10 +31,17 @@ async def hash_credentials(credentials: bytes) -> str:
 
 async def verify_credentials(credentials: bytes, stored_hash: str) -> bool:
     """Whether a stored hash matches these credentials."""
-    return (
-        bool(stored_hash)
-        and await asyncio.to_thread(_salted_hash, credentials, stored_hash.partition("$")[0]) == stored_hash
-    )
+    salt = stored_hash.partition("$")[0]
+    return bool(stored_hash) and await asyncio.to_thread(_salted_hash, credentials, salt) == stored_hash
+
+
+def _fingerprint(*sections: BaseModel) -> bytes:
+    digest = hashlib.sha256()
+    for section in sections:
+        digest.update(section.model_dump_json().encode())
+        for path in _secret_paths(section):
+            digest.update(_file_digest(path))
+    return digest.digest()
 
 
 @lru_cache(maxsize=1024)

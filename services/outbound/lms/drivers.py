@@ -1,10 +1,10 @@
-"""The drivers for a trust's LMS, one for each part of the work, built from ``bridge.yaml``."""
+"""The drivers for a trust's LMS, one for each part of the work, and its directory, built from ``bridge.yaml``."""
 
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import Any, Protocol
 
 from shared.common.clock import Clock
 from shared.config import TrustConfig
@@ -74,3 +74,21 @@ def _open_checked_secret(vpd: str, path: Path | None) -> Callable[[], str]:
 async def describe_plugins(channels: Sequence[Channel]) -> list[PluginDescription]:
     """Return each plugin's description."""
     return [await channel.describe_plugin() for channel in channels if isinstance(channel, PluginDescriber)]
+
+
+class Directory(Protocol):
+    """Finds user names."""
+
+    async def find_usernames(self, employee_numbers: Sequence[str]) -> dict[str, str]:
+        """Return user names by employee number. Raises DirectoryUnavailableError."""
+        ...
+
+
+def make_directory(trust: TrustConfig) -> Directory | None:
+    """Create a trust's LDAP directory client, or return None if it has none. Raises ConfigurationError."""
+    settings = trust.accounts.directory
+    if not settings.url:
+        return None
+    from services.outbound.lms.ldap_directory import LdapDirectory  # noqa: PLC0415 - few trusts have one
+
+    return LdapDirectory(settings, _open_checked_secret(trust.vpd, settings.password_file))

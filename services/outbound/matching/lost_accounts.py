@@ -37,9 +37,7 @@ def _is_same(account: Account, candidate: Candidate) -> bool:
 
     The LMS's key and the names are not enough: a rebuilt site may have given the key to a namesake.
     """
-    has_same_names = normalise_name(account.first_name + account.last_name) == normalise_name(
-        candidate.first_name + candidate.last_name
-    )
+    has_same_names = _join_names(account) == _join_names(candidate)
     has_same_username = account.username == candidate.username
     if has_bridge_idnumber(candidate):
         return has_same_names and has_same_username
@@ -52,7 +50,9 @@ def _is_same(account: Account, candidate: Candidate) -> bool:
 
 def is_similar(seen: Account, candidate: Candidate) -> bool:
     """Whether a candidate could be the same account under another idnumber."""
-    names = normalise_name(seen.first_name + seen.last_name) == normalise_name(
-        candidate.first_name + candidate.last_name
-    )
+    names = _join_names(seen) == _join_names(candidate)
     return names or seen.username == candidate.username or seen.email.casefold() == candidate.email.casefold() != ""
+
+
+def _join_names(account: Account | Candidate) -> str:
+    return normalise_name(account.first_name + account.last_name)

@@ -22,7 +22,8 @@ from services.outbound.matching.evidence import (
     is_comparable,
     list_index_keys,
 )
-from services.outbound.model.matches import Match, MatchReason
+from services.outbound.model.accounts import AccountRow
+from services.outbound.model.matches import Match, MatchReason, MatchSubject
 from shared.config.accounts import AccountPolicy
 from shared.events import Person
 from shared.formats.names import normalise_name
@@ -154,26 +155,29 @@ def match_conflict(criteria: AccountSearchCriteria, reason: MatchReason, candida
 
 
 def explain_candidates(
-    claimant: Claimant, candidates: Sequence[Candidate], settings: LinkSettings, former: FormerPeople = _NOBODY
+    subject: Claimant | AccountRow | MatchSubject,
+    candidates: Sequence[Candidate],
+    settings: LinkSettings,
+    former: FormerPeople = _NOBODY,
 ) -> dict[str, Evidence]:
     """Return the evidence for each of these accounts by LMS ID, however little it has in common with the person."""
-    ours = describe_person(claimant.person, claimant.directory_name)
+    ours = describe_person(subject.person, subject.directory_name)
     described = describe_accounts(candidates, settings, ours.numbers, former)
     return {
-        account.lms_id: compare(claimant.person, ours, account, theirs)
+        account.lms_id: compare(subject.person, ours, account, theirs)
         for account, theirs in zip(candidates, described, strict=True)
     }
 
 
 def review_link(
-    claimant: Claimant, account: Candidate, earlier: Evidence | None, settings: LinkSettings
+    row: AccountRow, account: Candidate, earlier: Evidence | None, settings: LinkSettings
 ) -> Evidence | None:
     """Return the evidence for a link that an earlier release made, if it is now in doubt.
 
     Only first names and addresses are compared again. The rest is as it was found then, because people change their
     last names and numbers.
     """
-    evidence = explain_candidates(claimant, [account], settings)[account.lms_id]
+    evidence = explain_candidates(row, [account], settings)[account.lms_id]
     if not FIRST_NAMES & {*evidence.agrees, *evidence.similar, *evidence.differs}:
         return None  # ESR has deleted the person
     if earlier is not None:

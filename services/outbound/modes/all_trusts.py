@@ -142,12 +142,10 @@ class SyncScheduler:
 
     async def _start_tasks(self, *, exclude: Collection[str]) -> None:
         """Start tasks up to the concurrency limit, least recently started trusts first."""
-        day, now = self._work.clock.today(), self._work.clock.now()
+        day, trusts = self._work.clock.today(), [sync.trust for sync in self.trusts.values()]
         async with self._work.reading() as connection:
             states = await site_store.load_states(connection, list(self.trusts))
-            due_now = await people_store.find_trusts_with_work(
-                connection, [item.trust for item in self.trusts.values()], now
-            )
+            due_now = await people_store.find_trusts_with_work(connection, trusts, self._work.clock.now())
         self._states = states
         may_check = not self.checks_on_demand
         due_now |= {vpd for vpd, state in states.items() if may_check and state.has_open_run}

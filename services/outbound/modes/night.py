@@ -1,7 +1,6 @@
 """Brings one trust's LMS to its desired state, or sets the backoff after a failure."""
 
 from collections.abc import Awaitable, Callable, Sequence
-from dataclasses import dataclass
 from datetime import date
 from time import monotonic
 from typing import Final
@@ -10,9 +9,8 @@ import structlog
 
 from services.outbound.holds.trust_holds import TrustHolds
 from services.outbound.lms.circuit import Circuit
-from services.outbound.lms.credentials import CredentialFingerprint, hash_credentials, verify_credentials
-from services.outbound.lms.directory import Directory
-from services.outbound.lms.drivers import LmsDrivers, describe_plugins
+from services.outbound.lms.credentials import hash_credentials, read_credentials, verify_credentials
+from services.outbound.lms.drivers import Directory, LmsDrivers, describe_plugins
 from services.outbound.model.mergers import NO_MERGER, MergerPartners
 from services.outbound.modes.plan import Planner
 from services.outbound.modes.reconciliation import Reconciler
@@ -39,26 +37,25 @@ IDLE_INTERVAL_SECONDS: Final = 3600.0
 log = structlog.get_logger(__name__)
 
 
-@dataclass(slots=True)
 class LmsSession:
     """The drivers and sync passes for one LMS, built with ``credentials``. The drivers cache the site's state."""
 
-    site: LmsDrivers
-    accounts: AccountSync
-    parts: Sequence[Callable[[], Awaitable[int]]]
-    training: TrainingSync
-    deferred_results: DeferredResultHandler
-    checker: Reconciler
-    planner: Planner
-    credentials: bytes
-    policy_applied: bool = False
-    """Whether the trust's current account policy has been applied."""
-    checked: bool = False
-    """Whether the site's set-up was checked and nothing has failed since."""
-    idle_until: float = 0.0
-    """When to check for work although none is due. Zero, meaning at once, until a check finds none."""
-    health_due_at: float = 0.0
-    """When to ask the plugin about the site's health again."""
+    def __init__(self, context: SyncContext, credentials: bytes) -> None:
+        self.site, self.credentials = context.site, credentials
+        self.accounts, self.training = AccountSync(context), TrainingSync(context)
+        self.checker, self.planner = Reconciler(context), Planner(context)
+        self.deferred_results = DeferredResultHandler(context.work, context.trust.vpd, self.site.channels)
+        accounts = self.accounts
+        jobs = [JobSync(context).run] if self.site.jobs is not None and context.trust.syncs_jobs else []
+        self.parts = [Reverter(context).run, accounts.keep_open, *jobs, accounts.run, accounts.send_messages]
+        self.policy_applied = False
+        """Whether the trust's current account policy has been applied."""
+        self.checked = False
+        """Whether the site's set-up was checked and nothing has failed since."""
+        self.idle_until = 0.0
+        """When to check for work although none is due. Zero, meaning at once, until a check finds none."""
+        self.health_due_at = 0.0
+        """When to ask the plugin about the site's health again."""
 
 
 class TrustSync:
@@ -80,7 +77,6 @@ class TrustSync:
         self._make_site = make_site
         self._make_directory = make_directory
         self._partners = partners
-        self._credentials = CredentialFingerprint(trust)
         self._session: LmsSession | None = None
 
     def is_poll_due(self, state: LmsConnectionState, today: date) -> bool:
@@ -97,7 +93,7 @@ class TrustSync:
     async def can_attempt(self, state: LmsConnectionState) -> bool:
         """Whether the LMS may be tried: its backoff has ended, or the credentials have changed since it began."""
         return state.circuit.allows_calls(monotonic()) or not await verify_credentials(
-            await self._credentials.read(), state.credentials_hash
+            await read_credentials(self.trust), state.credentials_hash
         )
 
     async def run(self, state: LmsConnectionState, holder_id: str, *, due: bool, may_check: bool = True) -> int:
@@ -106,11 +102,9 @@ class TrustSync:
         ``holder_id`` identifies this process, which holds the lease. ``due`` is whether work is known to be pending.
         ``may_check`` allows a requested reconciliation to run. Raises failures that are not the LMS's.
         """
-        credentials = await self._credentials.read()
+        credentials = await read_credentials(self.trust)
         if self._session and (state.lease_holder != holder_id or self._session.credentials != credentials):
-            await (
-                self.close_session()
-            )  # another process has held the lease, or the credentials changed, so caches may be stale
+            await self.close_session()  # after another lease holder or new credentials, the caches may be stale
         state.lease_holder = holder_id
         if not state.circuit.allows_calls(monotonic()):
             if await verify_credentials(credentials, state.credentials_hash):
@@ -156,9 +150,8 @@ class TrustSync:
             return state.circuit.after_failure(monotonic(), get_error_code(error))
         if error.finding:
             state.findings = (Finding(error.finding, error.sentence),)
-        return state.circuit.after_failure(
-            monotonic(), f"{error.code} {error.finding}".strip(), error.retry_after_seconds
-        )
+        code = f"{error.code} {error.finding}".strip()
+        return state.circuit.after_failure(monotonic(), code, error.retry_after_seconds)
 
     async def _sync(self, state: LmsConnectionState, credentials: bytes, *, due: bool, check: bool) -> int:
         """Check the site, then do any pending work. A reconciliation waits for that work, unless it is a dry run."""
@@ -224,14 +217,7 @@ class TrustSync:
         directory, site = self._make_directory(), await self._make_site()
         if site.transport is not None:
             site.transport.inherit_backlog(None if state.calls_until is None else state.calls_until - monotonic())
-        context = SyncContext(self._work, self.trust, site, directory, self._partners)
-        accounts = AccountSync(context)
-        jobs = [JobSync(context).run] if site.jobs is not None and self.trust.syncs_jobs else []
-        parts = [Reverter(context).run, accounts.keep_open, *jobs, accounts.run, accounts.send_messages]
-        results = DeferredResultHandler(self._work, self.trust.vpd, site.channels)
-        return LmsSession(
-            site, accounts, parts, TrainingSync(context), results, Reconciler(context), Planner(context), credentials
-        )
+        return LmsSession(SyncContext(self._work, self.trust, site, directory, self._partners), credentials)
 
     async def _check_site(self, session: LmsSession, state: LmsConnectionState) -> None:
         """Have every driver check that the site would store what it is sent. Raises LmsMisconfiguredError."""

@@ -33,6 +33,10 @@ from shared.contracts.plan import PlanState
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.lms.writer_port import Candidate, SupportsWithdrawal
 
+PAGE_SIZE: Final = 1_000
+_KIND_BY_STATE: Final = {**dict.fromkeys(WITHHELD_STATES, "esr-withheld"), "unsendable": "refused"}
+_FIELD_LABELS: Final = {"completed_at": "completion date", "expires_on": "expiry date"}
+
 log = structlog.get_logger(__name__)
 
 
@@ -123,9 +127,6 @@ class Planner(SyncWorker):
         await plan_store.delete_items(connection, self._vpd, except_plan=shown.number if shown else 0)
 
 
-PAGE_SIZE: Final = 1_000
-
-
 async def preview_matches(work: UnitOfWorkFactory, trust: TrustConfig) -> AsyncGenerator[list[PlannedChange], None]:
     """Yield pages of the open questions and the links not yet written to, and then of the unmatched accounts."""
     after = ""
@@ -144,10 +145,8 @@ async def preview_matches(work: UnitOfWorkFactory, trust: TrustConfig) -> AsyncG
         if not accounts:
             return
         yield [
-            PlannedChange(
-                "accounts", "", "", "unmatched-account", f"account {account.lms_id}", _describe_candidate(account)
-            )
-            for account, _ in accounts
+            PlannedChange("accounts", "", "", "unmatched-account", f"account {item.lms_id}", _describe_candidate(item))
+            for item, _ in accounts
         ]
         after = accounts[-1][0].lms_id
 
@@ -166,9 +165,6 @@ def _describe_match(vpd: str, match: StoredMatch, organisation_id: str, name: st
 
 def _describe_candidate(account: Candidate) -> str:
     return ", ".join(filter(None, (f"{account.first_name} {account.last_name}", account.username, account.email)))
-
-
-_KIND_BY_STATE: Final = {**dict.fromkeys(WITHHELD_STATES, "esr-withheld"), "unsendable": "refused"}
 
 
 async def preview_completions(work: UnitOfWorkFactory, trust: TrustConfig) -> AsyncGenerator[list[PlannedChange], None]:
@@ -212,13 +208,10 @@ async def preview_impossible_dates(work: UnitOfWorkFactory, vpd: str) -> AsyncGe
     async with work.reading() as connection:
         rows = await stage_store.list_doubtful_dates(connection, vpd, today)
     changes = []
-    for person_id, organisation_id, record in rows:
+    for person_id, organisation, record in rows:
         if error := find_date_error(record, today):
             after = f"{record.completed_on}, {LmsCode.L110}: the {_FIELD_LABELS[error[0]]} {error[1]}"
             changes.append(
-                PlannedChange("completions", person_id, organisation_id, "refused", record.reference, "", after)
+                PlannedChange("completions", person_id, organisation, "refused", record.reference, "", after)
             )
     yield changes
-
-
-_FIELD_LABELS: Final = {"completed_at": "completion date", "expires_on": "expiry date"}

@@ -38,9 +38,9 @@ from services.outbound.store.account_store import Transition
 from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.sync.context import SyncContext, SyncWorker
 from services.outbound.sync.execute import execute, execute_known
-from services.outbound.sync.handover import AccountHandover
 from services.outbound.sync.linking import has_unconfirmed
 from services.outbound.sync.survey import SiteSurvey
+from services.outbound.sync.takeover import AccountHandover
 from shared.events import TrainingCopy
 from shared.lms.linking_port import SupportsJobAdoption
 from shared.lms.reset_port import SupportsResets
@@ -69,9 +69,7 @@ class Reverter(SyncWorker):
         limit = self._trust.lms.rows + len(self._retry_at)
         async with self._work.reading() as connection:
             returning = await match_store.list_by_state(connection, self._vpd, "returning", limit)
-            stages = (
-                await stage_store.list_stages_to_roll_back(connection, self._vpd) if self._trust.is_planning else []
-            )
+            stages = await stage_store.list_rollbacks(connection, self._vpd) if self._trust.is_planning else []
         matches = [match for match in returning if match.person_id not in self._retry_at]
         if cancelled := await cancel_impossible_relinks(self._context, matches):
             return cancelled  # the next pass reads the remaining matches afresh
@@ -127,16 +125,13 @@ class Reverter(SyncWorker):
 
     async def _remove_links(self, matches: Sequence[StoredMatch], written_ids: Mapping[str, str]) -> None:
         """Remove links from the site. Training in an account that the bridge created really is the person's."""
+        changes = [
+            build_link_change(self._vpd, item.person_id, lms_id, "retract_links" if item.lms_id else "unlink_accounts")
+            for item in matches
+            if (lms_id := item.lms_id or written_ids.get(item.person_id))
+        ]
         if (await self._context.fetch_abilities()).can_link:
-            await self._execute(
-                [
-                    build_link_change(
-                        self._vpd, match.person_id, lms_id, "retract_links" if match.lms_id else "unlink_accounts"
-                    )
-                    for match in matches
-                    if (lms_id := match.lms_id or written_ids.get(match.person_id))
-                ]
-            )
+            await self._execute(changes)
 
     async def _roll_back(self, stage: ReplacedBy, limit: int) -> int:
         async with self._work.reading() as connection:
@@ -240,14 +235,9 @@ class Reverter(SyncWorker):
             known = await delivery_store.load_known_training(connection, self._vpd, rows)
         gained, changes = {}, []
         for row in (row for row in rows if earlier is None or (row.person_id, row.key) in earlier):
-            written = gained[row.person_id, row.key] = set(
-                row.delivery.written.difference(earlier[row.person_id, row.key] if earlier else ())
-            )
-            inherited = {
-                TrainingCopy(old.certification, old.completed_on)
-                for old in known.inherited[row.person_id]
-                if old.certification
-            }
+            key, old = (row.person_id, row.key), known.inherited[row.person_id]
+            written = gained[key] = set(row.delivery.written.difference(earlier[key] if earlier else ()))
+            inherited = {TrainingCopy(item.certification, item.completed_on) for item in old if item.certification}
             changes += [
                 build_withdrawal(self._vpd, row.person_id, row.key, copy, row.content["competence_name"])
                 for copy in sorted(written - known.own[row.person_id] - inherited)
@@ -257,11 +247,8 @@ class Reverter(SyncWorker):
         for change, result in zip(changes, await self._execute(changes), strict=True):
             if earlier is not None and not result.is_successful:
                 gained[change.person_id, change.key].discard(change.before)
-        updates = {
-            (self._vpd, *key): partial(record_reversal, withdrawn=frozenset(gone))
-            for key, gone in gained.items()
-            if gone
-        }
+        withdrawn = {key: frozenset(copies) for key, copies in gained.items() if copies}
+        updates = {(self._vpd, *key): partial(record_reversal, withdrawn=gone) for key, gone in withdrawn.items()}
         async with self._work.engine.begin() as connection:
             await delivery_store.change_deliveries(connection, updates)
 

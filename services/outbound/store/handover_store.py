@@ -68,7 +68,7 @@ async def give_back(connection: AsyncConnection, vpd: str, transfers: Sequence[T
 
 
 def _to_params(vpd: str, transfers: Sequence[Transfer]) -> dict[str, object]:
-    return {"vpd": vpd} | to_columns(Transfer._fields, transfers)
+    return {"vpd": vpd, **to_columns(Transfer._fields, transfers)}
 
 
 async def load_pending_handovers(

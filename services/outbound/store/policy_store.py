@@ -13,7 +13,7 @@ from sqlalchemy import select
 from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
-from services.outbound.matching.matcher import Claimant, get_link_settings, review_link
+from services.outbound.matching.matcher import get_link_settings, review_link
 from services.outbound.model.matches import DOUBTFUL_LINK
 from services.outbound.store import desired_store, match_store, people_store
 from services.outbound.store.schema import POLICIES
@@ -55,8 +55,7 @@ async def _review_links(connection: AsyncConnection, trust: TrustConfig, now: da
         doubtful = []
         for match in matches.values():
             row, account = rows[match.person_id], match.candidate(match.lms_id)
-            claimant = Claimant("", row.person, row.directory_name)
-            if account and (doubt := review_link(claimant, account, match.evidence.get(match.lms_id), settings)):
+            if account and (doubt := review_link(row, account, match.evidence.get(match.lms_id), settings)):
                 evidence = {match.lms_id: doubt}
                 doubtful.append(replace(match, reason=DOUBTFUL_LINK, candidates=(account,), evidence=evidence))
         await match_store.save_matches(connection, vpd, doubtful, now)

@@ -70,7 +70,7 @@ async def count_to_restore(connection: AsyncConnection, vpd: str, stage: Stage) 
     return int(await connection.scalar(_TO_RESTORE, {"vpd": vpd, "stage": stage}) or 0)
 
 
-async def list_stages_to_roll_back(connection: AsyncConnection, vpd: str) -> list[ReplacedBy]:
+async def list_rollbacks(connection: AsyncConnection, vpd: str) -> list[ReplacedBy]:
     """Return the stages that are being rolled back in the LMS, training first."""
     return list(await connection.scalars(_ROLLING_BACK, {"vpd": vpd}))
 

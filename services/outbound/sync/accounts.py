@@ -42,6 +42,7 @@ from services.outbound.sync.reader import AccountReader
 from services.outbound.sync.second_accounts import SecondAccountFinder
 from services.outbound.sync.takeover import AccountTakeover, Outcome
 from shared import events
+from shared.common.json_types import Json
 from shared.db.unit_of_work import UnitOfWork
 from shared.events.terms import NO_CAUSE
 from shared.lms.linking_port import LoginMessage
@@ -60,7 +61,7 @@ class AccountSync(SyncWorker):
     def __init__(self, context: SyncContext) -> None:
         super().__init__(context)
         self._reader = AccountReader(context)
-        self.linker = AccountLinker(context)
+        self._linker = AccountLinker(context)
         self._are_addresses_checked = False
         self._followers = RefusalRetrier(self._vpd, "accounts", self._accounts)
 
@@ -69,7 +70,7 @@ class AccountSync(SyncWorker):
 
         All existing accounts are matched and taken over first, because the limit on suspensions is a share of them.
         """
-        if done := await self.linker.run() or await self._take_over_links():
+        if done := await self._linker.run() or await self._take_over_links():
             self._are_addresses_checked = False
             return done
         if not (rows := await self._load(AccountSelection.PENDING)):
@@ -87,9 +88,8 @@ class AccountSync(SyncWorker):
                 results = [record_no_change(self._trust, item, day) for item in resting]
                 await account_store.save_results(connection, self._vpd, results)
         steps = await self._free_unique_values(_list_next_steps(decisions), decisions)
-        for _, group in groupby(
-            sorted(steps, key=lambda step: (step.operation, step.person_id)), lambda step: step.operation
-        ):
+        steps.sort(key=lambda step: (step.operation, step.person_id))
+        for _, group in groupby(steps, lambda step: step.operation):
             batch = list(group)
             await self._record(decisions, list(zip(batch, await execute(self._context, batch), strict=True)), day)
         return len(rows) or 1
@@ -213,38 +213,31 @@ class AccountSync(SyncWorker):
             for row, step, result in failures
             if row.seen and result.status == "rejected" and result.code in NOT_FOUND_CODES
         ]
-        updates = await self.linker.recover_missing(lost) if lost else []
+        updates = await self._linker.recover_missing(lost) if lost else []
         referred |= {row.person_id for row, _ in lost}
         abilities = await self._context.fetch_abilities()
         async with self._work.unit() as uow:
             for row, step, result in accepted:
                 _publish_change(uow, self._vpd, row, step)
-                updates.append(
-                    record_accepted(self._trust, decisions[row.person_id], step, result.lms_id, abilities, day)
-                )
+                decision = decisions[row.person_id]
+                updates.append(record_accepted(self._trust, decision, step, result.lms_id, abilities, day))
             for row, step, result in failures:
                 if can_replace(row, result.code):
                     updates.append(replace(build_result(self._trust, row, None, done=False), refused=result.code))
                 elif _may_be_given_up(row, result):
                     updates.append(self._record_failure(uow, row, step, result, day + timedelta(days=1)))
                 elif row.person_id not in referred:
-                    updates.append(
-                        self._record_failure(uow, row, step, result, find_next_check_day(self._trust, row, day))
-                    )
+                    look_on = find_next_check_day(self._trust, row, day)
+                    updates.append(self._record_failure(uow, row, step, result, look_on))
             await account_store.save_results(uow.connection, self._vpd, updates)
             await account_store.restore_erased_suspensions(uow.connection, self._trust, list(rows.values()), day)
             if keeps_old_values(self._accounts, "accounts"):
                 values = [
-                    (
-                        row.person_id,
-                        list_account_values(row.seen),
-                        list_account_values(step.account),
-                    )
+                    (row.person_id, list_account_values(row.seen), list_account_values(step.account))
                     for row, step, _ in accepted
                 ]
-                await account_store.apply(
-                    uow.connection, self._vpd, Transition.NOTE_UNCLEARED, compare_values(values, day)
-                )
+                uncleared = compare_values(values, day)
+                await account_store.apply(uow.connection, self._vpd, Transition.NOTE_UNCLEARED, uncleared)
             await self._followers.retry_resolved(uow.connection, [row.refused for row, *_ in accepted], day)
             reopened = [row.person_id for row, step, _ in accepted if step.operation == "reactivate"]
             if reopened := reopened + [row.person_id for row in rows.values() if row.refused in NOT_FOUND_CODES]:
@@ -259,7 +252,7 @@ class AccountSync(SyncWorker):
             if not _may_be_given_up(row, result)
         ]
         new = [(row, step.account, result) for row, step, result in conflicts if step.operation == "ensure_account"]
-        referred = await self.linker.refer_conflicts(new) if new else set()
+        referred = await self._linker.refer_conflicts(new) if new else set()
         return referred | await SecondAccountFinder(self._context).check_refused([row for row, *_ in conflicts])
 
     def _record_failure(
@@ -293,18 +286,14 @@ def _may_be_given_up(row: AccountRow, result: OperationResult) -> bool:
 
 
 def _publish_change(uow: UnitOfWork, vpd: str, row: AccountRow, step: AccountChange) -> None:
-    before, account, person_id, revision = row.seen, step.account, row.person_id, row.revision
+    about: Json = {"vpd": vpd, "cause": NO_CAUSE, "person_id": row.person_id, "revision": row.revision}
     event: events.Event
     if step.operation in _EVENTS:
-        event = _EVENTS[step.operation](vpd=vpd, cause=NO_CAUSE, person_id=person_id, revision=revision)
-    elif before is None:
-        event = events.AccountProvisioned(
-            vpd=vpd, cause=NO_CAUSE, person_id=person_id, revision=revision, account_type=account.account_type
-        )
-    elif before.account_type == "TEMP" and account.account_type == "PERM":
-        event = events.AccountPromoted(
-            vpd=vpd, cause=NO_CAUSE, person_id=person_id, revision=revision, account_type=account.account_type
-        )
+        event = _EVENTS[step.operation](**about)
+    elif row.seen is None:
+        event = events.AccountProvisioned(**about, account_type=step.account.account_type)
+    elif (row.seen.account_type, step.account.account_type) == ("TEMP", "PERM"):
+        event = events.AccountPromoted(**about, account_type=step.account.account_type)
     else:
         return
-    uow.emit(event, person_id, revision)
+    uow.emit(event, row.person_id, row.revision)

@@ -3,8 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from services.outbound.lms.directory import Directory
-from services.outbound.lms.drivers import LmsDrivers
+from services.outbound.lms.drivers import Directory, LmsDrivers
 from services.outbound.model.changes import SiteAbilities
 from services.outbound.model.mergers import NO_MERGER, MergerPartners
 from shared.config import TrustConfig

@@ -10,7 +10,7 @@ from services.outbound.store.account_store import Transition
 from shared import events
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.events.terms import NO_CAUSE
-from shared.lms.writer_port import Channel, DeferredResult, SupportsDeferredResults
+from shared.lms.writer_port import Channel, SupportsDeferredResults
 
 
 class DeferredResultHandler:
@@ -33,25 +33,15 @@ class DeferredResultHandler:
         if refused:
             async with self._work.unit() as uow:
                 for result in sorted(refused, key=lambda item: (item.kind, item.key)):
-                    for revision in await retry_store.record_refusal(
-                        uow.connection, self._vpd, result, self._work.clock.today()
-                    ):
-                        event = events.DeliveryFailed(
-                            vpd=self._vpd, cause=NO_CAUSE, subject=result.key, code=result.result.code
-                        )
-                        uow.emit(event, result.key, revision, result.result.code)
-        created = [
-            self._person_id(result)
-            for result in results
-            if result.kind == "account" and result.result.status == "applied"
-        ]
-        if created:
+                    key, code, today = result.key, result.result.code, self._work.clock.today()
+                    for revision in await retry_store.record_refusal(uow.connection, self._vpd, result, today):
+                        event = events.DeliveryFailed(vpd=self._vpd, cause=NO_CAUSE, subject=key, code=code)
+                        uow.emit(event, key, revision, code)
+        imported = [item.key for item in results if (item.kind, item.result.status) == ("account", "applied")]
+        if created := [key.removeprefix(f"{self._vpd}-") for key in imported]:
             async with self._work.engine.begin() as connection:
                 await account_store.apply(connection, self._vpd, Transition.FOUND, created, is_reattached=False)
                 await delivery_store.requeue_for_accounts(connection, self._vpd, created)
         for driver in self._drivers:
             await driver.acknowledge_results()
         return len(refused)
-
-    def _person_id(self, result: DeferredResult) -> str:
-        return result.key.removeprefix(f"{self._vpd}-")

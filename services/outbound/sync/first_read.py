@@ -44,12 +44,12 @@ async def read_new_accounts(
         return
     listed = await _list_training(vpd, driver, [key for key, _, has_training in accounts if not has_training])
     async with work.engine.begin() as connection:
-        awaited = await select_awaited(connection, vpd, listed, work.clock.today())
+        awaited = await _select_awaited(connection, vpd, listed, work.clock.today())
         values = {key: (lms_id, awaited.get(key, ())) for key, lms_id, _ in accounts}
         await account_store.apply(connection, vpd, Transition.READ_TRAINING, values, until=work.clock.now() + MAX_WAIT)
 
 
-async def select_awaited(
+async def _select_awaited(
     connection: AsyncConnection, vpd: str, listed: Mapping[str, Sequence[ObservedTraining]], today: date
 ) -> dict[str, list[TrainingCopy]]:
     """Return the completions in each person's listing that ``competency`` is going to report as the LMS's own."""
@@ -57,17 +57,11 @@ async def select_awaited(
     # A record of unknown origin that matches an achievement may be a copy, which ``competency`` never reports.
     unknown = {owner for owner, records in own.items() if any(not record.origin for record in records)}
     possible_copies = await delivery_store.load_needed_certifications(connection, vpd, unknown)
-    return {
-        owner: sorted(
-            {
-                copy
-                for record in records
-                if (copy := TrainingCopy(record.reference, record.completed_on)) not in possible_copies[owner]
-                or record.origin
-            }
-        )
-        for owner, records in own.items()
-    }
+    awaited = {}
+    for owner, records in own.items():
+        copies = ((TrainingCopy(record.reference, record.completed_on), record.origin) for record in records)
+        awaited[owner] = sorted({copy for copy, origin in copies if origin or copy not in possible_copies[owner]})
+    return awaited
 
 
 def find_date_error(record: ObservedTraining, today: date) -> tuple[str, str] | None:
@@ -120,7 +114,7 @@ async def await_linked_history(context: SyncContext) -> None:
             return
         async with work.engine.begin() as connection:
             listed = await observed_store.load_observed_training(connection, vpd, batch)
-            awaited = await select_awaited(connection, vpd, listed, work.clock.today())
+            awaited = await _select_awaited(connection, vpd, listed, work.clock.today())
             values = {person_id: awaited.get(person_id, ()) for person_id in batch}
             await account_store.apply(
                 connection, vpd, Transition.AWAIT_HISTORY, values, until=work.clock.now() + MAX_WAIT

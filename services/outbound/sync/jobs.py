@@ -46,9 +46,8 @@ class JobSync(SyncWorker):
     async def _sync_items(self, rows: Sequence[HierarchyRow]) -> None:
         parents = {f"organisation/{make_idnumber(self._vpd, row.event.parent)}" for row in rows if row.event.parent}
         async with self._work.reading() as connection:
-            changes = decide_hierarchy(
-                self._trust, rows, await job_store.find_existing_items(connection, self._vpd, parents)
-            )
+            existing = await job_store.find_existing_items(connection, self._vpd, parents)
+        changes = decide_hierarchy(self._trust, rows, existing)
         results = await execute(self._context, changes)
         outcomes = {
             (item.after.kind, item.key): (item.after, result) for item, result in zip(changes, results, strict=True)
@@ -129,27 +128,21 @@ class JobSync(SyncWorker):
             if keeps_old_values(self._site.jobs, "jobs"):
                 # It compares the desired job, because a reference that is only missing for now has not been cleared.
                 values = [
-                    (
-                        put.person_id,
-                        list_job_values(put.before),
-                        list_job_values(desired[put.person_id][put.key]),
-                    )
+                    (put.person_id, list_job_values(put.before), list_job_values(desired[put.person_id][put.key]))
                     for put, result in outcomes
                     if result.is_successful and put.operation == "put_job_assignment"
                 ]
-                await account_store.apply(
-                    uow.connection, self._vpd, Transition.NOTE_UNCLEARED, compare_values(values, day)
-                )
-
-
-AdoptableJobs = dict[tuple[str, str], ExistingJob]
-"""Existing jobs by person ID and the idnumber that they would get."""
+                uncleared = compare_values(values, day)
+                await account_store.apply(uow.connection, self._vpd, Transition.NOTE_UNCLEARED, uncleared)
 
 
 async def find_adoptable_jobs(
     driver: object, vpd: str, rows: Sequence[JobsRow], desired: Mapping[str, Mapping[str, JobAssignment]], day: date
-) -> AdoptableJobs:
-    """Return the jobs to take over. Once the bridge has written a job for someone, their other jobs are left alone."""
+) -> dict[tuple[str, str], ExistingJob]:
+    """Return the jobs to take over, by person ID and the idnumber that they would get.
+
+    Once the bridge has written a job for someone, their other jobs are left alone.
+    """
     first = {
         make_idnumber(vpd, row.person_id): row
         for row in rows

@@ -7,7 +7,6 @@ import structlog
 
 from services.outbound.matching.lost_accounts import is_similar
 from services.outbound.matching.matcher import (
-    Claimant,
     explain_candidates,
     get_link_settings,
     has_bridge_idnumber,
@@ -34,6 +33,7 @@ from services.outbound.sync.context import SyncContext, SyncWorker
 from services.outbound.sync.execute import execute
 from services.outbound.sync.survey import SiteSurvey, build_criteria
 from shared import events
+from shared.common.json_types import Json
 from shared.db.unit_of_work import UnitOfWork
 from shared.errors import LmsUnavailableError
 from shared.events.terms import NO_CAUSE
@@ -58,12 +58,10 @@ class AccountLinker(SyncWorker):
 
     async def run(self) -> int:
         """Match a batch of the people who have no account yet, and return their number. Writes only links."""
-        vpd, batch_size = self._vpd, self._trust.lms.rows
+        vpd, batch_size, now = self._vpd, self._trust.lms.rows, self._work.clock.now()
         survey, self._survey = self._survey, None
         async with self._work.reading() as connection:
-            rows = await people_store.load_page(
-                connection, self._trust, self._work.clock.now(), AccountSelection.UNMATCHED
-            )
+            rows = await people_store.load_page(connection, self._trust, now, AccountSelection.UNMATCHED)
             if not rows:
                 return 0
             stored = await match_store.load_matches(connection, vpd, [row.person_id for row in rows])
@@ -143,17 +141,14 @@ class AccountLinker(SyncWorker):
         """
         results: list[AccountResult] = []
         attempts: list[MatchAttempt] = []
-        previous_accounts = [row.seen or step.account for row, step in lost]
-        candidate_lists = await self._accounts.find_candidates(
-            [self._criteria_from_account(row, seen) for (row, _), seen in zip(lost, previous_accounts, strict=True)]
-        )
-        for (row, step), seen, candidates in zip(lost, previous_accounts, candidate_lists, strict=True):
+        criteria = [_build_lost_criteria(self._vpd, row, row.seen or step.account) for row, step in lost]
+        candidate_lists = await self._accounts.find_candidates(criteria)
+        for (row, step), candidates in zip(lost, candidate_lists, strict=True):
+            seen = row.seen or step.account
             # The LMS ID alone is not enough: a restored or rebuilt site may have reassigned it.
             similar = [candidate for candidate in candidates if is_similar(seen, candidate)]
             is_first_attempt = row.refused != IDNUMBER_RESTORED  # only once, to avoid an endless loop
-            exists = (
-                is_first_attempt and bool(seen.lms_id) and any(candidate.lms_id == seen.lms_id for candidate in similar)
-            )
+            exists = is_first_attempt and any(candidate.lms_id == seen.lms_id != "" for candidate in similar)
             if any(drift.code is DifferenceCode.IDNUMBER_CHANGED for drift in row.drift):  # that repair is on hold
                 results.append(AccountResult(row.person_id, row.revision, refused="unknown-account"))
             elif exists and await self._reattach(row.person_id, seen):
@@ -170,9 +165,7 @@ class AccountLinker(SyncWorker):
     async def save_matches(self, attempts: Sequence[MatchAttempt]) -> None:
         """Store and publish questions that arose while accounts were being written."""
         async with self._work.unit() as uow:
-            results = [
-                AccountResult(attempt.person_id, attempt.revision, matched=MatchState.ASKED) for attempt in attempts
-            ]
+            results = [AccountResult(item.person_id, item.revision, matched=MatchState.ASKED) for item in attempts]
             await account_store.save_results(uow.connection, self._vpd, results)
             people = [attempt.person_id for attempt in attempts]
             stored = await match_store.load_matches(uow.connection, self._vpd, people)
@@ -184,9 +177,6 @@ class AccountLinker(SyncWorker):
             await match_store.save_matches(uow.connection, self._vpd, questions, self._work.clock.now())
             for question in questions:
                 publish_match(uow, self._vpd, question)
-
-    async def _reattach(self, person_id: str, seen: Account) -> bool:
-        return (await execute(self._context, [decide_reattachment(person_id, seen, seen.lms_id)]))[0].is_successful
 
     def _to_attempt(self, row: AccountRow, match: Match, survey: SiteSurvey) -> MatchAttempt:
         """Apply a match. Of those who should have no account, only leavers are linked, and nobody is asked about."""
@@ -242,6 +232,9 @@ class AccountLinker(SyncWorker):
                 log.warning("LMS refused a link", vpd=vpd, code=result.code)
         return refused
 
+    async def _reattach(self, person_id: str, seen: Account) -> bool:
+        return (await execute(self._context, [decide_reattachment(person_id, seen, seen.lms_id)]))[0].is_successful
+
     def _hide_other_trusts(self, match: StoredMatch) -> StoredMatch:
         """Leave out the accounts of other trusts on the site. They cannot be linked, and their details are private."""
         visible = (self._vpd, *self._context.partners.old_trusts)
@@ -258,11 +251,8 @@ class AccountLinker(SyncWorker):
             evidence={lms_id: evidence for lms_id, evidence in match.evidence.items() if lms_id not in hidden},
         )
 
-    def _to_claimant(self, row: AccountRow) -> Claimant:
-        return Claimant(make_idnumber(self._vpd, row.person_id), row.person, row.directory_name)
-
     def _explain(self, row: AccountRow, match: Match, candidates: Sequence[Candidate]) -> MatchAttempt:
-        evidence = explain_candidates(self._to_claimant(row), candidates, get_link_settings(self._trust.accounts))
+        evidence = explain_candidates(row, candidates, get_link_settings(self._trust.accounts))
         return MatchAttempt(row.person_id, row.revision, replace(match, evidence=evidence), candidates)
 
     async def _save_unless_changed(
@@ -298,37 +288,26 @@ class AccountLinker(SyncWorker):
             await account_store.apply(uow.connection, vpd, Transition.MATCH, matched)
         return saved
 
-    def _criteria_from_account(self, row: AccountRow, seen: Account) -> AccountSearchCriteria:
-        """Build search criteria from the account as last seen, ignoring later changes in ESR."""
-        return replace(
-            build_criteria(self._vpd, row),
-            username=seen.username, email=seen.email, first_name=seen.first_name, last_name=seen.last_name,
-        )  # fmt: skip
-
 
 def publish_match(uow: UnitOfWork, vpd: str, match: StoredMatch) -> None:
     """Publish a question or a link."""
-    person_id, revision = match.person_id, match.revision
+    about: Json = {"vpd": vpd, "cause": NO_CAUSE, "person_id": match.person_id, "revision": match.revision}
     if match.state == "asked":
-        event: events.Event = events.PersonMatchNeeded(
-            vpd=vpd,
-            cause=NO_CAUSE,
-            person_id=person_id,
-            revision=revision,
-            reason=match.reason,
-            candidates=len(match.candidates),
-        )
-        uow.emit(event, person_id, revision, match.reason)
+        question = events.PersonMatchNeeded(**about, reason=match.reason, candidates=len(match.candidates))
+        uow.emit(question, match.person_id, match.revision, match.reason)
     elif match.state == "chosen":
-        event = events.PersonLinked(
-            vpd=vpd, cause=NO_CAUSE, person_id=person_id, revision=revision, decided_by=match.reason
-        )
-        uow.emit(event, person_id, revision)
+        uow.emit(events.PersonLinked(**about, decided_by=match.reason), match.person_id, match.revision)
 
 
 def has_unconfirmed(match: StoredMatch, lms_id: str, evidence: Evidence) -> bool:
     """Whether the account has a contradiction that was not known when an operator chose it."""
     return not list_to_confirm(evidence) <= list_to_confirm(match.evidence.get(lms_id, Evidence()))
+
+
+def _build_lost_criteria(vpd: str, row: AccountRow, seen: Account) -> AccountSearchCriteria:
+    """Build search criteria from the account as last seen, ignoring later changes in ESR."""
+    criteria = replace(build_criteria(vpd, row), username=seen.username, email=seen.email)
+    return replace(criteria, first_name=seen.first_name, last_name=seen.last_name)
 
 
 def _with_account(row: AccountRow, match: StoredMatch, account: Candidate, survey: SiteSurvey) -> StoredMatch:

@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 
-from services.outbound.matching.matcher import Claimant, explain_candidates, get_link_settings
+from services.outbound.matching.matcher import explain_candidates, get_link_settings
 from services.outbound.matching.second_accounts import AccountOwner, SecondAccountIndex
 from services.outbound.model.accounts import AccountRow
 from services.outbound.model.matches import SECOND_ACCOUNT, StoredMatch
@@ -101,8 +101,7 @@ class SecondAccountFinder(SyncWorker):
             return replace(match, state="new", reason="no-candidate", candidates=(), evidence={}) if is_open else None
         if is_open and {item.lms_id for item in accounts} <= {item.lms_id for item in match.candidates}:
             return None
-        claimant = Claimant(owner.written.idnumber, row.person, row.directory_name)
-        evidence = explain_candidates(claimant, accounts, get_link_settings(self._trust.accounts))
+        evidence = explain_candidates(row, accounts, get_link_settings(self._trust.accounts))
         return StoredMatch(
             row.person_id, row.revision, "asked", SECOND_ACCOUNT, accounts, excluded=match.excluded, evidence=evidence
         )

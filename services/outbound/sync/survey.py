@@ -57,18 +57,15 @@ class SiteSurvey(SyncWorker):
 
     def explain(self, row: AccountRow, account: Candidate) -> Evidence:
         """Return the evidence for and against one account."""
-        claimant = Claimant(make_idnumber(self._vpd, row.person_id), row.person, row.directory_name)
-        settings = get_link_settings(self._trust.accounts)
-        return explain_candidates(claimant, [account], settings, self.former)[account.lms_id]
+        return explain_candidates(row, [account], get_link_settings(self._trust.accounts), self.former)[account.lms_id]
 
     async def read_accounts(self, rows: Sequence[AccountRow]) -> bool:
         """Read the accounts that may belong to these people, and return whether the whole site has been read."""
         if self._is_listed is None:
             self._is_listed = await self._list_site()
+            old_trusts = self._context.partners.old_trusts
             async with self._work.reading() as connection:
-                owners = await handover_store.load_former_owners(
-                    connection, self._vpd, self._context.partners.old_trusts
-                )
+                owners = await handover_store.load_former_owners(connection, self._vpd, old_trusts)
             self.former = {key: owner.person for key, owner in owners.items()}
         if not self._is_listed and rows:
             criteria = [build_criteria(self._vpd, row) for row in rows]
@@ -82,11 +79,7 @@ class SiteSurvey(SyncWorker):
         return self._is_listed
 
     async def match(
-        self,
-        rows: Sequence[AccountRow],
-        stored: Mapping[str, StoredMatch],
-        *,
-        is_forced: bool = False,
+        self, rows: Sequence[AccountRow], stored: Mapping[str, StoredMatch], *, is_forced: bool = False
     ) -> list[Match]:
         """Return the match of each of these people, taking everyone else's claims into account.
 
@@ -120,9 +113,8 @@ class SiteSurvey(SyncWorker):
         in_batch = {row.person_id: row for row in batch}
         waiting = [row for key, row in everyone.items() if is_listed and not row.matched and key not in in_batch]
         for first in range(0, len(waiting), self._trust.lms.rows):
-            everyone |= {
-                row.person_id: row for row in await add_usernames(waiting[first : first + self._trust.lms.rows])
-            }
+            page = await add_usernames(waiting[first : first + self._trust.lms.rows])
+            everyone |= {row.person_id: row for row in page}
         rows = list((everyone | in_batch).values())
         claimants = [
             Claimant(make_idnumber(vpd, row.person_id), row.person, row.directory_name, _to_result_key(row, stored)[2])

@@ -1,24 +1,50 @@
-"""Starts to maintain linked accounts: records what they hold, and makes them known by their key."""
+"""Starts to maintain linked accounts: records what they hold, and makes them known by their key.
 
-from collections.abc import Mapping, Sequence
+In a merger they come from an old trust, and can be given back. Every step can be repeated. The old trust stops writing
+before the account's key changes, and starts again only after it has changed back.
+"""
+
+import asyncio
+from collections import defaultdict
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
+from datetime import UTC, datetime
+from time import monotonic
 from typing import Final
 
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.outbound.matching.matcher import has_bridge_idnumber
 from services.outbound.model.accounts import CANNOT_KEEP_IDNUMBER, AccountRow
 from services.outbound.model.changes import EarlierValue, build_link_change
+from services.outbound.model.keys import make_idnumber
+from services.outbound.model.mergers import Transfer
 from services.outbound.rules.account_values import build_linked_account
 from services.outbound.rules.accounts import decide_takeover
+from services.outbound.rules.desired_state import desired_jobs
+from services.outbound.rules.jobs import decide_carry_over
 from services.outbound.rules.ownership import list_lms_owned
-from services.outbound.store import earlier_store, match_store
+from services.outbound.store import decision_store, earlier_store, handover_store, match_store, retry_store
+from services.outbound.store.decision_store import AuditedDecision
+from services.outbound.store.locks import SYNC_LOCK
 from services.outbound.sync.context import SyncContext, SyncWorker
-from services.outbound.sync.execute import execute
-from services.outbound.sync.handover import AccountHandover
+from services.outbound.sync.execute import execute, execute_known
+from shared.common.json_types import Json
+from shared.db import locks
+from shared.db.unit_of_work import UnitOfWork
+from shared.errors import LmsBusyError
+from shared.lms.linking_port import SupportsJobAdoption
 from shared.lms.writer_port import Account, Candidate, OperationResult
+from shared.messaging.audit import build_person_entry
 
 _NO_ACCOUNT: Final = OperationResult("rejected", "unknown-account")
 
 Outcome = Account | OperationResult
 """An account's new state, or the failure that prevented it."""
+LOCK_WAIT_SECONDS: Final = 30.0
+LOCK_POLL_SECONDS: Final = 0.05
+
+_BELONGS_TO_ANOTHER: Final = OperationResult("rejected", "belongs-to-another")
 
 
 class AccountTakeover(SyncWorker):
@@ -95,3 +121,114 @@ class AccountTakeover(SyncWorker):
 
     def _build_account(self, row: AccountRow, candidate: Candidate) -> Account:
         return build_linked_account(self._trust, row, candidate, self._work.clock.today())
+
+
+class AccountHandover(SyncWorker):
+    """Hands accounts to one trust, from the old trusts that have agreed to it."""
+
+    async def release(self, candidates: Mapping[str, Candidate]) -> dict[str, OperationResult]:
+        """Free those of these people's accounts that have another trust's key. Return the refusals by person ID."""
+        wanted = {
+            person_id: Transfer(old_vpd, old_person_id, person_id, account.lms_id)
+            for person_id, account in candidates.items()
+            for old_vpd, _, old_person_id in (account.idnumber.partition("-"),)
+            if has_bridge_idnumber(account) and old_vpd != self._vpd
+        }
+        if not wanted:
+            return {}
+        if not (await self._context.fetch_abilities()).can_link:
+            return dict.fromkeys(wanted, _BELONGS_TO_ANOTHER)
+        async with self._work.reading() as connection:
+            released = set(await handover_store.list_transfers(connection, self._vpd, wanted)) & set(wanted.values())
+        old_trusts = self._context.partners.old_trusts
+        agreed = [item for item in wanted.values() if item not in released and item.old_vpd in old_trusts]
+        # The site may have changed since the match, and an LMS ID alone could then be someone else's.
+        current = await self._context.read_accounts([transfer.old_key for transfer in agreed])
+        agreed = [item for item in agreed if item.old_key in current and current[item.old_key].lms_id == item.lms_id]
+        for old_vpd in sorted({transfer.old_vpd for transfer in agreed}):
+            released.update(await self._record(old_vpd, [item for item in agreed if item.old_vpd == old_vpd]))
+        unlinks = [
+            build_link_change(item.old_vpd, item.old_person_id, item.lms_id, "unlink_accounts")
+            for item in sorted(released)
+        ]
+        await execute_known(self._context, unlinks)
+        return {person_id: _BELONGS_TO_ANOTHER for person_id, item in wanted.items() if item not in released}
+
+    async def carry_jobs_over(self, rows: Sequence[AccountRow]) -> None:
+        """Take over the old trusts' job assignments in these people's accounts, once those have their new keys."""
+        driver: object = self._site.jobs
+        if not (rows and self._trust.syncs_jobs and isinstance(driver, SupportsJobAdoption)):
+            return
+        async with self._work.reading() as connection:
+            transfers = await handover_store.list_transfers(connection, self._vpd, [row.person_id for row in rows])
+            old_keys = await handover_store.list_old_jobs(connection, self._vpd, transfers) if transfers else set()
+        if not old_keys:
+            return
+        by_account, changes = defaultdict(list), []
+        for existing in await driver.list_jobs([make_idnumber(self._vpd, item.person_id) for item in transfers]):
+            by_account[existing.job.account].append(existing)
+        for row in rows:
+            # A job has its new idnumber already if an earlier attempt was interrupted.
+            keys = old_keys | desired_jobs(self._vpd, row.person, self._trust.accounts).keys()
+            jobs = [item for item in by_account[make_idnumber(self._vpd, row.person_id)] if item.job.idnumber in keys]
+            changes += decide_carry_over(self._trust, row.person, jobs, self._work.clock.today())
+        await execute_known(self._context, changes)
+
+    async def give_back(self, people: Collection[str] | None) -> None:
+        """Return these people's reverted accounts to their old trusts, or with None all that are not written to.
+
+        It needs no agreement, because it only reverses what one allowed.
+        """
+        async with self._work.reading() as connection:
+            transfers = await handover_store.list_transfers(connection, self._vpd, people)
+        if not transfers:
+            return
+        if (await self._context.fetch_abilities()).can_link:
+            unlinks = [
+                build_link_change(self._vpd, item.person_id, item.lms_id, "unlink_accounts") for item in transfers
+            ]
+            await execute_known(self._context, unlinks)
+            links = [build_link_change(item.old_vpd, item.old_person_id, item.lms_id) for item in transfers]
+            await execute_known(self._context, links)
+        async with self._work.engine.begin() as connection:
+            await retry_store.requeue_skipped(connection, self._vpd, [transfer.person_id for transfer in transfers])
+        async with self._work.unit() as uow:
+            await handover_store.give_back(uow.connection, self._vpd, transfers)
+            await self._audit(uow, transfers, "give back")
+
+    async def _record(self, old_vpd: str, transfers: Sequence[Transfer]) -> list[Transfer]:
+        async with self._work.unit() as uow:
+            await _wait_for_sync_pass(uow.connection, old_vpd)
+            done = await handover_store.hand_over(uow.connection, self._vpd, transfers)
+            await self._audit(uow, done, "hand over")
+        return done
+
+    async def _audit(self, uow: UnitOfWork, transfers: Sequence[Transfer], action: str) -> None:
+        """Add each account to both trusts' audit trails and decision logs. Neither learns the other's person ID."""
+        for old_vpd in sorted({transfer.old_vpd for transfer in transfers}):
+            why = f"merger of trust {old_vpd} into trust {self._vpd}"
+            for vpd in (old_vpd, self._vpd):
+                decisions = [
+                    AuditedDecision(person_id, action, "rule", why, {"lms_id": item.lms_id})
+                    for item in transfers
+                    if item.old_vpd == old_vpd
+                    for person_id in (item.old_person_id if vpd == old_vpd else item.person_id,)
+                ]
+                await decision_store.record_decisions(uow.connection, vpd, decisions, self._work.clock.now())
+                entry: Json = {"service": self._work.service, "vpd": vpd, "who": "rule", "action": f"merger: {action}"}
+                uow.messages += [
+                    build_person_entry(**entry, person_id=item.subject, why=why, at=datetime.now(UTC)).to_message()
+                    for item in decisions
+                ]
+
+
+async def _wait_for_sync_pass(connection: AsyncConnection, vpd: str) -> None:
+    """Keep a trust's sync passes out until the transaction ends. Raises LmsBusyError.
+
+    A pass that had read the account would find its key changed, and change it back.
+    """
+    deadline = monotonic() + LOCK_WAIT_SECONDS
+    while not await locks.try_lock_for_transaction(connection, locks.make_outbound_key(SYNC_LOCK, vpd)):
+        if monotonic() > deadline:
+            raise LmsBusyError(f"trust {vpd} is writing to the LMS, so its accounts will be handed over later")
+        await asyncio.sleep(LOCK_POLL_SECONDS)

@@ -40,9 +40,13 @@ from shared.lms.product import Capability
 from shared.lms.reset_port import DueReset, SupportsResets
 from shared.lms.writer_port import OperationResult, SupportsTrainingListing, SupportsWithdrawal
 
+_STATE_KEY: Final = "learning/driver"
 _NOTHING_TO_WRITE: Final = OperationResult("applied")
 
 _Outcome = tuple[DeliveryRow, TrainingChange | None, OperationResult]
+
+
+log = structlog.get_logger(__name__)
 
 
 class TrainingSync(SyncWorker):
@@ -136,9 +140,8 @@ class TrainingSync(SyncWorker):
             (row, change, next(results) if change else _NOTHING_TO_WRITE)
             for row, change in zip(rows, changes, strict=True)
         ]
-        if not is_expired and (
-            expired := [index for index, item in enumerate(outcomes) if item[2].code in EXPIRED_CODES]
-        ):
+        expired = [index for index, (*_, result) in enumerate(outcomes) if result.code in EXPIRED_CODES]
+        if expired and not is_expired:
             fallbacks = await self._write([rows[index] for index in expired], known, is_expired=True)
             for index, fallback in zip(expired, fallbacks, strict=True):
                 if fallback[2].status != "rejected":
@@ -171,20 +174,14 @@ class TrainingSync(SyncWorker):
             if not self._trust.lms.imports_accounts:  # otherwise the import's result requeues them
                 missing = [row.person_id for row, _, result in outcomes if result.code == "unknown-account"]
                 # Tomorrow rather than now, or the two sync passes could trigger each other endlessly.
-                await account_store.apply(
-                    uow.connection, vpd, Transition.SEARCH, missing, day=today + timedelta(days=1)
-                )
+                tomorrow = today + timedelta(days=1)
+                await account_store.apply(uow.connection, vpd, Transition.SEARCH, missing, day=tomorrow)
 
 
 def describe_reset(vpd: str, reset: DueReset) -> HeldChange:
     """Return a reset that the plugin holds, as a change on hold."""
     person_id, day = reset.idnumber.removeprefix(make_idnumber(vpd, "")), reset.completed_on
     return HeldChange(f"{person_id}/{reset.certification}", person_id, day, reset.certification, day, "reset", "held")
-
-
-_STATE_KEY: Final = "learning/driver"
-
-log = structlog.get_logger(__name__)
 
 
 async def apply_driver_change(engine: AsyncEngine, trust: TrustConfig) -> None:

@@ -5,7 +5,7 @@ Until then the same bytes are put there again, and later files wait.
 """
 
 import asyncio
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Final
@@ -38,13 +38,9 @@ class CompletionFileDelivery:
         self._work = work
         self._trusts = {trust.vpd: trust for trust in trusts}
         self._files = files
-        self._waiting: dict[str, str] = {}
         self._purged_on: dict[str, int] = {}
-
-    @property
-    def waiting(self) -> Mapping[str, str]:
+        self.waiting: dict[str, str] = {}
         """The error code that blocks each trust's files, by trust."""
-        return self._waiting
 
     def get_condition(self) -> str:
         """Return the SQL condition under which ``run`` has something to deliver or to purge."""
@@ -63,25 +59,23 @@ class CompletionFileDelivery:
             await self._purge_expired(trust)
         return done
 
-    async def _pending_files(self, trust: TrustConfig) -> Sequence[OutFile]:
-        async with self._work.reading() as connection:
-            return await outfile_store.list_pending(connection, trust.vpd)
-
     async def _deliver_trust(self, trust: TrustConfig) -> int:
         done = 0
         async with trust_lock(self._work.engine, "completion-delivery", trust.vpd) as acquired:
             if not acquired:
                 return 0
-            self._waiting.pop(trust.vpd, None)
+            self.waiting.pop(trust.vpd, None)
             try:
                 # Query again under the lock: another replica may have delivered them, and ESR collected them.
-                for file in await self._pending_files(trust):
+                async with self._work.reading() as connection:
+                    files = await outfile_store.list_pending(connection, trust.vpd)
+                for file in files:
                     steps, delivered = await self._deliver_file(trust, file)
                     done += steps
                     if not delivered:
                         break
             except (TransportConflictError, StorageUnavailableError) as error:
-                self._waiting[trust.vpd] = error.code
+                self.waiting[trust.vpd] = error.code
                 log.warning("completion file not delivered", vpd=trust.vpd, code=error.code, reason=error.sentence)
         return done
 
@@ -101,13 +95,9 @@ class CompletionFileDelivery:
 
     async def _transfer(self, trust: TrustConfig, file: OutFile) -> tuple[datetime | None, int]:
         """Return when the file reached ESR (None if it has not yet), and the number of files written."""
-        remote = trust.esr.remote and bool(trust.esr.deliver_to)
+        remote, folder = trust.esr.remote and bool(trust.esr.deliver_to), f"esr:{trust.esr.deliver_to}"
         async with self._work.reading() as connection:
-            if remote and (
-                delivered_at := await outfile_store.remote_delivery_time(
-                    connection, file, f"esr:{trust.esr.deliver_to}"
-                )
-            ):
+            if remote and (delivered_at := await outfile_store.remote_delivery_time(connection, file, folder)):
                 return delivered_at, 0
             content = await outfile_store.load_content(connection, file)
         put = await asyncio.to_thread(self._put, file, content)

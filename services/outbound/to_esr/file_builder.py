@@ -45,6 +45,9 @@ WITHHELD_STATES: Final = ("withheld", "held_by_esr", "unsendable")
 """States that are published as withheld when a completion enters them."""
 
 
+_Decided = tuple[CompletionCase, NextStep, NewRecord | None]
+
+
 @dataclass(slots=True)
 class FileDraft:
     """The records collected for one file. ``left_over`` means a limit deferred some to the next file."""
@@ -66,23 +69,23 @@ class CompletionFileBuilder:
     """Builds one trust's completion files. The caller must hold the trust's lock."""
 
     def __init__(self, trust: TrustConfig, profile: Profile) -> None:
-        self._trust = trust
+        self._trust, self._vpd = trust, trust.vpd
         self._profile = profile
 
     async def build_next(self, uow: UnitOfWork, now: datetime, day: int) -> FileDraft:
         """Write the next file if there is anything to send. ``day`` (yyyymmdd) is its cut-off, or 0 on demand."""
-        last = await outfile_store.latest_file(uow.connection, self._trust.vpd)
+        last = await outfile_store.latest_file(uow.connection, self._vpd)
         number = last.number + 1 if last else self._trust.completions.first_sequence
         run = next_window_end(last.current_run if last else None, now)
-        name = self._profile.file_name(self._trust.vpd, COMPLETION_FILE_KIND, run.date(), number)
-        file = OutFile(self._trust.vpd, number, name, run)
-        draft = FileDraft(reference=await counter_store.get_counter(uow.connection, self._trust.vpd, "reference"))
+        name = self._profile.file_name(self._vpd, COMPLETION_FILE_KIND, run.date(), number)
+        file = OutFile(self._vpd, number, name, run)
+        draft = FileDraft(reference=await counter_store.get_counter(uow.connection, self._vpd, "reference"))
         await self._collect(uow, file, draft, now)
         if draft.written:
             content = write_file(
                 self._profile,
                 COMPLETION_FILE_KIND,
-                vpd=self._trust.vpd,
+                vpd=self._vpd,
                 date=run.date(),
                 seq=number,
                 created=run,
@@ -90,13 +93,13 @@ class CompletionFileBuilder:
                 current_run=run,
                 records=draft.records(),
             )
-            prove_file(self._profile, name, content, vpd=self._trust.vpd)
+            prove_file(self._profile, name, content, vpd=self._vpd)
             await outfile_store.add_file(uow.connection, file, content, records=draft.written, day=day)
-            await counter_store.set_counter(uow.connection, self._trust.vpd, "reference", draft.reference)
+            await counter_store.set_counter(uow.connection, self._vpd, "reference", draft.reference)
         return draft
 
     async def _collect(self, uow: UnitOfWork, file: OutFile, draft: FileDraft, now: datetime) -> None:
-        read_at = await counter_store.get_counter(uow.connection, self._trust.vpd, FILES_READ_COUNTER)
+        read_at = await counter_store.get_counter(uow.connection, self._vpd, FILES_READ_COUNTER)
         may_resend = are_files_read(datetime.fromtimestamp(read_at, UTC) if read_at else None, now)
         after = ("", "")
         while draft.written < self._trust.completions.rows_per_file:
@@ -107,7 +110,7 @@ class CompletionFileBuilder:
             first = draft.written + 1
             decided = self._decide_all(uow, cases, draft, now, may_resend=may_resend)
             await completion_store.save_decisions(
-                uow.connection, self._trust.vpd, [(case, step) for case, step, _ in decided]
+                uow.connection, self._vpd, [(case, step) for case, step, _ in decided]
             )
             records = [record for _, _, record in decided if record is not None]
             await outfile_store.add_records(uow.connection, file, first, records, now)
@@ -116,35 +119,31 @@ class CompletionFileBuilder:
             after = keys[-1]
         draft.left_over = True
 
-    async def _track_stage(
-        self, uow: UnitOfWork, decided: Sequence[tuple[CompletionCase, NextStep, NewRecord | None]]
-    ) -> None:
+    async def _track_stage(self, uow: UnitOfWork, decided: Sequence[_Decided]) -> None:
         """Record what the completions stage has added to ESR, and what its rollback has removed again."""
         added = [(case.person_id, case.key) for case, step, _ in decided if step.change == "new"]
-        await completion_store.record_sent(uow.connection, self._trust.vpd, added)
+        await completion_store.record_sent(uow.connection, self._vpd, added)
         removed = [
             (case.person_id, case.key)
             for case, step, _ in decided
             if case.is_rolling_back and not (step.change or step.waits_for)
         ]
-        await completion_store.finish_rollback_of(uow.connection, self._trust.vpd, removed)
+        await completion_store.finish_rollback_of(uow.connection, self._vpd, removed)
 
     def preview(self, case: CompletionCase, today: date) -> NextStep:
         """Return the step that a file would take for a completion, if it had room and were admitted."""
         next_step = self._decide(case, today)
-        return (
-            self._add_record(case, next_step, next_step.change, FileDraft(), today)[1]
-            if next_step.change
-            else next_step
-        )
+        if next_step.change:
+            _, next_step = self._add_record(case, next_step, next_step.change, FileDraft(), today)
+        return next_step
 
     def _decide(self, case: CompletionCase, today: date) -> NextStep:
         return decide_next_step(case.desired, case.items, case.person_summary, self._trust.completions, today)
 
     def _decide_all(
         self, uow: UnitOfWork, cases: Sequence[CompletionCase], draft: FileDraft, now: datetime, *, may_resend: bool
-    ) -> list[tuple[CompletionCase, NextStep, NewRecord | None]]:
-        decided: list[tuple[CompletionCase, NextStep, NewRecord | None]] = []
+    ) -> list[_Decided]:
+        decided: list[_Decided] = []
         for case in cases:
             next_step = self._decide(case, now.date())
             record = None
@@ -160,35 +159,28 @@ class CompletionFileBuilder:
                 record, next_step = self._add_record(case, next_step, next_step.change, draft, now.date())
             if case.barred and next_step.state == "withdrawn":
                 next_step = replace(next_step, code="O203")
-            _publish_if_withheld(uow, self._trust.vpd, case, next_step)
+            _publish_if_withheld(uow, self._vpd, case, next_step)
             decided.append((case, next_step, record))
         return decided
 
     def _has_room(self, case: CompletionCase, next_step: NextStep, draft: FileDraft) -> bool:
         """Return whether the file has room for another record for this person and competence."""
-        achievement_key = (case.person_id, next_step.content.competence_id)
-        policy = self._trust.completions
-        if (
-            draft.written >= policy.rows_per_file
-            or draft.per_achievement[achievement_key] >= policy.rows_per_achievement
-        ):
-            draft.left_over = True
-            return False
-        return True
+        policy, same = self._trust.completions, draft.per_achievement[case.person_id, next_step.content.competence_id]
+        is_full = draft.written >= policy.rows_per_file or same >= policy.rows_per_achievement
+        draft.left_over |= is_full
+        return not is_full
 
     def _add_record(
         self, case: CompletionCase, next_step: NextStep, change: Change, draft: FileDraft, today: date
     ) -> tuple[NewRecord | None, NextStep]:
         """Build a step's record and reference, or mark the completion unsendable if the record is invalid."""
-        record_reference = next_step.reference or make_reference(self._trust.vpd, draft.reference + 1)
-        record = _build_record(case, next_step, change, record_reference)
+        reference = next_step.reference or make_reference(self._vpd, draft.reference + 1)
+        record = _build_record(case, next_step, change, reference)
         if change == "withdrawal":
-            columns = {"lms_reference": record_reference}
+            columns = {"lms_reference": reference}
         else:
             person = case.person or Person(person_id=case.person_id, state="unknown")
-            columns = completion_record(
-                self._trust.vpd, record_reference, person, record.content, change, record.replaces
-            )
+            columns = completion_record(self._vpd, reference, person, record.content, change, record.replaces)
             columns = fit_free_text(columns, self._profile.encoding, self._profile.delimiter)
             faults = self._find_faults(columns)
             if faults and not _awaits_resend(case):  # the achievement matters more than its course or method
@@ -216,19 +208,6 @@ def _awaits_resend(case: CompletionCase) -> bool:
     return case.state == "unsendable" and case.fault_column in FREE_TEXT_COLUMNS and not case.desired.resend_requested
 
 
-def _build_record(case: CompletionCase, next_step: NextStep, change: Change, record_reference: str) -> NewRecord:
-    return NewRecord(
-        person_id=case.person_id,
-        key=case.key,
-        reference=record_reference,
-        change=change,
-        replaces=next_step.replaces,
-        content=next_step.content,
-        person=person_columns(case.person) if case.person else {},
-        person_revision=case.person.revision if case.person else 0,
-    )
-
-
 def next_window_end(last: datetime | None, now: datetime) -> datetime:
     """Return the end of a file's window in UK local time: now, but always after the previous end.
 
@@ -240,16 +219,13 @@ def next_window_end(last: datetime | None, now: datetime) -> datetime:
 
 def _publish_if_withheld(uow: UnitOfWork, vpd: str, case: CompletionCase, next_step: NextStep) -> None:
     """Publish that a completion is withheld, once for each reason."""
-    if (next_step.state, next_step.code) == (case.state, case.code):
-        return
-    if next_step.state not in WITHHELD_STATES:
+    if next_step.state not in WITHHELD_STATES or (next_step.state, next_step.code) == (case.state, case.code):
         return
     revision = case.person.revision if case.person else 0
-    cause = case.event_data.get("cause")
+    cause = parse_cause(case.event_data)
     publish_withheld(uow, vpd, case.person_id, case.key, case.revision, next_step.code, cause, revision)
     if next_step.state == "unsendable":
-        event_cause = Cause(**cause) if cause else NO_CAUSE
-        failed = events.DeliveryFailed(vpd=vpd, cause=event_cause, subject=case.key, code=next_step.code)
+        failed = events.DeliveryFailed(vpd=vpd, cause=cause, subject=case.key, code=next_step.code)
         uow.emit(failed, case.key, case.revision)
 
 
@@ -260,12 +236,27 @@ def publish_withheld(
     key: str,
     revision: int,
     code: str,
-    cause: Mapping[str, Any] | None,
+    cause: Cause,
     person_revision: int = 0,
 ) -> None:
     """Publish that a completion is withheld, and why. ``cause`` is the completion's own cause."""
-    event_cause = Cause(**cause) if cause else NO_CAUSE
-    withheld = events.CompletionWithheld(
-        vpd=vpd, cause=event_cause, person_id=person_id, key=key, revision=revision, code=code
+    event = events.CompletionWithheld(vpd=vpd, cause=cause, person_id=person_id, key=key, revision=revision, code=code)
+    uow.emit(event, person_id, key, revision, code, person_revision)
+
+
+def parse_cause(event_data: Mapping[str, Any]) -> Cause:
+    """Return the cause of a stored event."""
+    return Cause(**cause) if (cause := event_data.get("cause")) else NO_CAUSE
+
+
+def _build_record(case: CompletionCase, next_step: NextStep, change: Change, reference: str) -> NewRecord:
+    return NewRecord(
+        person_id=case.person_id,
+        key=case.key,
+        reference=reference,
+        change=change,
+        replaces=next_step.replaces,
+        content=next_step.content,
+        person=person_columns(case.person) if case.person else {},
+        person_revision=case.person.revision if case.person else 0,
     )
-    uow.emit(withheld, person_id, key, revision, code, person_revision)

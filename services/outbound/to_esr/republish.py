@@ -4,7 +4,7 @@ from typing import Final
 
 from services.outbound.store import completion_store, outfile_store
 from services.outbound.to_esr.delivery import publish_sent
-from services.outbound.to_esr.file_builder import WITHHELD_STATES, publish_withheld
+from services.outbound.to_esr.file_builder import WITHHELD_STATES, parse_cause, publish_withheld
 from shared.db.unit_of_work import UnitOfWork
 from shared.platform.republish.republisher import StatePublisher
 
@@ -26,7 +26,7 @@ async def republish_withheld(uow: UnitOfWork, vpd: str, after: str, limit: int) 
         uow.connection, vpd, WITHHELD_STATES, after.partition(_CURSOR_SEPARATOR)[::2], limit
     )
     for row in rows:
-        publish_withheld(uow, vpd, row.person_id, row.key, row.revision, row.code, row.content.get("cause"))
+        publish_withheld(uow, vpd, row.person_id, row.key, row.revision, row.code, parse_cause(row.content))
     return _CURSOR_SEPARATOR.join((rows[-1].person_id, rows[-1].key)) if len(rows) == limit else ""
 
 

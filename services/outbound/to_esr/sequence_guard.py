@@ -27,7 +27,6 @@ from shared.network.transport.sent_files import SentFileMarker, build_sent_marke
 REFERENCES_SKIPPED_PER_FILE: Final = 1_000_000
 """More than a file can hold (``completions.rows_per_file``), so more than any lost file used."""
 
-RULE_ACTOR: Final = "rule"
 
 log = structlog.get_logger(__name__)
 
@@ -73,7 +72,7 @@ class SequenceGuard:
             return
         log.warning("database is behind the files sent, skipping used numbers", vpd=vpd, file=sent_file.name)
         why = "this file is not in the database, which was restored from an older backup"
-        await self._audit(connection, vpd, sent_file, RULE_ACTOR, why)
+        await self._audit(connection, vpd, sent_file, "rule", why)
 
     async def continue_after(self, vpd: str, name: str, until: datetime | None, who: str, why: str) -> dict[str, Any]:
         """Continue after the file that an operator says ESR last received. ``until`` is the end of its window.

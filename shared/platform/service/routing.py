@@ -7,11 +7,14 @@ from typing import Annotated, Any, TypeVar
 
 from fastapi import APIRouter, HTTPException, Path, Query, Request, Response
 
+from shared.config import BridgeConfig, TrustConfig
 from shared.contracts.operation import AnyOperation
 from shared.errors import DecisionError
 from shared.platform.service.auditing import audit_call
 
 Vpd = Annotated[str, Path(pattern=r"^[0-9]{3,4}$")]
+
+TrustLookup = Callable[[str], TrustConfig]
 
 Handler = TypeVar("Handler", bound=Callable[..., Awaitable[Any]])
 
@@ -58,6 +61,13 @@ def handle(
         return handler
 
     return bind
+
+
+def require_trust(config: BridgeConfig, vpd: str) -> TrustConfig:
+    """Return a trust's settings, or answer 404."""
+    if (trust := config.trust(vpd)) is None:
+        raise HTTPException(404, "trust not found on this bridge")
+    return trust
 
 
 def join_routers(*routers: APIRouter) -> APIRouter:

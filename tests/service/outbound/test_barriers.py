@@ -152,7 +152,7 @@ class BarrierMachine(RuleBasedStateMachine):
 
     @rule()
     def outbound_checks_barriers(self) -> None:
-        self.run_(self.outbound[0].barrier_opener.open())
+        self.run_(self.outbound[0].open_barriers())
 
     @rule()
     def broker_loses_everything(self) -> None:

@@ -9,7 +9,6 @@ from fastapi import FastAPI
 
 from sandbox.lms.validation import SandboxResult
 from services.outbound.api.accounts import make_people_router
-from services.outbound.api.routing import make_trust_lookup
 from services.outbound.store import retry_store
 from shared import events
 from shared.config import BridgeConfig
@@ -181,7 +180,7 @@ async def request_retry(outbound: OutboundBench) -> None:
     """Call the retry endpoint, as the console does after an operator has fixed the LMS."""
     app = FastAPI()
     reader, config = TrustReader(outbound.work.engine, "outbound"), BridgeConfig(trusts=(outbound.trust,))
-    app.include_router(make_people_router(outbound.work, reader, config, make_trust_lookup(config)))
+    app.include_router(make_people_router(outbound.work, reader, config))
     async with httpx2.AsyncClient(transport=httpx2.ASGITransport(app), base_url="http://outbound") as client:
         response = await client.post(f"/v1/trusts/{VPD}/site/try", json={"who": "a.nother", "why": "FIRE was added"})
         assert response.status_code == 200

@@ -11,8 +11,8 @@ from sqlalchemy import text
 
 from sandbox.lms.operations import Adopt, EnsureAccount, Reactivate, Suspend
 from sandbox.lms.site import SandboxLms
-from services.outbound.api.match_views import list_open_matches
-from services.outbound.lms.directory import Directory
+from services.outbound.api.matches import list_open_matches
+from services.outbound.lms.drivers import Directory
 from services.outbound.store import decision_store
 from services.outbound.store.decision_store import AuditedDecision
 from shared import events

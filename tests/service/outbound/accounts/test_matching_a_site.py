@@ -6,9 +6,9 @@ from functools import partial
 import pytest
 from sqlalchemy import text
 
-from services.outbound.api.match_views import list_links, list_unmatched_accounts
+from services.outbound.api.matches import describe_unmatched
 from services.outbound.decisions.matches import MatchDecision
-from services.outbound.store import policy_store, report_store
+from services.outbound.store import people_store, policy_store, report_store
 from services.outbound.sync.context import SyncContext
 from services.outbound.sync.linking import AccountLinker
 from shared import events
@@ -30,7 +30,7 @@ def bench(database, passwords, tmp_path):
 
 async def list_unmatched(outbound, **options):
     async with outbound.work.engine.connect() as connection:
-        return await list_unmatched_accounts(connection, VPD, **({"reveal": False} | options))
+        return await describe_unmatched(connection, VPD, **({"reveal": False} | options))
 
 
 async def list_reasons(outbound):
@@ -169,8 +169,8 @@ async def test_refresh_takes_back_a_link_that_no_longer_holds(bench):
         await linker.refresh()
         await linker.refresh()
         async with outbound.work.engine.connect() as connection:
-            (link,) = await list_links(connection, VPD, reveal=False)
-        assert (link["account"]["lms_id"], len(outbound.events_of(events.PersonLinked))) == ("1", 1)
+            (link,) = await people_store.list_unwritten_links(connection, VPD)
+        assert (link.lms_id, len(outbound.events_of(events.PersonLinked))) == ("1", 1)
         add_existing_account(outbound.lms, "old-18")
         await linker.refresh()
         await outbound.reconcile()

@@ -7,7 +7,7 @@ from functools import partial
 import pytest
 
 from esrbridge.embedded import as_role
-from services.outbound.api.match_views import list_open_matches
+from services.outbound.api.matches import list_open_matches
 from services.outbound.decisions.matches import MatchDecision, refuse_neighbours_accounts
 from services.outbound.handlers import OutboundHandlers
 from services.outbound.lms.drivers import create_drivers

@@ -1,0 +1,151 @@
+"""HTTP API for matches: open questions, unmatched accounts and decisions. Values are masked unless ``reveal``."""
+
+from dataclasses import asdict
+from typing import Final
+
+import msgspec
+from fastapi import APIRouter
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.outbound.decisions import matches
+from services.outbound.decisions.matches import MatchDecision, refuse_neighbours_accounts
+from services.outbound.model.matches import StoredMatch
+from services.outbound.store import decision_store, match_store, people_store
+from shared.common.json_types import Json
+from shared.config import BridgeConfig
+from shared.contracts import accounts as contract
+from shared.contracts.base import RevealQuery
+from shared.contracts.choices import MAX_ROWS
+from shared.db.engine import TrustReader
+from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.formats.names import normalise_name
+from shared.identity import Evidence
+from shared.lms.writer_port import Candidate
+from shared.platform.service.routing import Vpd, handle
+
+_HIDDEN: Final = "***"
+_PERSON_FIELDS: Final = (
+    "first_name",
+    "last_name",
+    "birth_date",
+    "email",
+    "employee_number",
+    "preferred_name",
+    "previous_last_name",
+)
+
+
+def make_match_router(work: UnitOfWorkFactory, reader: TrustReader, config: BridgeConfig) -> APIRouter:
+    """Return the routes."""
+    router, policies = APIRouter(tags=["accounts"]), {trust.vpd: trust.accounts for trust in config.trusts}
+
+    @handle(router, contract.LIST_MATCHES)
+    async def list_matches(vpd: Vpd, query: RevealQuery) -> list[Json]:
+        """List people with uncertain matches and their candidate accounts. Set ``reveal`` to see personal values."""
+        async with reader.trust(vpd) as connection:
+            return await list_open_matches(connection, vpd, reveal=query.reveal, limit=MAX_ROWS)
+
+    @handle(router, contract.DECIDE_MATCH, refusal_code=False)
+    async def decide_match(vpd: Vpd, person_id: str, body: contract.MatchDecision) -> Json:
+        """Link an account, create a new one or undo a link. Returns 409 if the match's state does not allow it."""
+        decisions = [MatchDecision(person_id, body.decision, body.lms_id, body.confirmed)]
+        await refuse_neighbours_accounts(work, config, vpd, decisions)
+        return (await matches.decide_matches(work, vpd, decisions, body.who, body.why, policies=policies))[0]
+
+    @handle(router, contract.DECIDE_MATCHES, refusal_code=False)
+    async def decide_matches(vpd: Vpd, body: contract.MatchDecisions) -> list[Json]:
+        """Decide several matches. Returns 409, and stores nothing, if any decision is not possible."""
+        decisions = [
+            MatchDecision(item.person_id, item.decision, item.lms_id, item.confirmed) for item in body.decisions
+        ]
+        await refuse_neighbours_accounts(work, config, vpd, decisions)
+        return await matches.decide_matches(work, vpd, decisions, body.who, body.why, policies=policies, is_bulk=True)
+
+    @handle(router, contract.LIST_UNMATCHED_ACCOUNTS)
+    async def list_unmatched_accounts(vpd: Vpd, query: contract.UnmatchedQuery) -> list[Json]:
+        """List the LMS accounts that matched nobody. To get the next page, set ``after`` to the last LMS ID."""
+        async with reader.trust(vpd) as connection:
+            return await describe_unmatched(connection, vpd, reveal=query.reveal, after=query.after, limit=query.limit)
+
+    @handle(router, contract.LIST_DECISIONS)
+    async def list_decisions(vpd: Vpd, query: contract.DecisionQuery) -> list[Json]:
+        """List automatic and operator decisions, newest first.
+
+        To get the next page, set ``after`` to the last decision's number. Set ``accounts`` to list only match
+        decisions.
+        """
+        async with reader.trust(vpd) as connection:
+            return await decision_store.list_decisions(
+                connection, vpd, query.subject, accounts=query.accounts, after=query.after, limit=query.limit
+            )
+
+    return router
+
+
+async def list_open_matches(
+    connection: AsyncConnection, vpd: str, *, reveal: bool, limit: int | None = None
+) -> list[Json]:
+    """Return the matches waiting for an operator, each with its candidate accounts and what agrees and differs."""
+    questions = await match_store.list_questions(connection, vpd, limit)
+    rows = await people_store.load_accounts(connection, vpd, [match.person_id for match in questions])
+    people = {row.person_id: msgspec.to_builtins(row.person) for row in rows}
+    return [_question_json(match, people.get(match.person_id, {}), reveal=reveal) for match in questions]
+
+
+async def describe_unmatched(
+    connection: AsyncConnection, vpd: str, *, reveal: bool, after: str = "", limit: int | None = None
+) -> list[Json]:
+    """Return the accounts that match nobody. ``possible_leaver`` is a leaver whose account it may be, or empty."""
+    return [
+        _account_json(account, reveal=reveal) | {"possible_leaver": person_id}
+        for account, person_id in await match_store.load_unmatched_page(connection, vpd, after, limit)
+    ]
+
+
+def _question_json(match: StoredMatch, person: Json, *, reveal: bool) -> Json:
+    names = (*_PERSON_FIELDS, *(name for name in ("middle_names",) if person.get(name)))
+    return {
+        "person_id": match.person_id,
+        "reason": match.reason,
+        "person": _mask({name: person.get(name, "") for name in names}, reveal=reveal),
+        "candidates": [
+            _account_json(account, reveal=reveal)
+            | _evidence_json(match.evidence.get(account.lms_id) or _compare_plainly(person, account))
+            for account in match.candidates
+        ],
+        "excluded": list(match.excluded),
+    }
+
+
+def _compare_plainly(person: Json, account: Candidate) -> Evidence:
+    """Return the evidence for a question that an earlier release stored without any."""
+    names = ("first_name", "last_name", "email")
+    ours = {name: normalise_name(person.get(name, "")) for name in names}
+    return Evidence(tuple(name for name in names if ours[name] == normalise_name(getattr(account, name)) != ""))
+
+
+def _evidence_json(evidence: Evidence | None) -> Json:
+    return {name: list(details) for name, details in asdict(evidence or Evidence()).items()}
+
+
+def _account_json(account: Candidate, *, reveal: bool) -> Json:
+    values = {
+        "first_name": account.first_name,
+        "last_name": account.last_name,
+        "email": account.email,
+        "username": account.username,
+        **({"middle_names": account.middle_names} if account.middle_names else {}),
+        **account.fields,
+    }
+    return {
+        "lms_id": account.lms_id,
+        "idnumber": account.lms_idnumber,
+        "suspended": account.suspended,
+        "last_login": account.last_login,
+        "learning_records": account.learning_records,
+        "account": _mask(values, reveal=reveal),
+    }
+
+
+def _mask(values: dict[str, str], *, reveal: bool) -> dict[str, str]:
+    return {name: value if reveal or not value else _HIDDEN for name, value in values.items()}
