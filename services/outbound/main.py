@@ -18,7 +18,7 @@ from services.outbound.store.personal_data import PERSONAL_DATA, erase_people
 from services.outbound.store.schema import METADATA
 from services.outbound.store.site_store import HAS_OPEN_RUN, DriverStore
 from services.outbound.to_esr.completions import CompletionFileService
-from services.outbound.to_esr.republish import PUBLISHERS
+from services.outbound.to_esr.delivery import PUBLISHERS
 from shared.config import TrustConfig
 from shared.config.trust_profiles import load_profiles
 from shared.messaging.consumer import Consumer
@@ -52,7 +52,7 @@ def build(context: Context, site: DriverFactory = create_drivers) -> Component:
         work, [*map(build_trust_sync, trusts)], claim_seconds=context.claim_seconds, checks_on_demand=context.embedded
     )
     profiles = load_profiles(trusts)
-    completions = CompletionFileService(work, trusts, profiles, context.files, context.clock)
+    completions = CompletionFileService(work, trusts, profiles, context.files)
     deliverer = FileDeliverer(work, config, context.files)
     tasks = [
         scheduled_tasks.build_completion_task(completions, profiles),
@@ -66,8 +66,7 @@ def build(context: Context, site: DriverFactory = create_drivers) -> Component:
         from services.outbound.api.completions import make_router
         from services.outbound.api.counted_holds import make_counted_router
         from services.outbound.api.holds import make_holds_router
-        from services.outbound.api.matches import make_match_router
-        from services.outbound.api.mergers import make_merger_router
+        from services.outbound.api.matches import make_match_router, make_merger_router
         from services.outbound.api.plans import make_plan_router
         from services.outbound.api.reconciliation import make_reconciliation_router
         from services.outbound.connection_checks import check_connections

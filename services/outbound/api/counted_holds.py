@@ -30,12 +30,7 @@ _WITHDRAWAL_KINDS: Final = {"esr": HoldKind.ESR_WITHDRAWALS, "lms": HoldKind.LMS
 def make_counted_router(work: UnitOfWorkFactory, reader: TrustReader, get_trust: TrustLookup) -> APIRouter:
     """Return the routes."""
     router = APIRouter(tags=["approvals"])
-    _add_views(router, work, reader, get_trust)
-    _add_decisions(router, work, get_trust)
-    return router
 
-
-def _add_views(router: APIRouter, work: UnitOfWorkFactory, reader: TrustReader, get_trust: TrustLookup) -> None:
     @handle(router, accounts.LIST_GUARD_DAYS)
     async def list_guard_days(vpd: Vpd) -> list[Json]:
         """List the days on which suspensions were held."""
@@ -59,6 +54,9 @@ def _add_views(router: APIRouter, work: UnitOfWorkFactory, reader: TrustReader, 
         return {
             name: await describe_withdrawals(work, trust, kind, query.limit) for name, kind in _WITHDRAWAL_KINDS.items()
         }
+
+    _add_decisions(router, work, get_trust)
+    return router
 
 
 def _add_decisions(router: APIRouter, work: UnitOfWorkFactory, get_trust: TrustLookup) -> None:

@@ -24,14 +24,7 @@ def make_reconciliation_router(
 ) -> APIRouter:
     """Return the routes."""
     router = APIRouter(tags=["reconciliation"])
-    _add_runs(router, work, reader, get_trust, syncs)
-    _add_decisions(router, work, reader, get_trust)
-    return router
 
-
-def _add_runs(
-    router: APIRouter, work: UnitOfWorkFactory, reader: TrustReader, get_trust: TrustLookup, syncs: SyncScheduler
-) -> None:
     async def describe(vpd: str, number: int) -> Json:
         async with reader.trust(vpd) as connection:
             run = await describe_run(connection, vpd, number, work.clock.now())
@@ -60,6 +53,9 @@ def _add_runs(
     async def get_run(vpd: Vpd, number: contract.RunNumber) -> Json:
         """Show the progress or result of a reconciliation."""
         return await describe(vpd, number)
+
+    _add_decisions(router, work, reader, get_trust)
+    return router
 
 
 def _add_decisions(router: APIRouter, work: UnitOfWorkFactory, reader: TrustReader, get_trust: TrustLookup) -> None:

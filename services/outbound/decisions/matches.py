@@ -34,6 +34,10 @@ _UNSUGGESTED_NOTE: Final = (
 )
 
 
+_Problem = tuple[str, str]
+"""A person ID, and why the decision is not possible."""
+
+
 @dataclass(frozen=True, slots=True)
 class MatchDecision:
     """``link``: the account ``lms_id`` is the person's. ``new``: none is. ``undo``: the linked one is not."""
@@ -63,9 +67,7 @@ async def decide_matches(
     """
     decided: set[str] = set()
     async with work.unit() as uow:
-        decisions, results, problems = await _apply_to_groups(
-            uow, vpd, decisions, policies, (who, why), is_bulk=is_bulk
-        )
+        decisions, results, problems = await _apply_to_groups(uow, vpd, decisions, policies, who, why)
         people = [decision.person_id for decision in decisions]
         accounts = await people_store.lock_people(uow.connection, vpd, people)
         stored = await match_store.load_matches(uow.connection, vpd, people)
@@ -89,7 +91,7 @@ async def decide_matches(
                     after = replace(after, evidence={**after.evidence, decision.lms_id: evidence})
                     confirmed = _check_contradictions(before, decision, evidence, is_bulk=is_bulk)
             except DecisionError as error:
-                problems.append(f"person {person_id}: {error.sentence}" if is_bulk else error.sentence)
+                problems.append((person_id, error.sentence))
                 continue
             decided.add(person_id)
             if decision.verdict == "link":
@@ -110,22 +112,16 @@ async def decide_matches(
             note = _UNSUGGESTED_NOTE if is_unsuggested else ""
             results.append({"person_id": person_id, "decision": verdict, "state": state, "note": note})
         if problems:
-            raise DecisionError(_join_problems(problems) if is_bulk else problems[0])
+            raise DecisionError(_join_problems(problems) if is_bulk else problems[0][1])
     return results
 
 
 async def _apply_to_groups(
-    uow: UnitOfWork,
-    vpd: str,
-    decisions: Sequence[MatchDecision],
-    policies: Policies,
-    actor: tuple[str, str],
-    *,
-    is_bulk: bool,
-) -> tuple[list[MatchDecision], list[Json], list[str]]:
+    uow: UnitOfWork, vpd: str, decisions: Sequence[MatchDecision], policies: Policies, who: str, why: str
+) -> tuple[list[MatchDecision], list[Json], list[_Problem]]:
     """Carry out the choices between a person's own accounts. Return the other decisions, the results and problems."""
     results: list[Json] = []
-    problems: list[str] = []
+    problems: list[_Problem] = []
     now = datetime.fromtimestamp(uow.timestamp, UTC)
     remaining = []
     keys = [make_idnumber(vpd, item.person_id) for item in decisions]
@@ -137,20 +133,21 @@ async def _apply_to_groups(
         try:
             holder = await _apply_to_group(uow.connection, vpd, decision.person_id, decision.lms_id, policies)
         except DecisionError as error:
-            problems.append(f"person {decision.person_id}: {error.sentence}" if is_bulk else error.sentence)
+            problems.append((decision.person_id, error.sentence))
             continue
         if holder is not None:
             remaining.append(replace(decision, person_id=holder))
             continue
-        entry = AuditedDecision(decision.person_id, "choose", *actor, {"lms_id": decision.lms_id})
+        entry = AuditedDecision(decision.person_id, "choose", who, why, {"lms_id": decision.lms_id})
         await decision_store.record_decision(uow.connection, vpd, entry, now)
         results.append({"person_id": decision.person_id, "decision": "link", "state": "linked", "note": ""})
     return remaining, results, problems
 
 
-def _join_problems(problems: Sequence[str]) -> str:
-    more = len(problems) - _MAX_PROBLEMS_SHOWN
-    return "nothing was decided: " + "; ".join(problems[:_MAX_PROBLEMS_SHOWN]) + (f"; and {more} more" * (more > 0))
+def _join_problems(problems: Sequence[_Problem]) -> str:
+    shown = [f"person {person_id}: {sentence}" for person_id, sentence in problems[:_MAX_PROBLEMS_SHOWN]]
+    more = len(problems) - len(shown)
+    return "nothing was decided: " + "; ".join(shown) + (f"; and {more} more" if more else "")
 
 
 def _check_subject(

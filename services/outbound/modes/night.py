@@ -15,7 +15,7 @@ from services.outbound.model.mergers import NO_MERGER, MergerPartners
 from services.outbound.modes.plan import Planner
 from services.outbound.modes.reconciliation import Reconciler
 from services.outbound.modes.reversal import Reverter
-from services.outbound.store import policy_store, retry_store, site_store
+from services.outbound.store import desired_store, retry_store, site_store
 from services.outbound.store.site_store import LmsConnectionState
 from services.outbound.sync.accounts import AccountSync
 from services.outbound.sync.context import SyncContext
@@ -222,7 +222,7 @@ class TrustSync:
     async def _check_site(self, session: LmsSession, state: LmsConnectionState) -> None:
         """Have every driver check that the site would store what it is sent. Raises LmsMisconfiguredError."""
         if not session.policy_applied:
-            await policy_store.apply_policy_changes(self._work.engine, self.trust, self._work.clock.now())
+            await desired_store.apply_policy_changes(self._work.engine, self.trust, self._work.clock.now())
             session.policy_applied = True
         if session.checked:
             return

@@ -14,16 +14,12 @@ from services.outbound.model.matches import StoredMatch
 from services.outbound.model.plans import PlanGaps, PlannedChange, StoredPlan
 from services.outbound.modes.preview import NightPreview
 from services.outbound.store import completion_store, match_store, people_store, plan_store, stage_store
-from services.outbound.sync.context import SyncContext, SyncWorker
-from services.outbound.sync.first_read import await_linked_history, find_date_error
+from services.outbound.sync.context import SyncWorker
 from services.outbound.sync.linking import AccountLinker
 from services.outbound.sync.reader import AccountReader
 from services.outbound.sync.second_accounts import SecondAccountFinder
-from services.outbound.to_esr.file_builder import (
-    COMPLETION_FILE_KIND,
-    WITHHELD_STATES,
-    CompletionFileBuilder,
-)
+from services.outbound.sync.training import await_linked_history, find_date_error
+from services.outbound.to_esr.file_builder import COMPLETION_FILE_KIND, WITHHELD_STATES, CompletionFileBuilder
 from shared.codes import LmsCode
 from shared.common.read_ahead import read_ahead
 from shared.common.transient_errors import get_error_code
@@ -43,10 +39,8 @@ log = structlog.get_logger(__name__)
 class Planner(SyncWorker):
     """Makes one trust's plans on request."""
 
-    def __init__(self, context: SyncContext) -> None:
-        super().__init__(context)
-        self._site_accounts: Collection[Candidate] | None = None
-        """The accounts that matching read for the plan in hand."""
+    _site_accounts: Collection[Candidate] | None = None
+    """The accounts that matching read for the plan in hand."""
 
     async def run_next(self) -> int:
         """Take the next step of the oldest open plan. Return 1, or 0 if there is none.

@@ -40,7 +40,7 @@ from services.outbound.sync.context import SyncContext, SyncWorker
 from services.outbound.sync.execute import execute, execute_known
 from services.outbound.sync.linking import has_unconfirmed
 from services.outbound.sync.survey import SiteSurvey
-from services.outbound.sync.takeover import AccountHandover
+from services.outbound.sync.takeover import AccountTakeover
 from shared.events import TrainingCopy
 from shared.lms.linking_port import SupportsJobAdoption
 from shared.lms.reset_port import SupportsResets
@@ -60,7 +60,7 @@ class Reverter(SyncWorker):
 
     def __init__(self, context: SyncContext) -> None:
         super().__init__(context)
-        self._handover = AccountHandover(context)
+        self._handover = AccountTakeover(context)
         self._retry_at: dict[str, float] = {}
 
     async def run(self) -> int:

@@ -38,11 +38,7 @@ OFFSET 0 forces a lookup by person, even before the tables have statistics.
 
 
 async def lock_pending(
-    connection: AsyncConnection,
-    trust: TrustConfig,
-    day: date,
-    after: CompletionKey,
-    rows: int,
+    connection: AsyncConnection, trust: TrustConfig, day: date, after: CompletionKey, rows: int
 ) -> list[CompletionKey]:
     """Lock and return the next completions awaiting a decision, in key order, unless plan mode holds them back.
 

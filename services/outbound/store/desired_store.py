@@ -4,18 +4,25 @@ A record in a group gets its role in the same transaction. The sync passes read 
 groups. The record as published stays in ``own_person``.
 """
 
+import hashlib
 from collections.abc import Collection, Mapping, Sequence
+from dataclasses import replace
+from datetime import datetime
 from typing import Any, Final
 
 import msgspec
 from sqlalchemy import Row, select, text
-from sqlalchemy.ext.asyncio import AsyncConnection
+from sqlalchemy.dialects.postgresql import insert
+from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
+from services.outbound.matching.matcher import get_link_settings, review_link
 from services.outbound.model.keys import make_idnumber
+from services.outbound.model.matches import DOUBTFUL_LINK
 from services.outbound.rules.desired_state import suspension_date
 from services.outbound.rules.groups import AccountUse, Member, Role, assign_roles, list_related
 from services.outbound.rules.ownership import list_lms_owned
-from services.outbound.store.schema import ACCOUNTS, HIERARCHY, TRAINING_HISTORY
+from services.outbound.store import match_store, people_store
+from services.outbound.store.schema import ACCOUNTS, HIERARCHY, POLICIES, TRAINING_HISTORY
 from shared import events
 from shared.config import TrustConfig
 from shared.config.accounts import AccountPolicy
@@ -24,6 +31,11 @@ from shared.events import Person, PersonEvent
 from shared.lms.writer_port import Account
 
 Policies = Mapping[str, AccountPolicy]
+RULES_VERSION: Final = 1
+"""Raise it when the rules become stricter."""
+
+
+_REVIEW_PAGE_SIZE: Final = 2_000
 
 
 async def upsert_people(
@@ -164,7 +176,7 @@ def _to_columns(keys: Collection[str]) -> dict[str, list[str]]:
     return {"keys": list(keys), "vpd": [part[0] for part in parts], "person_id": [part[2] for part in parts]}
 
 
-async def requeue_all(connection: AsyncConnection, trust: TrustConfig) -> None:
+async def _requeue_all(connection: AsyncConnection, trust: TrustConfig) -> None:
     """Requeue all of a trust's accounts under its present policy, a page at a time in key order."""
     query = select(ACCOUNTS.c.person_id, ACCOUNTS.c.person, ACCOUNTS.c.seen).where(ACCOUNTS.c.vpd == trust.vpd)
     query, after = query.order_by(ACCOUNTS.c.person_id).limit(_PAGE_SIZE).with_for_update(), ""
@@ -176,6 +188,48 @@ async def requeue_all(connection: AsyncConnection, trust: TrustConfig) -> None:
             rows.append((person_id, closes_on, "suspended" in owned))
         await execute_bulk(connection, _REQUEUE, ("person_id", "closes_on", "lms_suspends"), rows, vpd=trust.vpd)
         after = page[-1].person_id
+
+
+async def apply_policy_changes(engine: AsyncEngine, trust: TrustConfig, now: datetime) -> bool:
+    """Requeue all of a trust's accounts if its policy has changed, and return whether it has.
+
+    No event announces a changed ``bridge.yaml``, so a fingerprint of the settings is stored and compared at every
+    start. The trust's links are reviewed too if the matching rules have changed.
+    """
+    values = {"fingerprint": _fingerprint(trust), "link_rules": RULES_VERSION}
+    async with engine.begin() as connection:
+        stored = (await connection.execute(select(POLICIES).where(POLICIES.c.vpd == trust.vpd))).first()
+        has_changed = stored is None or stored.fingerprint != values["fingerprint"]
+        has_new_rules = stored is None or stored.link_rules < RULES_VERSION
+        if has_changed:
+            await _requeue_all(connection, trust)
+        if has_new_rules:
+            await _review_links(connection, trust, now)
+        if has_changed or has_new_rules:
+            row = insert(POLICIES).values(vpd=trust.vpd, **values)
+            await connection.execute(row.on_conflict_do_update(index_elements=["vpd"], set_=values))
+    return has_changed
+
+
+def _fingerprint(trust: TrustConfig) -> str:
+    settings = (trust.accounts.model_dump_json(), trust.lms.driver, trust.lms.routes.model_dump_json(), trust.lms.url)
+    return hashlib.sha256("\n".join(settings).encode()).hexdigest()
+
+
+async def _review_links(connection: AsyncConnection, trust: TrustConfig, now: datetime) -> None:
+    """Compare each person with their account as it was before the bridge gave it their details."""
+    vpd, settings = trust.vpd, get_link_settings(trust.accounts)
+    people = await people_store.lock_rule_links(connection, vpd)
+    rows = await people_store.load_everyone(connection, vpd) if people else {}
+    for first in range(0, len(people), _REVIEW_PAGE_SIZE):
+        matches = await match_store.load_matches(connection, vpd, people[first : first + _REVIEW_PAGE_SIZE])
+        doubtful = []
+        for match in matches.values():
+            row, account = rows[match.person_id], match.candidate(match.lms_id)
+            if account and (doubt := review_link(row, account, match.evidence.get(match.lms_id), settings)):
+                evidence = {match.lms_id: doubt}
+                doubtful.append(replace(match, reason=DOUBTFUL_LINK, candidates=(account,), evidence=evidence))
+        await match_store.save_matches(connection, vpd, doubtful, now)
 
 
 _ACCOUNTS: Final = text(f"""

@@ -28,20 +28,20 @@ async def store_listing(
     people: Sequence[str] | None = None,
 ) -> None:
     """Replace the observed state of all people, or of ``people``. If reading fails, it is left as it was."""
-    scope = {"vpd": vpd}
-    async with engine.begin() as connection:
-        await connection.execute(_CLEAR_PAGES, scope)  # left by a process that died
+
+    async def run(statement: TextClause, **params: object) -> None:
+        async with engine.begin() as connection:
+            await connection.execute(statement, {"vpd": vpd, **params})
+
+    await run(_CLEAR_PAGES)  # left by a process that died
     try:
         number = 0
         async for page in pages:
             number += 1
-            async with engine.begin() as connection:
-                await connection.execute(_STAGE, scope | {"number": number, "items": to_json(page)})
-        async with engine.begin() as connection:
-            await connection.execute(_MERGE[part], scope | {"prefix": make_idnumber(vpd, ""), "people": people})
+            await run(_STAGE, number=number, items=to_json(page))
+        await run(_MERGE[part], prefix=make_idnumber(vpd, ""), people=people)
     except BaseException:
-        async with engine.begin() as connection:
-            await connection.execute(_CLEAR_PAGES, scope)
+        await run(_CLEAR_PAGES)
         raise
 
 

@@ -13,7 +13,7 @@ import msgspec
 from sqlalchemy import Row, TextClause, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.model.accounts import AccountRow, MatchState
+from services.outbound.model.accounts import AccountRow
 from services.outbound.model.drift import PersonRecords
 from services.outbound.model.matches import MatchSubject, StoredMatch
 from services.outbound.store import match_store
@@ -35,7 +35,6 @@ from services.outbound.store.schema import REFUSED_LEARNING, UNWANTED_IN_LMS
 from shared.config import TrustConfig
 from shared.db.conditions import any_of, has_rows
 from shared.db.unit_of_work import UnitOfWorkFactory
-from shared.events import Person
 from shared.lms.writer_port import Account
 
 HAS_PENDING: Final = any_of(
@@ -170,10 +169,7 @@ async def lock_unwritten(connection: AsyncConnection, vpd: str, people: Sequence
 
 
 def _to_account_row(row: Row[Any]) -> AccountRow:
-    person = msgspec.convert(row.person, Person)
-    return AccountRow(
-        row.person_id, row.revision, person, None, MatchState(row.matched), row.directory_name, row.closes_on
-    )
+    return msgspec.convert(row._asdict() | {"seen": None}, AccountRow)
 
 
 async def lock_people(connection: AsyncConnection, vpd: str, people: Sequence[str]) -> dict[str, MatchSubject]:

@@ -4,29 +4,8 @@ from typing import Final
 
 from sqlalchemy import ColumnElement, Table, Text, func, select, text
 
-from services.outbound.store import account_store
+from services.outbound.store import account_store, schema
 from services.outbound.store.locks import SYNC_LOCK
-from services.outbound.store.schema import (
-    ACCEPTED_DIFFERENCES,
-    ACCOUNTS,
-    COMPLETIONS,
-    DECISIONS,
-    DELIVERIES,
-    DIFFERENCES,
-    EARLIER_VALUES,
-    HELD_CHANGES,
-    ITEMS,
-    MATCHES,
-    MIRRORS,
-    OBSERVED_ACCOUNTS,
-    OBSERVED_TRAINING,
-    PLAN_ITEMS,
-    SITE_MEMORY,
-    SUSPECTED_ECHOES,
-    SUSPENSION_APPROVALS,
-    TRAINING_HISTORY,
-    UNMATCHED_ACCOUNTS,
-)
 from shared.db import locks
 from shared.db.conditions import one_of
 from shared.db.unit_of_work import UnitOfWork
@@ -42,14 +21,14 @@ from shared.platform.subject_access import (
 
 def _is_import_state(who: DataSubject) -> ColumnElement[bool]:
     """A linked account's entries are under its own idnumber, which a ``user-key`` entry maps to the bridge's."""
-    memory = SITE_MEMORY.alias()
+    memory = schema.SITE_MEMORY.alias()
     own_idnumbers = select(func.substr(memory.c.key, len("user-key/") + 1)).where(
         memory.c.vpd == who.vpd,
         memory.c.key.startswith("user-key/"),
         memory.c.said.op("#>>", return_type=Text)(text("'{}'")).in_(who.idnumbers),
     )
-    idnumber = func.substr(SITE_MEMORY.c.key, func.strpos(SITE_MEMORY.c.key, "/") + 1)
-    return SITE_MEMORY.c.key.startswith("user") & (idnumber.in_(who.idnumbers) | idnumber.in_(own_idnumbers))
+    idnumber = func.substr(schema.SITE_MEMORY.c.key, func.strpos(schema.SITE_MEMORY.c.key, "/") + 1)
+    return schema.SITE_MEMORY.c.key.startswith("user") & (idnumber.in_(who.idnumbers) | idnumber.in_(own_idnumbers))
 
 
 def _by_person(table: Table, description: str, retention: str, *excluded_columns: str) -> PersonalDataTable:
@@ -57,39 +36,41 @@ def _by_person(table: Table, description: str, retention: str, *excluded_columns
 
 
 PERSONAL_DATA: Final = (
-    _by_person(ACCOUNTS, "the person's LMS account, as it should be and as it currently is", KEPT_WHILE_CURRENT),
-    _by_person(EARLIER_VALUES, "LMS values that the bridge overwrote", KEPT_INDEFINITELY, "value"),
-    _by_person(PLAN_ITEMS, "changes that the latest go-live plan lists", KEPT_WHILE_CURRENT, "before"),
+    _by_person(schema.ACCOUNTS, "the person's LMS account, as it should be and as it currently is", KEPT_WHILE_CURRENT),
+    _by_person(schema.EARLIER_VALUES, "LMS values that the bridge overwrote", KEPT_INDEFINITELY, "value"),
+    _by_person(schema.PLAN_ITEMS, "changes that the latest go-live plan lists", KEPT_WHILE_CURRENT, "before"),
     _by_person(
-        SUSPENSION_APPROVALS,
+        schema.SUSPENSION_APPROVALS,
         "the leaving date for which the account's suspension was approved in advance",
         KEPT_WHILE_CURRENT,
     ),
-    _by_person(HELD_CHANGES, "changes that wait for approval", KEPT_WHILE_CURRENT),
-    _by_person(DELIVERIES, "training sent to the LMS", KEPT_WHILE_CURRENT),
-    _by_person(TRAINING_HISTORY, "training completed in the LMS", KEPT_WHILE_CURRENT),
-    _by_person(OBSERVED_ACCOUNTS, "the account as last read from the LMS", KEPT_WHILE_CURRENT),
-    _by_person(OBSERVED_TRAINING, "training as last read from the LMS", KEPT_WHILE_CURRENT),
-    _by_person(DIFFERENCES, "how the LMS differs from what it should hold", KEPT_WHILE_CURRENT),
-    _by_person(ACCEPTED_DIFFERENCES, "differences that an operator has accepted", KEPT_WHILE_CURRENT),
-    _by_person(SUSPECTED_ECHOES, "training that may have been sent back to ESR in error", KEPT_INDEFINITELY),
-    _by_person(COMPLETIONS, "training to be reported to ESR", KEPT_WHILE_CURRENT),
-    _by_person(ITEMS, "each record sent to ESR, exactly as sent", KEPT_INDEFINITELY),
-    _by_person(MIRRORS, "completions that ESR already has from another source", KEPT_INDEFINITELY),
+    _by_person(schema.HELD_CHANGES, "changes that wait for approval", KEPT_WHILE_CURRENT),
+    _by_person(schema.DELIVERIES, "training sent to the LMS", KEPT_WHILE_CURRENT),
+    _by_person(schema.TRAINING_HISTORY, "training completed in the LMS", KEPT_WHILE_CURRENT),
+    _by_person(schema.OBSERVED_ACCOUNTS, "the account as last read from the LMS", KEPT_WHILE_CURRENT),
+    _by_person(schema.OBSERVED_TRAINING, "training as last read from the LMS", KEPT_WHILE_CURRENT),
+    _by_person(schema.DIFFERENCES, "how the LMS differs from what it should hold", KEPT_WHILE_CURRENT),
+    _by_person(schema.ACCEPTED_DIFFERENCES, "differences that an operator has accepted", KEPT_WHILE_CURRENT),
+    _by_person(schema.SUSPECTED_ECHOES, "training that may have been sent back to ESR in error", KEPT_INDEFINITELY),
+    _by_person(schema.COMPLETIONS, "training to be reported to ESR", KEPT_WHILE_CURRENT),
+    _by_person(schema.ITEMS, "each record sent to ESR, exactly as sent", KEPT_INDEFINITELY),
+    _by_person(schema.MIRRORS, "completions that ESR already has from another source", KEPT_INDEFINITELY),
     # The candidates are other LMS accounts, which may belong to other people.
     _by_person(
-        MATCHES, "how the person's account was matched", KEPT_INDEFINITELY, "candidates", "evidence", "excluded"
+        schema.MATCHES, "how the person's account was matched", KEPT_INDEFINITELY, "candidates", "evidence", "excluded"
     ),
-    _by_person(UNMATCHED_ACCOUNTS, "LMS accounts that may have been the person's", KEPT_WHILE_CURRENT, "account"),
+    _by_person(
+        schema.UNMATCHED_ACCOUNTS, "LMS accounts that may have been the person's", KEPT_WHILE_CURRENT, "account"
+    ),
     PersonalDataTable(
-        DECISIONS,
+        schema.DECISIONS,
         "decisions about the account, made by rules and operators",
         KEPT_INDEFINITELY,
-        lambda who: one_of(DECISIONS.c.subject, who.person_ids),
+        lambda who: one_of(schema.DECISIONS.c.subject, who.person_ids),
         ("details",),
     ),
     PersonalDataTable(
-        SITE_MEMORY,
+        schema.SITE_MEMORY,
         "when the person's row for Totara's HR Import last changed, and a digest of it",
         KEPT_WHILE_CURRENT,
         _is_import_state,

@@ -8,7 +8,7 @@ import msgspec
 from sqlalchemy import ColumnElement, delete, insert, select, text, update
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.model.plans import Approval, PlanGaps, PlannedChange, StoredPlan
+from services.outbound.model.plans import Approval, PlannedChange, StoredPlan
 from services.outbound.store import site_store
 from services.outbound.store.run_store import MAX_FAILURES
 from services.outbound.store.schema import ITEM_COLUMNS, PLAN_ITEMS, PLAN_TOTALS, PLANS
@@ -84,10 +84,7 @@ async def _find(
 ) -> StoredPlan | None:
     query = select(PLANS).where(_C.vpd == vpd, *conditions)
     row = (await connection.execute(query.order_by(_C.number if oldest else _C.number.desc()).limit(1))).first()
-    if row is None:
-        return None
-    approval, gaps = msgspec.convert(row.approval, Approval | None), msgspec.convert(row.gaps, PlanGaps)
-    return StoredPlan(row.number, row.state, row.requested_at, row.finished_at, row.code, approval, gaps)
+    return msgspec.convert(row._asdict(), StoredPlan) if row else None
 
 
 async def add_items(

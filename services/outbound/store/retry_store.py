@@ -45,7 +45,7 @@ async def retry_sample(connection: AsyncConnection, vpd: str, site: LmsDrivers) 
     drivers: dict[SyncPart, object] = {"accounts": site.accounts, "jobs": site.jobs, "learning": site.learning}
     for part, driver in drivers.items():
         if not isinstance(driver, SupportsDeferredResults):
-            await _requeue(connection, vpd, part, sample_size=DAILY_SAMPLE_SIZE)
+            await _requeue(connection, vpd, part, some=DAILY_SAMPLE_SIZE)
 
 
 async def retry_all(connection: AsyncConnection, vpd: str) -> None:
@@ -82,14 +82,10 @@ def publish_refusal(uow: UnitOfWork, vpd: str, subject: str, revision: int, code
 
 
 async def _requeue(
-    connection: AsyncConnection,
-    vpd: str,
-    part: SyncPart,
-    *,
-    sample_size: int | None = None,
-    codes: list[str] | None = None,
+    connection: AsyncConnection, vpd: str, part: SyncPart, *, some: int | None = None, codes: list[str] | None = None
 ) -> None:
-    await connection.execute(_REQUEUE[part], {"vpd": vpd, "some": sample_size, "codes": codes})
+    """``some`` limits the number retried for each code."""
+    await connection.execute(_REQUEUE[part], {"vpd": vpd, "some": some, "codes": codes})
     if part == "jobs":
         await connection.execute(_REQUEUE_ITEMS, {"vpd": vpd})
 

@@ -78,10 +78,7 @@ async def _find(
 ) -> Run | None:
     query = select(RECONCILIATIONS).where(_C.vpd == vpd, *conditions)
     row = (await connection.execute(query.order_by(_C.number if oldest else _C.number.desc()).limit(1))).first()
-    if row is None:
-        return None
-    result = msgspec.convert(row.result, RunResult)
-    return Run(row.number, row.is_dry_run, row.state, row.requested_at, row.finished_at, row.rounds, row.code, result)
+    return msgspec.convert(row._asdict(), Run) if row else None
 
 
 _C: Final = RECONCILIATIONS.c

@@ -266,11 +266,7 @@ OUTFILES: Final = _define_table(
     Index("outfiles_by_name", "vpd", "name", unique=True),
 )
 
-COUNTERS: Final = _define_table(
-    "counters",
-    *_text_keys("name"),
-    Column("value", BigInteger, nullable=False),
-)
+COUNTERS: Final = _define_table("counters", *_text_keys("name"), Column("value", BigInteger, nullable=False))
 
 DELIVERED: Final = _define_table(
     "delivered",
@@ -337,10 +333,7 @@ SUSPENSION_APPROVALS: Final = _define_table(
 )
 """Only the previous release uses it. Its rows were copied to ``held_changes``."""
 
-ERASED_SUSPENSIONS: Final = _define_table(
-    "erased_suspensions",
-    *_text_keys("person_id"),
-)
+ERASED_SUSPENSIONS: Final = _define_table("erased_suspensions", *_text_keys("person_id"))
 """Erased people whose accounts the bridge suspended. Otherwise a rehire would take that for an administrator's."""
 
 HELD_CHANGES: Final = _define_table(
@@ -396,23 +389,17 @@ SITE_MEMORY: Final = _define_table(
 """State that drivers store for sites that cannot be queried."""
 
 OBSERVED_ACCOUNTS: Final = _define_table(
-    "observed_accounts",
-    *_text_keys("person_id"),
-    Column("account", JSONB, nullable=False),
+    "observed_accounts", *_text_keys("person_id"), Column("account", JSONB, nullable=False)
 )
 """Each account with one of the trust's idnumbers, as of the last complete read."""
 
 OBSERVED_TRAINING: Final = _define_table(
-    "observed_training",
-    *_text_keys("person_id"),
-    Column("records", JSONB, nullable=False),
+    "observed_training", *_text_keys("person_id"), Column("records", JSONB, nullable=False)
 )
 """The training in each of those accounts, as of the last complete read."""
 
 OBSERVED_PAGES: Final = _define_table(
-    "observed_pages",
-    Column("number", Integer, primary_key=True),
-    Column("items", JSONB, nullable=False),
+    "observed_pages", Column("number", Integer, primary_key=True), Column("items", JSONB, nullable=False)
 )
 """The pages of a read that is in progress."""
 
@@ -450,16 +437,12 @@ DIFFERENCES: Final = _define_table(
 """Differences between the LMS and its desired state. See ``rules.tracking``."""
 
 ACCEPTED_DIFFERENCES: Final = _define_table(
-    "accepted_differences",
-    *_text_keys("person_id", "id"),
-    Column("facts", Text, nullable=False),
+    "accepted_differences", *_text_keys("person_id", "id"), Column("facts", Text, nullable=False)
 )
 """Entries that an operator has accepted. The reasons are in ``decisions``."""
 
 SUSPECTED_ECHOES: Final = _define_table(
-    "suspected_echoes",
-    *_text_keys("person_id", "key"),
-    Column("achieved_on", Text, nullable=False),
+    "suspected_echoes", *_text_keys("person_id", "key"), Column("achieved_on", Text, nullable=False)
 )
 """Completions that an earlier release may have sent to ESR although they came from there. Filled once, on upgrade."""
 

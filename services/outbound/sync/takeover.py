@@ -27,7 +27,7 @@ from services.outbound.rules.ownership import list_lms_owned
 from services.outbound.store import decision_store, earlier_store, handover_store, match_store, retry_store
 from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.store.locks import SYNC_LOCK
-from services.outbound.sync.context import SyncContext, SyncWorker
+from services.outbound.sync.context import SyncWorker
 from services.outbound.sync.execute import execute, execute_known
 from shared.common.json_types import Json
 from shared.db import locks
@@ -48,11 +48,7 @@ _BELONGS_TO_ANOTHER: Final = OperationResult("rejected", "belongs-to-another")
 
 
 class AccountTakeover(SyncWorker):
-    """Takes over one trust's linked accounts."""
-
-    def __init__(self, context: SyncContext) -> None:
-        super().__init__(context)
-        self._handover = AccountHandover(context)
+    """Takes over one trust's linked accounts, including those of old trusts that have agreed to it."""
 
     async def take_over(self, rows: Sequence[AccountRow]) -> dict[str, Outcome]:
         """Return each person's account as it is once the bridge can address it."""
@@ -61,7 +57,7 @@ class AccountTakeover(SyncWorker):
         candidates = {
             person_id: candidate for person_id, match in matches.items() if (candidate := match.candidate(match.lms_id))
         }
-        refusals = await self._handover.release(candidates)
+        refusals = await self._release(candidates)
         known = [row for row in rows if row.person_id in candidates and row.person_id not in refusals]
         can_link = (await self._context.fetch_abilities()).can_link
         outcomes = await (self._link if can_link else self._adopt)(known, candidates)
@@ -71,10 +67,10 @@ class AccountTakeover(SyncWorker):
 
     async def _finish_handovers(self, rows: Sequence[AccountRow], outcomes: Mapping[str, Outcome]) -> None:
         """Carry over the jobs of accounts from an old trust. One that could not be linked goes back to that trust."""
-        await self._handover.give_back(
+        await self.give_back(
             [key for key, item in outcomes.items() if isinstance(item, OperationResult) and item.status == "rejected"]
         )
-        await self._handover.carry_jobs_over(
+        await self._carry_jobs_over(
             [
                 row
                 for row in rows
@@ -89,16 +85,20 @@ class AccountTakeover(SyncWorker):
         results = await execute(self._context, wanted)
         current = await self._context.read_accounts([link.after.key for link in wanted])
         outcomes: dict[str, Outcome] = {}
+        day = self._work.clock.today()
         for row, link, result in zip(rows, wanted, results, strict=True):
             if not result.is_successful:
                 outcomes[row.person_id] = result
             elif link.after.key in current:
-                outcomes[row.person_id] = self._build_account(row, current[link.after.key])
+                outcomes[row.person_id] = build_linked_account(self._trust, row, current[link.after.key], day)
         await self._record_originals({key: item for key, item in outcomes.items() if isinstance(item, Account)})
         return outcomes
 
     async def _adopt(self, rows: Sequence[AccountRow], candidates: Mapping[str, Candidate]) -> dict[str, Outcome]:
-        originals = {row.person_id: self._build_account(row, candidates[row.person_id]) for row in rows}
+        day = self._work.clock.today()
+        originals = {
+            row.person_id: build_linked_account(self._trust, row, candidates[row.person_id], day) for row in rows
+        }
         changes = [
             change for key, account in originals.items() if (change := decide_takeover(self._trust, key, account))
         ]
@@ -119,14 +119,7 @@ class AccountTakeover(SyncWorker):
             if self._trust.is_planning:
                 await earlier_store.record(connection, self._vpd, "accounts", values)
 
-    def _build_account(self, row: AccountRow, candidate: Candidate) -> Account:
-        return build_linked_account(self._trust, row, candidate, self._work.clock.today())
-
-
-class AccountHandover(SyncWorker):
-    """Hands accounts to one trust, from the old trusts that have agreed to it."""
-
-    async def release(self, candidates: Mapping[str, Candidate]) -> dict[str, OperationResult]:
+    async def _release(self, candidates: Mapping[str, Candidate]) -> dict[str, OperationResult]:
         """Free those of these people's accounts that have another trust's key. Return the refusals by person ID."""
         wanted = {
             person_id: Transfer(old_vpd, old_person_id, person_id, account.lms_id)
@@ -154,7 +147,7 @@ class AccountHandover(SyncWorker):
         await execute_known(self._context, unlinks)
         return {person_id: _BELONGS_TO_ANOTHER for person_id, item in wanted.items() if item not in released}
 
-    async def carry_jobs_over(self, rows: Sequence[AccountRow]) -> None:
+    async def _carry_jobs_over(self, rows: Sequence[AccountRow]) -> None:
         """Take over the old trusts' job assignments in these people's accounts, once those have their new keys."""
         driver: object = self._site.jobs
         if not (rows and self._trust.syncs_jobs and isinstance(driver, SupportsJobAdoption)):

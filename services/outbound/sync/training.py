@@ -1,13 +1,18 @@
-"""One sync pass over a trust's training: withdraws retired copies, then writes certifications and evidence."""
+"""One sync pass over a trust's training: withdraws retired copies, then writes certifications and evidence.
+
+An account's training is read before the first is written to it. ``competency`` decides what to write from what it knows
+of the LMS, and the completions in an account from before the bridge reach it only with the next read of the LMS's feed.
+Until then, the person's deliveries wait, because they could duplicate those completions or be outdated by them.
+"""
 
 from collections import defaultdict
-from collections.abc import Sequence
-from datetime import timedelta
+from collections.abc import Collection, Mapping, Sequence
+from datetime import date, timedelta
 from functools import partial
 from typing import Final
 
 import structlog
-from sqlalchemy.ext.asyncio import AsyncEngine
+from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from services.outbound.holds.trust_holds import TrustHolds
 from services.outbound.model.copies import RESTORE_KEY_PREFIX, DeliveryRow, KnownTraining, record_withdrawals
@@ -23,27 +28,41 @@ from services.outbound.rules.training import (
     is_due,
     record_answer,
 )
-from services.outbound.store import account_store, delivery_store, retry_store
+from services.outbound.store import account_store, delivery_store, observed_store, retry_store, stage_store
 from services.outbound.store.account_store import Transition
 from services.outbound.store.delivery_store import DeliveryKey, DeliveryUpdate
 from services.outbound.store.retry_store import RefusalRetrier
 from services.outbound.store.site_store import DriverStateStorage
 from services.outbound.sync.context import SyncContext, SyncWorker
 from services.outbound.sync.execute import execute, require_known
-from services.outbound.sync.first_read import read_new_accounts
 from shared import events
 from shared.config import TrustConfig
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import LmsMisconfiguredError
 from shared.events import TrainingCopy
 from shared.events.terms import NO_CAUSE
+from shared.lms.files.plausible import find_impossible_date
 from shared.lms.product import Capability
 from shared.lms.reset_port import DueReset, SupportsResets
-from shared.lms.writer_port import OperationResult, SupportsTrainingListing, SupportsWithdrawal
+from shared.lms.writer_port import (
+    ListingUnsupportedError,
+    ObservedTraining,
+    OperationResult,
+    SupportsTrainingListing,
+    SupportsWithdrawal,
+)
 
 _STATE_KEY: Final = "learning/driver"
 _NOTHING_TO_WRITE: Final = OperationResult("applied")
 
 _Outcome = tuple[DeliveryRow, TrainingChange | None, OperationResult]
+
+
+MAX_WAIT: Final = timedelta(days=1)
+"""After this, training is written anyway, so that a feed that is not working does not block it."""
+
+MAX_ACCOUNTS_PER_READ: Final = 2_000
+"""Accounts are read ahead of their deliveries, so that a first load needs few calls and few scans of held rows."""
 
 
 log = structlog.get_logger(__name__)
@@ -100,7 +119,7 @@ class TrainingSync(SyncWorker):
         driver: object = self._site.learning
         unread = {row.person_id for row in rows if not row.is_account_read}
         if unread and isinstance(driver, SupportsTrainingListing) and driver.lists_lms_completions:
-            await read_new_accounts(self._work, self._vpd, driver, unread)
+            await _read_new_accounts(self._work, self._vpd, driver, unread)
             return True
         if any(row.needs_approval for row in rows) and isinstance(driver, SupportsWithdrawal):
             await TrustHolds(self._work, self._trust).admit(HoldKind.LMS_WITHDRAWALS)
@@ -205,3 +224,93 @@ async def apply_driver_change(engine: AsyncEngine, trust: TrustConfig) -> None:
         await retry_store.requeue_for_new_driver(engine, trust.vpd)
         log.info("training is pending again for the new driver", vpd=trust.vpd)
     await storage.save({_STATE_KEY: driver})
+
+
+async def _read_new_accounts(
+    work: UnitOfWorkFactory, vpd: str, driver: SupportsTrainingListing, owners: Collection[str]
+) -> None:
+    """Store the completions to wait for, for the accounts of ``owners`` and others that have not been read yet.
+
+    Every account is read, because not every accounts driver can tell whether it created one or found it.
+    """
+    async with work.reading() as connection:
+        accounts = await delivery_store.list_unread(connection, vpd, owners, max(MAX_ACCOUNTS_PER_READ, len(owners)))
+    if not accounts:
+        return
+    listed = await _list_training(vpd, driver, [key for key, _, has_training in accounts if not has_training])
+    async with work.engine.begin() as connection:
+        awaited = await _select_awaited(connection, vpd, listed, work.clock.today())
+        values = {key: (lms_id, awaited.get(key, ())) for key, lms_id, _ in accounts}
+        await account_store.apply(connection, vpd, Transition.READ_TRAINING, values, until=work.clock.now() + MAX_WAIT)
+
+
+async def _select_awaited(
+    connection: AsyncConnection, vpd: str, listed: Mapping[str, Sequence[ObservedTraining]], today: date
+) -> dict[str, list[TrainingCopy]]:
+    """Return the completions in each person's listing that ``competency`` is going to report as the LMS's own."""
+    own = {owner: [record for record in records if _may_be_own(record, today)] for owner, records in listed.items()}
+    # A record of unknown origin that matches an achievement may be a copy, which ``competency`` never reports.
+    unknown = {owner for owner, records in own.items() if any(not record.origin for record in records)}
+    possible_copies = await delivery_store.load_needed_certifications(connection, vpd, unknown)
+    awaited = {}
+    for owner, records in own.items():
+        copies = ((TrainingCopy(record.reference, record.completed_on), record.origin) for record in records)
+        awaited[owner] = sorted({copy for copy, origin in copies if origin or copy not in possible_copies[owner]})
+    return awaited
+
+
+def find_date_error(record: ObservedTraining, today: date) -> tuple[str, str] | None:
+    """Return the field and reason for which the feed's row of a completion is rejected, or None."""
+    try:
+        expires = date.fromisoformat(record.expires_on) if record.expires_on else None
+        return find_impossible_date(date.fromisoformat(record.completed_on), expires, today)
+    except ValueError:
+        return "completed_at", "is outside the supported range"
+
+
+def _may_be_own(record: ObservedTraining, today: date) -> bool:
+    is_completion = record.kind == "certification" and not record.is_removed
+    return is_completion and record.origin != "bridge" and not find_date_error(record, today)
+
+
+async def _list_training(
+    vpd: str, driver: SupportsTrainingListing, owners: Collection[str]
+) -> dict[str, list[ObservedTraining]]:
+    """Return each account's training, by person ID."""
+    owner_by_idnumber = {make_idnumber(vpd, owner): owner for owner in owners}
+    training = defaultdict(list)
+    if not owners:
+        return {}
+    try:
+        async for page in driver.list_training(make_idnumber(vpd, ""), list(owner_by_idnumber)):
+            for record in page:
+                if record.idnumber in owner_by_idnumber:
+                    training[owner_by_idnumber[record.idnumber]].append(record)
+    except ListingUnsupportedError as error:
+        log.warning("existing training not read before delivery", vpd=vpd, error=str(error))
+        return {}
+    return training
+
+
+async def await_linked_history(context: SyncContext) -> None:
+    """Store the completions to wait for, for each linked account that the bridge has not written to yet."""
+    work, vpd = context.work, context.trust.vpd
+    driver: object = context.site.learning
+    if not (isinstance(driver, SupportsTrainingListing) and (await context.fetch_abilities()).can_link):
+        return
+    async with work.reading() as connection:
+        people = await stage_store.list_only_linked(connection, vpd)
+    for start in range(0, len(people), MAX_ACCOUNTS_PER_READ):
+        batch = people[start : start + MAX_ACCOUNTS_PER_READ]
+        pages = driver.list_training(make_idnumber(vpd, ""), [make_idnumber(vpd, person_id) for person_id in batch])
+        try:
+            await observed_store.store_listing(work.engine, vpd, "training", pages, batch)
+        except ListingUnsupportedError:
+            return
+        async with work.engine.begin() as connection:
+            listed = await observed_store.load_observed_training(connection, vpd, batch)
+            awaited = await _select_awaited(connection, vpd, listed, work.clock.today())
+            values = {person_id: awaited.get(person_id, ()) for person_id in batch}
+            await account_store.apply(
+                connection, vpd, Transition.AWAIT_HISTORY, values, until=work.clock.now() + MAX_WAIT
+            )

@@ -1,4 +1,4 @@
-"""Delivers written files to where ESR collects them, and publishes that their records were sent.
+"""Delivers written files to where ESR collects them, and publishes or republishes what was sent and withheld.
 
 A file counts as sent once it is in the trust's folder or, with a remote connection, once its delivery is recorded.
 Until then the same bytes are put there again, and later files wait.
@@ -12,10 +12,10 @@ from typing import Final
 
 import structlog
 
-from services.outbound.store import outfile_store
+from services.outbound.store import completion_store, outfile_store
 from services.outbound.store.locks import trust_lock
 from services.outbound.store.outfile_store import OutFile, SentRecord
-from services.outbound.to_esr.file_builder import COMPLETION_FILE_KIND
+from services.outbound.to_esr.file_builder import COMPLETION_FILE_KIND, WITHHELD_STATES, parse_cause, publish_withheld
 from shared import events
 from shared.common.atomic_files import write_atomically
 from shared.config import TrustConfig
@@ -24,9 +24,13 @@ from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import StorageUnavailableError, TransportConflictError
 from shared.events.terms import NO_CAUSE
 from shared.network.transport.sent_files import OUTBOX, SentFileMarker, record_sent_file
+from shared.platform.republish.republisher import StatePublisher
 
 PUBLISH_BATCH_SIZE: Final = 2_000
 """Records published in one transaction."""
+
+_CURSOR_SEPARATOR: Final = "\x1f"
+
 
 log = structlog.get_logger(__name__)
 
@@ -166,3 +170,24 @@ def publish_sent(uow: UnitOfWork, vpd: str, file: str, sent: SentRecord, deliver
         sent_at=delivered_at.astimezone(UTC).isoformat(),
     )
     uow.emit(event, sent.reference, file)
+
+
+async def republish_sent(uow: UnitOfWork, vpd: str, after: str, limit: int) -> str:
+    """Publish a page of sent but unconfirmed records, ordered by file and position."""
+    file, _, position = after.partition(_CURSOR_SEPARATOR)
+    rows = await outfile_store.list_unconfirmed(uow.connection, vpd, (file, int(position or 0)), limit)
+    for file, sent, sent_at in rows:
+        publish_sent(uow, vpd, file, sent, sent_at)
+    return f"{file}{_CURSOR_SEPARATOR}{sent.position}" if len(rows) == limit else ""
+
+
+async def republish_withheld(uow: UnitOfWork, vpd: str, after: str, limit: int) -> str:
+    """Publish a page of withheld completions with their reasons, ordered by person and key."""
+    person_id, _, key = after.partition(_CURSOR_SEPARATOR)
+    rows = await completion_store.list_by_states(uow.connection, vpd, WITHHELD_STATES, (person_id, key), limit)
+    for row in rows:
+        publish_withheld(uow, vpd, row.person_id, row.key, row.revision, row.code, parse_cause(row.content))
+    return _CURSOR_SEPARATOR.join((rows[-1].person_id, rows[-1].key)) if len(rows) == limit else ""
+
+
+PUBLISHERS: Final[dict[str, StatePublisher]] = {"sent": republish_sent, "kept-back": republish_withheld}

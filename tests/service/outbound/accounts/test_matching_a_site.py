@@ -8,7 +8,7 @@ from sqlalchemy import text
 
 from services.outbound.api.matches import describe_unmatched
 from services.outbound.decisions.matches import MatchDecision
-from services.outbound.store import people_store, policy_store, report_store
+from services.outbound.store import desired_store, people_store, report_store
 from services.outbound.sync.context import SyncContext
 from services.outbound.sync.linking import AccountLinker
 from shared import events
@@ -211,7 +211,7 @@ async def test_earlier_link_to_what_may_be_a_relatives_account_is_listed_once_an
             await connection.execute(text("UPDATE outbound.matches SET reason = 'all-agree'"))
             await connection.execute(text("UPDATE outbound.policies SET link_rules = 0"))
         before, trust = outbound.lms.accounts(), outbound.reconciler.trusts[VPD].trust
-        await policy_store.apply_policy_changes(outbound.work.engine, trust, outbound.work.clock.now())
+        await desired_store.apply_policy_changes(outbound.work.engine, trust, outbound.work.clock.now())
         await outbound.reconcile()
         assert (await list_reasons(outbound), outbound.lms.accounts()) == ({"9000001": "doubtful-link"}, before)
         async with outbound.work.reading() as connection:
@@ -220,7 +220,7 @@ async def test_earlier_link_to_what_may_be_a_relatives_account_is_listed_once_an
         await outbound.commands.decide_match(
             VPD, "9000001", verdict, "asked her", "1" * (verdict == "link"), is_confirmed=True
         )
-        await policy_store.apply_policy_changes(outbound.work.engine, trust, outbound.work.clock.now())
+        await desired_store.apply_policy_changes(outbound.work.engine, trust, outbound.work.clock.now())
         await outbound.reconcile()
         if verdict == "link":
             assert (await list_reasons(outbound), outbound.lms.accounts()) == ({}, before)

@@ -48,7 +48,7 @@ class CompletionBench:
     def files(self) -> CompletionFileService:
         """A new file service with no in-memory state, as after a restart."""
         trusts = [self.trust]
-        return CompletionFileService(self.work, trusts, load_profiles(trusts), self.folder, self.clock)
+        return CompletionFileService(self.work, trusts, load_profiles(trusts), self.folder)
 
     @property
     def commands(self) -> CompletionCommands:
