@@ -6,7 +6,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from services.outbound import scheduled_tasks
-from services.outbound.delivery.deliverer import JOB, FileDeliverer
+from services.outbound.delivery import JOB, FileDeliverer
 from services.outbound.handlers import BARRIER_JOB, QUEUE, OutboundHandlers
 from services.outbound.lms.drivers import DriverFactory, create_drivers, make_directory
 from services.outbound.model.mergers import find_partners

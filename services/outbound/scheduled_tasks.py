@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Final
 
-from services.outbound.delivery.purge import purge_outgoing
+from services.outbound.delivery import purge_outgoing
 from services.outbound.store import run_store
 from services.outbound.to_esr.completions import CompletionFileService
 from services.outbound.to_esr.file_builder import COMPLETION_FILE_KIND

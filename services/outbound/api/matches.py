@@ -22,6 +22,7 @@ from shared.contracts import accounts as contract
 from shared.contracts import mergers
 from shared.contracts.base import RevealQuery
 from shared.contracts.choices import MAX_ROWS
+from shared.contracts.plan import MASK
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError
@@ -30,7 +31,6 @@ from shared.identity import Evidence
 from shared.lms.writer_port import Candidate
 from shared.platform.service.routing import Vpd, handle
 
-_HIDDEN: Final = "***"
 _PERSON_FIELDS: Final = (
     "first_name",
     "last_name",
@@ -155,7 +155,7 @@ def _account_json(account: Candidate, *, reveal: bool) -> Json:
 
 
 def _mask(values: dict[str, str], *, reveal: bool) -> dict[str, str]:
-    return {name: value if reveal or not value else _HIDDEN for name, value in values.items()}
+    return {name: value if reveal or not value else MASK for name, value in values.items()}
 
 
 def make_merger_router(work: UnitOfWorkFactory, reader: TrustReader, config: BridgeConfig) -> APIRouter:

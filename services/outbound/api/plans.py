@@ -150,19 +150,14 @@ async def list_masked_items(connection: AsyncConnection, vpd: str, number: int, 
 async def _describe_stage(
     connection: AsyncConnection, trust: TrustConfig, stage: Stage, stored: StoredStage | None, day: date
 ) -> Json:
-    if stored is None:
-        return {"stage": stage, "state": "not-approved", "organisations": [], "remaining": 0, "refused": 0}
-    if stored.state == "approved":
+    remaining = refused = 0
+    if stored and stored.state == "approved":
         remaining, refused = await stage_store.count_progress(connection, trust, stage, day)
-    else:
-        remaining, refused = await stage_store.count_to_restore(connection, trust.vpd, stage), 0
-    return {
-        "stage": stage,
-        "state": stored.state,
-        "organisations": None if stored.scope is None else sorted(stored.scope),
-        "remaining": remaining,
-        "refused": refused,
-    }
+    elif stored:
+        remaining = await stage_store.count_to_restore(connection, trust.vpd, stage)
+    state, scope = (stored.state, stored.scope) if stored else ("not-approved", frozenset())
+    organisations = None if scope is None else sorted(scope)
+    return {"stage": stage, "state": state, "organisations": organisations, "remaining": remaining, "refused": refused}
 
 
 def _describe_gaps(gaps: PlanGaps) -> list[str]:

@@ -33,7 +33,6 @@ _UNSUGGESTED_NOTE: Final = (
     "'esrbridge accounts show' then has the result."
 )
 
-
 _Problem = tuple[str, str]
 """A person ID, and why the decision is not possible."""
 

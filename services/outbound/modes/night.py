@@ -9,8 +9,14 @@ import structlog
 
 from services.outbound.holds.trust_holds import TrustHolds
 from services.outbound.lms.circuit import Circuit
-from services.outbound.lms.credentials import hash_credentials, read_credentials, verify_credentials
-from services.outbound.lms.drivers import Directory, LmsDrivers, describe_plugins
+from services.outbound.lms.drivers import (
+    Directory,
+    LmsDrivers,
+    describe_plugins,
+    hash_credentials,
+    read_credentials,
+    verify_credentials,
+)
 from services.outbound.model.mergers import NO_MERGER, MergerPartners
 from services.outbound.modes.plan import Planner
 from services.outbound.modes.reconciliation import Reconciler

@@ -17,7 +17,7 @@ from services.outbound.store import completion_store, match_store, people_store,
 from services.outbound.sync.context import SyncWorker
 from services.outbound.sync.linking import AccountLinker
 from services.outbound.sync.reader import AccountReader
-from services.outbound.sync.second_accounts import SecondAccountFinder
+from services.outbound.sync.survey import SecondAccountFinder
 from services.outbound.sync.training import await_linked_history, find_date_error
 from services.outbound.to_esr.file_builder import COMPLETION_FILE_KIND, WITHHELD_STATES, CompletionFileBuilder
 from shared.codes import LmsCode

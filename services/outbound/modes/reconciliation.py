@@ -11,7 +11,7 @@ import msgspec
 import structlog
 
 from services.outbound.holds.trust_holds import TrustHolds
-from services.outbound.matching.lost_accounts import SearchResult
+from services.outbound.matching.stray_accounts import SearchResult
 from services.outbound.model.accounts import AccountRow
 from services.outbound.model.drift import DifferenceCode, Drift, PersonRecords, Run, RunResult
 from services.outbound.model.holds import WAITING_STATES, HoldKind
@@ -29,7 +29,7 @@ from services.outbound.store import (
 from services.outbound.sync.context import SyncWorker
 from services.outbound.sync.reader import search_lost_accounts
 from services.outbound.sync.repairs import Repairer
-from services.outbound.sync.second_accounts import SecondAccountFinder
+from services.outbound.sync.survey import SecondAccountFinder
 from shared.common.transient_errors import get_error_code
 from shared.lms.linking_port import ExistingJob, SupportsJobAdoption
 from shared.lms.writer_port import (

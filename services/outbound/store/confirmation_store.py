@@ -10,6 +10,7 @@ from typing import Any, Final
 from sqlalchemy import Row, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.outbound.store import counter_store
 from services.outbound.store.counter_store import FILES_READ_COUNTER
 from shared import events
 from shared.db.bulk import build_unnest, execute_bulk, execute_in_key_order, to_json
@@ -70,7 +71,7 @@ async def save_files_read(connection: AsyncConnection, received: Sequence[events
     """Store when ingest last had no unread files for each trust."""
     for event in sorted(received, key=lambda item: item.vpd):
         seconds = int(datetime.fromisoformat(event.at).timestamp())
-        await connection.execute(_RAISE_COUNTER, {"vpd": event.vpd, "name": FILES_READ_COUNTER, "value": seconds})
+        await counter_store.set_counter(connection, event.vpd, FILES_READ_COUNTER, seconds, only_up=True)
 
 
 async def requeue_for_people(connection: AsyncConnection, received: Sequence[events.PersonEvent]) -> None:
@@ -132,10 +133,6 @@ _OVERDUE: Final = text(
     )
 )
 
-_RAISE_COUNTER: Final = text("""
-INSERT INTO outbound.counters AS held (vpd, name, value) VALUES (:vpd, :name, :value)
-ON CONFLICT (vpd, name) DO UPDATE SET value = GREATEST(held.value, excluded.value)
-""")
 
 _LOCK: Final = text(f"""
 SELECT FROM outbound.completions c JOIN {build_unnest(*_KEY)} USING (vpd, person_id, key)

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from sqlalchemy import select
+from sqlalchemy import func, select
 from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
@@ -18,7 +18,8 @@ async def get_counter(connection: AsyncConnection, vpd: str, name: str) -> int:
     return int(await connection.scalar(query) or 0)
 
 
-async def set_counter(connection: AsyncConnection, vpd: str, name: str, value: int) -> None:
-    """Set a counter."""
+async def set_counter(connection: AsyncConnection, vpd: str, name: str, value: int, *, only_up: bool = False) -> None:
+    """Set a counter. With ``only_up``, a higher value stays."""
     row = insert(COUNTERS).values(vpd=vpd, name=name, value=value)
-    await connection.execute(row.on_conflict_do_update(index_elements=["vpd", "name"], set_={"value": value}))
+    update = {"value": func.greatest(COUNTERS.c.value, row.excluded.value) if only_up else value}
+    await connection.execute(row.on_conflict_do_update(index_elements=["vpd", "name"], set_=update))

@@ -8,7 +8,7 @@ from collections.abc import Collection, Sequence
 from typing import Final
 
 import msgspec
-from sqlalchemy import text
+from sqlalchemy import select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.changes import EarlierValue, ReplacedBy
@@ -30,7 +30,8 @@ async def load(
 ) -> defaultdict[str, list[EarlierValue]]:
     """Return these people's records."""
     values = defaultdict(list)
-    for row in await connection.execute(_LOAD, {"vpd": vpd, "cause": cause, "people": sorted(people)}):
+    query = select(_C.person_id, _C.value).where(_C.vpd == vpd, _C.cause == cause, one_of(_C.person_id, people))
+    for row in await connection.execute(query.order_by(_C.person_id, _C.kind, _C.key)):
         values[row.person_id].append(msgspec.convert(row.value, EarlierValue))
     return values
 
@@ -45,39 +46,28 @@ async def list_overwritten(connection: AsyncConnection, vpd: str, query: Overwri
 
 async def list_people(connection: AsyncConnection, vpd: str, cause: ReplacedBy, limit: int) -> list[str]:
     """Return the first people who have records, in order of ID."""
-    return list(await connection.scalars(_PEOPLE, {"vpd": vpd, "cause": cause, "limit": limit}))
+    query = select(_C.person_id).distinct().where(_C.vpd == vpd, _C.cause == cause)
+    return list(await connection.scalars(query.order_by(_C.person_id).limit(limit)))
 
 
 async def delete(connection: AsyncConnection, vpd: str, causes: Sequence[ReplacedBy], people: Collection[str]) -> None:
     """Delete these people's records."""
-    await connection.execute(_DELETE, {"vpd": vpd, "causes": list(causes), "people": sorted(people)})
+    query = EARLIER_VALUES.delete().where(_C.vpd == vpd, one_of(_C.cause, causes), one_of(_C.person_id, people))
+    await connection.execute(query)
 
 
 async def delete_overwritten(connection: AsyncConnection, vpd: str, values: Sequence[EarlierValue]) -> None:
     """Delete the records of overwritten values that have been put back."""
     if values:
-        row, keys = EARLIER_VALUES.c, [value.key for value in values]
-        is_overwritten = (row.vpd == vpd) & (row.cause == "repair") & one_of(row.key, keys)
+        is_overwritten = (_C.vpd == vpd) & (_C.cause == "repair") & one_of(_C.key, [value.key for value in values])
         await connection.execute(EARLIER_VALUES.delete().where(is_overwritten))
 
 
+_C: Final = EARLIER_VALUES.c
 _COLUMNS: Final = ("person_id", "kind", "key", "value")
 _INSERT: Final = build_bulk_insert(EARLIER_VALUES, _COLUMNS, scalars=("vpd", "cause"), on_conflict="ignore")
 
-_LOAD: Final = text(
-    "SELECT person_id, value FROM outbound.earlier_values WHERE vpd = :vpd AND cause = :cause "
-    "AND person_id = ANY(CAST(:people AS text[])) ORDER BY person_id, kind, key"
-)
 
-_PEOPLE: Final = text(
-    "SELECT DISTINCT person_id FROM outbound.earlier_values WHERE vpd = :vpd AND cause = :cause "
-    "ORDER BY person_id LIMIT :limit"
-)
-
-_DELETE: Final = text(
-    "DELETE FROM outbound.earlier_values WHERE vpd = :vpd AND cause = ANY(CAST(:causes AS text[])) "
-    "AND person_id = ANY(CAST(:people AS text[]))"
-)
 _OVERWRITTEN: Final = text("""
 SELECT value FROM outbound.earlier_values WHERE vpd = :vpd AND cause = 'repair'
     AND (person_id, key) > (:person_id, :key) AND :only IN ('', person_id, key)

@@ -111,13 +111,6 @@ async def load_content(connection: AsyncConnection, file: OutFile) -> bytes:
     return bytes(await connection.scalar(query) or b"")
 
 
-async def remote_delivery_time(connection: AsyncConnection, file: OutFile, folder: str) -> datetime | None:
-    """Return when a file's remote delivery was recorded. ``folder`` is the deliverer's key for the target."""
-    params = {"vpd": file.vpd, "folder": folder, "name": file.name, "sha256": file.sha256}
-    delivered_at: datetime | None = await connection.scalar(_ARRIVED, params)
-    return delivered_at
-
-
 async def mark_delivered(connection: AsyncConnection, file: OutFile, timestamp: datetime) -> None:
     """Record when a file was delivered, unless that is already recorded."""
     await connection.execute(_update_file(file).where(OUTFILES.c.delivered_at.is_(None)).values(delivered_at=timestamp))
@@ -165,10 +158,10 @@ async def list_unconfirmed(
 
 async def find_delivered(
     connection: AsyncConnection, vpd: str, folder: str, files: Sequence[tuple[str, str]]
-) -> set[tuple[str, str]]:
-    """Return the (name, SHA-256) pairs in ``files`` that have already been delivered."""
+) -> dict[tuple[str, str], datetime]:
+    """Return when each (name, SHA-256) in ``files`` was delivered, if it was. ``folder`` is the deliverer's key."""
     rows = await execute_bulk(connection, _FIND_DELIVERED, ("name", "sha256"), files, vpd=vpd, folder=folder)
-    return {(row.name, row.sha256) for row in rows}
+    return {(row.name, row.sha256): row.delivered_at for row in rows}
 
 
 async def list_delivered(connection: AsyncConnection, vpd: str, names: Sequence[str]) -> set[tuple[str, str]]:
@@ -187,9 +180,6 @@ async def record_delivery(
 
 _FILE_COLUMNS: Final = tuple(OUTFILES.c[field.name] for field in fields(OutFile))
 
-_ARRIVED: Final = text(
-    "SELECT delivered_at FROM outbound.delivered WHERE (vpd, folder, name, sha256) = (:vpd, :folder, :name, :sha256)"
-)
 
 _FIRST: Final = text(
     "SELECT min(position) FROM outbound.items WHERE vpd = :vpd AND sent_file = :file AND sent_at IS NULL"
@@ -208,6 +198,6 @@ _SENT: Final = text(
 )
 
 _FIND_DELIVERED: Final = text(
-    f"SELECT d.name, d.sha256 FROM outbound.delivered d JOIN {build_unnest('name', 'sha256')} "
+    f"SELECT d.name, d.sha256, d.delivered_at FROM outbound.delivered d JOIN {build_unnest('name', 'sha256')} "
     "ON (d.vpd, d.folder, d.name, d.sha256) = (:vpd, :folder, t.name, t.sha256)"
 )

@@ -18,8 +18,11 @@ MAX_FAILURES: Final = 10
 async def request(connection: AsyncConnection, vpd: str, now: datetime, *, is_dry_run: bool = False) -> int:
     """Request a run and return its number. An identical request that has not started yet is reused."""
     await site_store.ensure_site(connection, vpd)
-    params = {"vpd": vpd, "now": now, "is_dry_run": is_dry_run}
-    return int(await connection.scalar(_REUSE, params) or await connection.scalar(_INSERT, params) or 0)
+    same = update(RECONCILIATIONS).filter_by(vpd=vpd, is_dry_run=is_dry_run, state="requested", failures=0)
+    if number := await connection.scalar(same.values(requested_at=now).returning(_C.number)):
+        return int(number)
+    row = RECONCILIATIONS.insert().values(vpd=vpd, is_dry_run=is_dry_run, state="requested", requested_at=now)
+    return int((await connection.execute(row.returning(_C.number))).scalar_one())
 
 
 async def was_requested_since(connection: AsyncConnection, vpd: str, since: datetime) -> bool:
@@ -83,15 +86,6 @@ async def _find(
 
 _C: Final = RECONCILIATIONS.c
 
-_REUSE: Final = text(
-    "UPDATE outbound.reconciliations SET requested_at = :now "
-    "WHERE vpd = :vpd AND state = 'requested' AND failures = 0 AND is_dry_run = :is_dry_run RETURNING number"
-)
-
-_INSERT: Final = text(
-    "INSERT INTO outbound.reconciliations (vpd, is_dry_run, state, requested_at) "
-    "VALUES (:vpd, :is_dry_run, 'requested', :now) RETURNING number"
-)
 
 _START: Final = text("""
 UPDATE outbound.reconciliations SET failures = failures + 1,

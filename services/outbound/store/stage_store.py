@@ -72,12 +72,14 @@ async def count_to_restore(connection: AsyncConnection, vpd: str, stage: Stage) 
 
 async def list_rollbacks(connection: AsyncConnection, vpd: str) -> list[ReplacedBy]:
     """Return the stages that are being rolled back in the LMS, training first."""
-    return list(await connection.scalars(_ROLLING_BACK, {"vpd": vpd}))
+    started = {name for name, stage in (await load_stages(connection, vpd)).items() if stage.state == "rolling-back"}
+    return [stage for stage in _LMS_STAGES if stage in started]
 
 
 async def finish_rollback(connection: AsyncConnection, vpd: str, stage: ReplacedBy) -> None:
     """Remove a stage's approval."""
-    await connection.execute(_FINISH_ROLLBACK, {"vpd": vpd, "stage": stage})
+    query = STAGES.delete().where(STAGES.c.vpd == vpd, STAGES.c.stage == stage, STAGES.c.state == "rolling-back")
+    await connection.execute(query)
 
 
 async def find_gaps(
@@ -111,6 +113,8 @@ async def list_matched_people(
     """Return the ID, organisation and name of the next people with a question, or a link that is not written to."""
     return (await connection.execute(_PEOPLE, {"vpd": vpd, "after": after, "rows": limit})).all()
 
+
+_LMS_STAGES: Final[tuple[ReplacedBy, ...]] = ("training", "accounts")
 
 _IS_KNOWN: Final = text("""
 SELECT EXISTS (SELECT FROM outbound.hierarchy WHERE (vpd, kind, key) = (:vpd, 'organisation', :organisation))
@@ -147,14 +151,6 @@ FROM outbound.completions c WHERE c.vpd = :vpd AND {MAY_BE_SENT}
 """),
 }
 
-_ROLLING_BACK: Final = text(
-    "SELECT stage FROM outbound.stages WHERE vpd = :vpd AND state = 'rolling-back' "
-    "AND stage IN ('accounts', 'training') ORDER BY stage DESC"
-)
-
-_FINISH_ROLLBACK: Final = text(
-    "DELETE FROM outbound.stages WHERE vpd = :vpd AND stage = :stage AND state = 'rolling-back'"
-)
 
 _IS_ONLY_LINKED: Final = "a.matched = 'linked' AND a.seen IS NULL"
 

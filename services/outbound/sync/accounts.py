@@ -39,7 +39,7 @@ from services.outbound.sync.context import SyncContext, SyncWorker
 from services.outbound.sync.execute import execute
 from services.outbound.sync.linking import AccountLinker
 from services.outbound.sync.reader import AccountReader
-from services.outbound.sync.second_accounts import SecondAccountFinder
+from services.outbound.sync.survey import SecondAccountFinder
 from services.outbound.sync.takeover import AccountTakeover, Outcome
 from shared import events
 from shared.common.json_types import Json

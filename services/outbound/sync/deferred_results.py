@@ -20,11 +20,7 @@ class DeferredResultHandler:
         self._work = work
         self._vpd = vpd
         self._drivers = [channel for channel in channels if isinstance(channel, SupportsDeferredResults)]
-
-    @property
-    def is_supported(self) -> bool:
-        """Whether any driver reports deferred results."""
-        return bool(self._drivers)
+        self.is_supported = bool(self._drivers)
 
     async def run(self) -> int:
         """Process every driver's new results. Return the number of refusals."""

@@ -156,10 +156,8 @@ async def find_adoptable_jobs(
             by_account[existing.job.account].append(existing)
     except ListingUnsupportedError:
         return {}
-    return {
-        (row.person_id, key): existing
-        for account, row in first.items()
-        for key, existing in pair_existing_jobs(
-            row.person, desired[row.person_id], by_account[account], day.isoformat()
-        ).items()
-    }
+    adoptable: dict[tuple[str, str], ExistingJob] = {}
+    for account, row in first.items():
+        pairs = pair_existing_jobs(row.person, desired[row.person_id], by_account[account], day.isoformat())
+        adoptable |= {(row.person_id, key): existing for key, existing in pairs.items()}
+    return adoptable

@@ -5,13 +5,13 @@ from dataclasses import replace
 
 import structlog
 
-from services.outbound.matching.lost_accounts import is_similar
 from services.outbound.matching.matcher import (
     explain_candidates,
     get_link_settings,
     has_bridge_idnumber,
     match_conflict,
 )
+from services.outbound.matching.stray_accounts import is_similar
 from services.outbound.model.accounts import AccountResult, AccountRow, MatchState
 from services.outbound.model.changes import AccountChange, build_link_change
 from services.outbound.model.drift import DifferenceCode
@@ -31,12 +31,8 @@ from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.store.people_store import AccountSelection
 from services.outbound.sync.context import SyncContext, SyncWorker
 from services.outbound.sync.execute import execute
-from services.outbound.sync.survey import SiteSurvey, build_criteria
-from shared import events
-from shared.common.json_types import Json
-from shared.db.unit_of_work import UnitOfWork
+from services.outbound.sync.survey import SiteSurvey, build_criteria, publish_match
 from shared.errors import LmsUnavailableError
-from shared.events.terms import NO_CAUSE
 from shared.identity import Evidence, list_to_confirm
 from shared.lms.writer_port import Account, AccountSearchCriteria, Candidate, OperationResult
 
@@ -287,16 +283,6 @@ class AccountLinker(SyncWorker):
             matched = {key: _MATCHED_BY_STATE[match.state] for key, match in saved.items()}
             await account_store.apply(uow.connection, vpd, Transition.MATCH, matched)
         return saved
-
-
-def publish_match(uow: UnitOfWork, vpd: str, match: StoredMatch) -> None:
-    """Publish a question or a link."""
-    about: Json = {"vpd": vpd, "cause": NO_CAUSE, "person_id": match.person_id, "revision": match.revision}
-    if match.state == "asked":
-        question = events.PersonMatchNeeded(**about, reason=match.reason, candidates=len(match.candidates))
-        uow.emit(question, match.person_id, match.revision, match.reason)
-    elif match.state == "chosen":
-        uow.emit(events.PersonLinked(**about, decided_by=match.reason), match.person_id, match.revision)
 
 
 def has_unconfirmed(match: StoredMatch, lms_id: str, evidence: Evidence) -> bool:

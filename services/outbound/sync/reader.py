@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import date
 
-from services.outbound.matching.lost_accounts import SearchResult, classify_candidates
+from services.outbound.matching.stray_accounts import SearchResult, classify_candidates
 from services.outbound.model.accounts import AccountResult, AccountRow, MatchState, Suspension
 from services.outbound.model.keys import is_stand_in_address, make_idnumber
 from services.outbound.rules.account_values import build_desired_account, is_suspended_by_lms, list_owned_by_lms
@@ -45,12 +45,7 @@ class AccountReader(SyncWorker):
         An update sends every value, so a stale copy of one that the LMS owns would overwrite it.
         """
         trust, day, abilities = self._trust, self._work.clock.today(), await self._context.fetch_abilities()
-        own = [
-            (row, build_desired_account(trust, replace(row, taken={}), day)[0])
-            for row in rows
-            if row.matched == MatchState.OWN
-        ]
-        taken = await find_taken_values(self._accounts, own, day)
+        taken = await self._find_taken_values([row for row in rows if row.matched == MatchState.OWN], day)
         rows = [replace(row, taken=taken.get(row.person_id, {})) if row.taken or taken else row for row in rows]
         rows = await self._check_kept_accounts([await self._check_suspension(row, day) for row in rows], day)
         decisions = {row.person_id: decide_account(trust, row, abilities, day) for row in rows}
@@ -58,6 +53,16 @@ class AccountReader(SyncWorker):
         for key, observed in (await self._context.read_accounts(list(stale))).items():
             decisions[stale[key].person_id] = decide_account(trust, self._apply(stale[key], observed), abilities, day)
         return decisions
+
+    async def _find_taken_values(self, rows: Sequence[AccountRow], day: date) -> dict[str, Mapping[str, str]]:
+        """Return by person ID which of the values that each would otherwise have are another account's."""
+        wanted = [build_desired_account(self._trust, replace(row, taken={}), day)[0] for row in rows]
+        criteria = [AccountSearchCriteria(account.idnumber, account.username, account.email) for account in wanted]
+        holders = await self._accounts.find_candidates(criteria) if rows else []
+        return {
+            row.person_id: list_taken(row, account, candidates, day)
+            for row, account, candidates in zip(rows, wanted, holders, strict=True)
+        }
 
     async def _check_suspension(self, row: AccountRow, day: date) -> AccountRow:
         """Notice that the LMS has reactivated an account which only it may reactivate."""
@@ -124,21 +129,6 @@ class AccountReader(SyncWorker):
         if "suspended" in list_owned_by_lms(self._trust, row):
             seen = replace(seen, suspended=observed.suspended)
         return replace(row, seen=seen, is_refreshed=True)
-
-
-async def find_taken_values(
-    driver: Accounts, rows: Sequence[tuple[AccountRow, Account]], day: date
-) -> dict[str, Mapping[str, str]]:
-    """Return the taken values by person ID. Each row comes with the account that it would have if none were taken."""
-    if not rows:
-        return {}
-    holders = await driver.find_candidates(
-        [AccountSearchCriteria(account.idnumber, account.username, account.email) for _, account in rows]
-    )
-    return {
-        row.person_id: list_taken(row, account, candidates, day)
-        for (row, account), candidates in zip(rows, holders, strict=True)
-    }
 
 
 async def search_lost_accounts(driver: Accounts, lost: Sequence[Account]) -> list[SearchResult]:

@@ -37,21 +37,21 @@ from shared.lms.linking_port import SupportsJobAdoption
 from shared.lms.writer_port import Account, Candidate, OperationResult
 from shared.messaging.audit import build_person_entry
 
-_NO_ACCOUNT: Final = OperationResult("rejected", "unknown-account")
-
-Outcome = Account | OperationResult
-"""An account's new state, or the failure that prevented it."""
 LOCK_WAIT_SECONDS: Final = 30.0
 LOCK_POLL_SECONDS: Final = 0.05
 
+_NO_ACCOUNT: Final = OperationResult("rejected", "unknown-account")
 _BELONGS_TO_ANOTHER: Final = OperationResult("rejected", "belongs-to-another")
+
+Outcome = Account | OperationResult
+"""An account's new state, or the failure that prevented it."""
 
 
 class AccountTakeover(SyncWorker):
     """Takes over one trust's linked accounts, including those of old trusts that have agreed to it."""
 
     async def take_over(self, rows: Sequence[AccountRow]) -> dict[str, Outcome]:
-        """Return each person's account as it is once the bridge can address it."""
+        """Return each person's account once the bridge can address it. A refused one goes back to its old trust."""
         async with self._work.reading() as connection:
             matches = await match_store.load_matches(connection, self._vpd, [row.person_id for row in rows])
         candidates = {
@@ -61,23 +61,14 @@ class AccountTakeover(SyncWorker):
         known = [row for row in rows if row.person_id in candidates and row.person_id not in refusals]
         can_link = (await self._context.fetch_abilities()).can_link
         outcomes = await (self._link if can_link else self._adopt)(known, candidates)
-        await self._finish_handovers(known, outcomes)
+        failures = {key: item for key, item in outcomes.items() if isinstance(item, OperationResult)}
+        await self.give_back([key for key, result in failures.items() if result.status == "rejected"])
+        await self._carry_jobs_over([row for row in known if self._has_our_jobs(outcomes.get(row.person_id))])
         outcomes |= refusals
         return {row.person_id: outcomes.get(row.person_id, _NO_ACCOUNT) for row in rows}
 
-    async def _finish_handovers(self, rows: Sequence[AccountRow], outcomes: Mapping[str, Outcome]) -> None:
-        """Carry over the jobs of accounts from an old trust. One that could not be linked goes back to that trust."""
-        await self.give_back(
-            [key for key, item in outcomes.items() if isinstance(item, OperationResult) and item.status == "rejected"]
-        )
-        await self._carry_jobs_over(
-            [
-                row
-                for row in rows
-                if isinstance(account := outcomes.get(row.person_id), Account)
-                and "jobs" not in list_lms_owned(self._trust, account, is_linked=True)
-            ]
-        )
+    def _has_our_jobs(self, outcome: Outcome | None) -> bool:
+        return isinstance(outcome, Account) and "jobs" not in list_lms_owned(self._trust, outcome, is_linked=True)
 
     async def _link(self, rows: Sequence[AccountRow], candidates: Mapping[str, Candidate]) -> dict[str, Outcome]:
         # Matching has stored the links already, but the site may have been restored since.

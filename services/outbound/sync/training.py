@@ -37,7 +37,6 @@ from services.outbound.sync.context import SyncContext, SyncWorker
 from services.outbound.sync.execute import execute, require_known
 from shared import events
 from shared.config import TrustConfig
-from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import LmsMisconfiguredError
 from shared.events import TrainingCopy
 from shared.events.terms import NO_CAUSE
@@ -57,13 +56,11 @@ _NOTHING_TO_WRITE: Final = OperationResult("applied")
 
 _Outcome = tuple[DeliveryRow, TrainingChange | None, OperationResult]
 
-
 MAX_WAIT: Final = timedelta(days=1)
 """After this, training is written anyway, so that a feed that is not working does not block it."""
 
 MAX_ACCOUNTS_PER_READ: Final = 2_000
 """Accounts are read ahead of their deliveries, so that a first load needs few calls and few scans of held rows."""
-
 
 log = structlog.get_logger(__name__)
 
@@ -119,12 +116,27 @@ class TrainingSync(SyncWorker):
         driver: object = self._site.learning
         unread = {row.person_id for row in rows if not row.is_account_read}
         if unread and isinstance(driver, SupportsTrainingListing) and driver.lists_lms_completions:
-            await _read_new_accounts(self._work, self._vpd, driver, unread)
+            await self._read_new_accounts(driver, unread)
             return True
         if any(row.needs_approval for row in rows) and isinstance(driver, SupportsWithdrawal):
             await TrustHolds(self._work, self._trust).admit(HoldKind.LMS_WITHDRAWALS)
             return True
         return False
+
+    async def _read_new_accounts(self, driver: SupportsTrainingListing, owners: Collection[str]) -> None:
+        """Store the completions to wait for, for the accounts of ``owners`` and others that have not been read yet.
+
+        Every account is read, because not every accounts driver can tell whether it created one or found it.
+        """
+        vpd, clock, limit = self._vpd, self._work.clock, max(MAX_ACCOUNTS_PER_READ, len(owners))
+        async with self._work.reading() as connection:
+            if not (accounts := await delivery_store.list_unread(connection, vpd, owners, limit)):
+                return
+        listed = await _list_training(vpd, driver, [key for key, _, has_training in accounts if not has_training])
+        async with self._work.engine.begin() as connection:
+            awaited = await _select_awaited(connection, vpd, listed, clock.today())
+            values = {key: (lms_id, awaited.get(key, ())) for key, lms_id, _ in accounts}
+            await account_store.apply(connection, vpd, Transition.READ_TRAINING, values, until=clock.now() + MAX_WAIT)
 
     async def _withdraw(self, batch: Sequence[DeliveryRow], known: KnownTraining) -> dict[str, OperationResult]:
         """Withdraw the rows' retired copies. Return the people with a withdrawal whose outcome is unknown."""
@@ -226,24 +238,6 @@ async def apply_driver_change(engine: AsyncEngine, trust: TrustConfig) -> None:
     await storage.save({_STATE_KEY: driver})
 
 
-async def _read_new_accounts(
-    work: UnitOfWorkFactory, vpd: str, driver: SupportsTrainingListing, owners: Collection[str]
-) -> None:
-    """Store the completions to wait for, for the accounts of ``owners`` and others that have not been read yet.
-
-    Every account is read, because not every accounts driver can tell whether it created one or found it.
-    """
-    async with work.reading() as connection:
-        accounts = await delivery_store.list_unread(connection, vpd, owners, max(MAX_ACCOUNTS_PER_READ, len(owners)))
-    if not accounts:
-        return
-    listed = await _list_training(vpd, driver, [key for key, _, has_training in accounts if not has_training])
-    async with work.engine.begin() as connection:
-        awaited = await _select_awaited(connection, vpd, listed, work.clock.today())
-        values = {key: (lms_id, awaited.get(key, ())) for key, lms_id, _ in accounts}
-        await account_store.apply(connection, vpd, Transition.READ_TRAINING, values, until=work.clock.now() + MAX_WAIT)
-
-
 async def _select_awaited(
     connection: AsyncConnection, vpd: str, listed: Mapping[str, Sequence[ObservedTraining]], today: date
 ) -> dict[str, list[TrainingCopy]]:
@@ -311,6 +305,5 @@ async def await_linked_history(context: SyncContext) -> None:
             listed = await observed_store.load_observed_training(connection, vpd, batch)
             awaited = await _select_awaited(connection, vpd, listed, work.clock.today())
             values = {person_id: awaited.get(person_id, ()) for person_id in batch}
-            await account_store.apply(
-                connection, vpd, Transition.AWAIT_HISTORY, values, until=work.clock.now() + MAX_WAIT
-            )
+            until = work.clock.now() + MAX_WAIT
+            await account_store.apply(connection, vpd, Transition.AWAIT_HISTORY, values, until=until)

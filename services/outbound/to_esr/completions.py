@@ -35,7 +35,6 @@ _POLICY_DEPENDENT_STATES: Final = ("waiting", "withheld", "overdue")
 REFERENCES_SKIPPED_PER_FILE: Final = 1_000_000
 """More than a file can hold (``completions.rows_per_file``), so more than any lost file used."""
 
-
 log = structlog.get_logger(__name__)
 
 
@@ -50,12 +49,8 @@ class CompletionFileService:
         self._profiles = profiles
         self._delivery = CompletionFileDelivery(work, trusts, files)
         self._clock = work.clock
+        self.waiting = self._delivery.waiting
         self.numbers = SequenceGuard(work, trusts, profiles, files)
-
-    @property
-    def waiting(self) -> Mapping[str, str]:
-        """The error code that blocks each trust's files, by trust."""
-        return self._delivery.waiting
 
     def get_write_condition(self) -> str:
         """Return the SQL condition under which ``write`` may change something for any trust."""
@@ -63,7 +58,7 @@ class CompletionFileService:
 
     def get_delivery_condition(self) -> str:
         """Return the SQL condition under which ``deliver`` has something to do."""
-        return self._delivery.get_condition() if self.numbers.is_checked else ALWAYS
+        return ALWAYS if self.numbers.unchecked else self._delivery.get_condition()
 
     async def rerun_cut_off(self, vpd: str, day: int) -> int:
         """Rerun a day's (yyyymmdd) cut-off, writing only what it missed.
@@ -173,21 +168,17 @@ class SequenceGuard:
             trust.vpd: profiles[trust.vpd] for trust in trusts if COMPLETION_FILE_KIND in profiles[trust.vpd].kinds
         }
         self._files = files
-        self._unchecked = set(self._profiles)
-
-    @property
-    def is_checked(self) -> bool:
-        """Whether ``check_at_startup`` has nothing left to do."""
-        return not self._unchecked
+        self.unchecked = set(self._profiles)
+        """The trusts that ``check_at_startup`` has not checked yet."""
 
     async def check_at_startup(self) -> None:
         """Compare the folders with the database once after startup, so that a restore is reported at once."""
-        for vpd in sorted(self._unchecked):
+        for vpd in sorted(self.unchecked):
             async with trust_lock(self._work.engine, WRITE_LOCK, vpd) as acquired:
                 if acquired:  # otherwise a file is being written, and its writer has already checked
                     async with self._work.engine.begin() as connection:
                         await self.catch_up(connection, vpd)
-            self._unchecked.discard(vpd)
+            self.unchecked.discard(vpd)
 
     async def catch_up(self, connection: AsyncConnection, vpd: str) -> None:
         """Continue after the last file sent, if the database lacks it. The caller must hold the trust's lock.

@@ -31,7 +31,6 @@ PUBLISH_BATCH_SIZE: Final = 2_000
 
 _CURSOR_SEPARATOR: Final = "\x1f"
 
-
 log = structlog.get_logger(__name__)
 
 
@@ -100,9 +99,11 @@ class CompletionFileDelivery:
     async def _transfer(self, trust: TrustConfig, file: OutFile) -> tuple[datetime | None, int]:
         """Return when the file reached ESR (None if it has not yet), and the number of files written."""
         remote, folder = trust.esr.remote and bool(trust.esr.deliver_to), f"esr:{trust.esr.deliver_to}"
+        key = (file.name, file.sha256)
         async with self._work.reading() as connection:
-            if remote and (delivered_at := await outfile_store.remote_delivery_time(connection, file, folder)):
-                return delivered_at, 0
+            arrived = await outfile_store.find_delivered(connection, file.vpd, folder, [key] if remote else [])
+            if key in arrived:
+                return arrived[key], 0
             content = await outfile_store.load_content(connection, file)
         put = await asyncio.to_thread(self._put, file, content)
         return None if remote else self._work.clock.now(), int(put)

@@ -175,12 +175,14 @@ class CompletionFileBuilder:
     ) -> tuple[NewRecord | None, NextStep]:
         """Build a step's record and reference, or mark the completion unsendable if the record is invalid."""
         reference = next_step.reference or make_reference(self._vpd, draft.reference + 1)
-        record = _build_record(case, next_step, change, reference)
+        named, revision = (person_columns(case.person), case.person.revision) if case.person else ({}, 0)
+        replaces, content = next_step.replaces, next_step.content
+        record = NewRecord(case.person_id, case.key, reference, change, replaces, content, named, revision)
         if change == "withdrawal":
             columns = {"lms_reference": reference}
         else:
             person = case.person or Person(person_id=case.person_id, state="unknown")
-            columns = completion_record(self._vpd, reference, person, record.content, change, record.replaces)
+            columns = completion_record(self._vpd, reference, person, content, change, replaces)
             columns = fit_free_text(columns, self._profile.encoding, self._profile.delimiter)
             faults = self._find_faults(columns)
             if faults and not _awaits_resend(case):  # the achievement matters more than its course or method
@@ -195,7 +197,7 @@ class CompletionFileBuilder:
                 )
         draft.written += 1
         draft.reference += not next_step.reference
-        draft.per_achievement[case.person_id, record.content.competence_id] += 1
+        draft.per_achievement[case.person_id, content.competence_id] += 1
         draft.packed.append(msgspec.msgpack.encode(columns))
         return record, next_step
 
@@ -247,16 +249,3 @@ def publish_withheld(
 def parse_cause(event_data: Mapping[str, Any]) -> Cause:
     """Return the cause of a stored event."""
     return Cause(**cause) if (cause := event_data.get("cause")) else NO_CAUSE
-
-
-def _build_record(case: CompletionCase, next_step: NextStep, change: Change, reference: str) -> NewRecord:
-    return NewRecord(
-        person_id=case.person_id,
-        key=case.key,
-        reference=reference,
-        change=change,
-        replaces=next_step.replaces,
-        content=next_step.content,
-        person=person_columns(case.person) if case.person else {},
-        person_revision=case.person.revision if case.person else 0,
-    )

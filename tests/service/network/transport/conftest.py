@@ -20,7 +20,7 @@ from services.ingest.arrival.archive import Archive
 from services.ingest.arrival.collector import FileCollector
 from services.ingest.arrival.inbox_scanner import InboxScanner
 from services.ingest.non_staff.files import NonStaffFileSource
-from services.outbound.delivery.deliverer import FileDeliverer
+from services.outbound.delivery import FileDeliverer
 from shared.common.clock import FixedClock
 from shared.common.config_types.connections import Connection
 from shared.config import BridgeConfig, TrustConfig

@@ -9,7 +9,7 @@ from sqlalchemy import select
 
 from esrbridge.local.processes import free_ports
 from services.ingest.arrival.collector import FileCollector
-from services.outbound.delivery.deliverer import FileDeliverer
+from services.outbound.delivery import FileDeliverer
 from services.outbound.store.schema import DELIVERED
 from shared.network.transport.poller import PollSettings
 from tests.integration.network.transport.servers import SERVERS, CuttableProxy, Server, openssh

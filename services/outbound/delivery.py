@@ -1,4 +1,4 @@
-"""Delivers files from the trusts' folders to remote systems, each exactly once and complete.
+"""Delivers files from the trusts' folders to remote systems, each exactly once and complete, and purges old ones.
 
 Writers put files in ``to-esr`` or ``to-lms`` and need not know the transport. A file is uploaded under a temporary
 name, checked for size and then renamed. Deliveries are recorded permanently by name and checksum, and a file that
@@ -8,10 +8,12 @@ arrived before it could be recorded is recognised remotely.
 import asyncio
 import hashlib
 import os
+import re
 import time
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
 from contextlib import suppress
 from dataclasses import dataclass
+from datetime import date, datetime, timedelta
 from functools import partial
 from pathlib import Path
 from typing import Final
@@ -20,8 +22,9 @@ import structlog
 
 from services.outbound.store import outfile_store
 from services.outbound.store.locks import trust_lock
+from shared.common.clock import LONDON
 from shared.common.config_types.connections import Connection
-from shared.config import BridgeConfig
+from shared.config import BridgeConfig, TrustConfig
 from shared.config.remote_connections import list_remote_connections
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import (
@@ -31,11 +34,13 @@ from shared.errors import (
     TransportFolderError,
     TransportUnavailableError,
 )
+from shared.lms.drop_files import IMPORT_FILES, IMPORT_LOGS, OTHER_OWN_FILES, PURGED_SUFFIX
 from shared.network.transport.local import open_local_file, read_block, translate_storage_errors
 from shared.network.transport.names import decode_name, is_safe
 from shared.network.transport.poller import ConnectionPoller, PollResult, PollSettings, PollTarget
 from shared.network.transport.port import Entry, Session
 from shared.network.transport.remote import LazyRemote
+from shared.platform.file_purge import delete_files, list_files
 
 JOB: Final = "deliver"
 
@@ -48,6 +53,7 @@ LOCK_RETRY_SECONDS: Final = 5.0
 MTIME_RESOLUTION_NS: Final = 2_000_000_000
 """The coarsest mtime resolution among common file systems."""
 
+_DAY_IN_NAME: Final = re.compile(r"[_-](\d{8})(?:_|-\d{6}-)\d+\.\w+$")
 
 log = structlog.get_logger(__name__)
 
@@ -282,3 +288,48 @@ def _read_file(path: Path) -> OutgoingFile | None:
             digest.update(block)
     outgoing = OutgoingFile(path, *before, digest.hexdigest())
     return outgoing if outgoing.is_unchanged else None
+
+
+async def purge_outgoing(work: UnitOfWorkFactory, files: Path, trust: TrustConfig) -> int:
+    """Delete old files from ``to-esr``, ``to-lms`` and Totara's drop folders, and return their number.
+
+    A file that the bridge still has to deliver stays. Raises StorageUnavailableError.
+    """
+    before, deleted = work.clock.today() - timedelta(days=trust.archive_days), 0
+    for name, connection in (("esr", trust.esr), ("lms", trust.lms.connection)):
+        paths = list(await asyncio.to_thread(list_files, [files / trust.vpd / f"to-{name}"]))
+        delivered = None
+        if connection.remote and connection.deliver_to:
+            async with work.reading() as database:
+                delivered = await outfile_store.list_delivered(database, trust.vpd, [path.name for path in paths])
+        deleted += await asyncio.to_thread(_delete_old_files, paths, before, delivered)
+    patterns = IMPORT_FILES + OTHER_OWN_FILES + (IMPORT_LOGS if trust.retention.purge_delivered_files else ())
+    return deleted + await asyncio.to_thread(_purge_drop_folders, files / trust.vpd, patterns, before)
+
+
+def _purge_drop_folders(folder: Path, patterns: Sequence[str], before: date) -> int:
+    def is_expired(path: Path) -> bool:
+        if not path.is_file() or _read_day(path) >= before:
+            return False
+        if path.relative_to(folder).as_posix() in IMPORT_FILES:
+            path.with_name(f".{path.name}{PURGED_SUFFIX}").touch()
+        return True
+
+    return delete_files([path for pattern in patterns for path in folder.glob(pattern)], is_expired)
+
+
+def _delete_old_files(paths: list[Path], before: date, delivered: Set[tuple[str, str]] | None) -> int:
+    def is_expired(path: Path) -> bool:
+        if _read_day(path) >= before:
+            return False
+        return delivered is None or (path.name, hashlib.sha256(path.read_bytes()).hexdigest()) in delivered
+
+    return delete_files(paths, is_expired)
+
+
+def _read_day(path: Path) -> date:
+    """Return the day on which a file was written. Its name has it, and survives a restore from a backup."""
+    if match := _DAY_IN_NAME.search(path.name):
+        with suppress(ValueError):
+            return date.fromisoformat(match[1])
+    return datetime.fromtimestamp(path.stat().st_mtime, LONDON).date()

@@ -1,1 +1,0 @@
-"""Delivers files from the trusts' folders to remote systems."""
