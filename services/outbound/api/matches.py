@@ -136,21 +136,15 @@ def _evidence_json(evidence: Evidence | None) -> Json:
 
 
 def _account_json(account: Candidate, *, reveal: bool) -> Json:
-    values = {
-        "first_name": account.first_name,
-        "last_name": account.last_name,
-        "email": account.email,
-        "username": account.username,
-        **({"middle_names": account.middle_names} if account.middle_names else {}),
-        **account.fields,
-    }
+    values = {name: getattr(account, name) for name in ("first_name", "last_name", "email", "username")}
+    values |= {"middle_names": account.middle_names} if account.middle_names else {}
     return {
         "lms_id": account.lms_id,
         "idnumber": account.lms_idnumber,
         "suspended": account.suspended,
         "last_login": account.last_login,
         "learning_records": account.learning_records,
-        "account": _mask(values, reveal=reveal),
+        "account": _mask({**values, **account.fields}, reveal=reveal),
     }
 
 

@@ -21,18 +21,20 @@ from services.outbound.model.mergers import NO_MERGER, MergerPartners
 from services.outbound.modes.plan import Planner
 from services.outbound.modes.reconciliation import Reconciler
 from services.outbound.modes.reversal import Reverter
-from services.outbound.store import desired_store, retry_store, site_store
+from services.outbound.store import account_store, delivery_store, desired_store, retry_store, site_store
+from services.outbound.store.account_store import Transition
 from services.outbound.store.site_store import LmsConnectionState
 from services.outbound.sync.accounts import AccountSync
 from services.outbound.sync.context import SyncContext
-from services.outbound.sync.deferred_results import DeferredResultHandler
 from services.outbound.sync.jobs import JobSync
 from services.outbound.sync.training import TrainingSync, apply_driver_change
+from shared import events
 from shared.common.transient_errors import get_error_code, is_database_error, is_transient, safe_log_message
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import ConfigurationError, LmsBusyError, LmsMisconfiguredError, TransientError
-from shared.lms.writer_port import Channel, Finding, SiteProblem
+from shared.events.terms import NO_CAUSE
+from shared.lms.writer_port import Channel, Finding, SiteProblem, SupportsDeferredResults
 
 RESULTS_POLL_INTERVAL_SECONDS: Final = 60.0
 """Time between polls of an LMS that reports results later."""
@@ -40,7 +42,41 @@ RESULTS_POLL_INTERVAL_SECONDS: Final = 60.0
 IDLE_INTERVAL_SECONDS: Final = 3600.0
 """Time between checks of a trust with no pending work. Each check makes about a dozen queries."""
 
+
 log = structlog.get_logger(__name__)
+
+
+class DeferredResultHandler:
+    """Records results that the LMS reports after accepting a batch, as HR Import does in its log.
+
+    Most are refusals. Once an account is imported, training that another driver could not deliver to it is requeued.
+    """
+
+    def __init__(self, work: UnitOfWorkFactory, vpd: str, channels: Sequence[Channel]) -> None:
+        self._work = work
+        self._vpd = vpd
+        self._drivers = [channel for channel in channels if isinstance(channel, SupportsDeferredResults)]
+        self.is_supported = bool(self._drivers)
+
+    async def run(self) -> int:
+        """Process every driver's new results. Return the number of refusals."""
+        results = [result for driver in self._drivers for result in await driver.fetch_deferred_results()]
+        refused = [result for result in results if result.result.status == "rejected"]
+        if refused:
+            async with self._work.unit() as uow:
+                for result in sorted(refused, key=lambda item: (item.kind, item.key)):
+                    key, code, today = result.key, result.result.code, self._work.clock.today()
+                    for revision in await retry_store.record_refusal(uow.connection, self._vpd, result, today):
+                        event = events.DeliveryFailed(vpd=self._vpd, cause=NO_CAUSE, subject=key, code=code)
+                        uow.emit(event, key, revision, code)
+        imported = [item.key for item in results if (item.kind, item.result.status) == ("account", "applied")]
+        if created := [key.removeprefix(f"{self._vpd}-") for key in imported]:
+            async with self._work.engine.begin() as connection:
+                await account_store.apply(connection, self._vpd, Transition.FOUND, created, is_reattached=False)
+                await delivery_store.requeue_for_accounts(connection, self._vpd, created)
+        for driver in self._drivers:
+            await driver.acknowledge_results()
+        return len(refused)
 
 
 class LmsSession:

@@ -83,7 +83,7 @@ async def cancel_relink(connection: AsyncConnection, vpd: str, stored_match: Sto
 
 
 async def _load(connection: AsyncConnection, query: TextClause, **params: object) -> list[StoredMatch]:
-    return [msgspec.convert(row._asdict(), StoredMatch) for row in await connection.execute(query, params)]
+    return msgspec.convert((await connection.execute(query, params)).all(), list[StoredMatch], from_attributes=True)
 
 
 async def replace_unmatched(connection: AsyncConnection, vpd: str, accounts: Sequence[tuple[Candidate, str]]) -> None:

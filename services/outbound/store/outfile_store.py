@@ -7,7 +7,7 @@ from datetime import datetime
 from typing import Any, Final
 
 import msgspec
-from sqlalchemy import Update, select, text, tuple_, update
+from sqlalchemy import Row, Update, select, text, tuple_, update
 from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
@@ -125,7 +125,7 @@ async def mark_next_sent(
     if first is None:
         return []
     params |= {"moment": timestamp, "first": first, "end": first + rows}
-    records = [msgspec.convert(row._asdict(), SentRecord) for row in await connection.execute(_TAKE, params)]
+    records = [_to_sent_record(row) for row in await connection.execute(_TAKE, params)]
     keys = [(record.person_id, record.key) for record in records]
     await execute_bulk(connection, _SENT, ("person_id", "key"), keys, vpd=file.vpd)
     return sorted(records, key=lambda record: record.position)
@@ -142,6 +142,10 @@ async def purge_content(connection: AsyncConnection, vpd: str, before: datetime)
     return (await connection.execute(query.where(OUTFILES.c.content.is_not(None)).values(content=None))).rowcount
 
 
+def _to_sent_record(row: Row[Any]) -> SentRecord:
+    return msgspec.convert(row, SentRecord, from_attributes=True)
+
+
 def _update_file(file: OutFile) -> Update:
     return update(OUTFILES).where(OUTFILES.c.vpd == file.vpd, OUTFILES.c.number == file.number)
 
@@ -153,7 +157,7 @@ async def list_unconfirmed(
     key = (ITEMS.c.sent_file, ITEMS.c.position)
     query = select(ITEMS).where(ITEMS.c.vpd == vpd, ITEMS.c.state == "sent", ITEMS.c.sent_at.is_not(None))
     rows = await connection.execute(query.where(tuple_(*key) > tuple_(*after)).order_by(*key).limit(limit))
-    return [(row.sent_file, msgspec.convert(row._asdict(), SentRecord), row.sent_at) for row in rows]
+    return [(row.sent_file, _to_sent_record(row), row.sent_at) for row in rows]
 
 
 async def find_delivered(

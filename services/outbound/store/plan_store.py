@@ -84,7 +84,7 @@ async def _find(
 ) -> StoredPlan | None:
     query = select(PLANS).where(_C.vpd == vpd, *conditions)
     row = (await connection.execute(query.order_by(_C.number if oldest else _C.number.desc()).limit(1))).first()
-    return msgspec.convert(row._asdict(), StoredPlan) if row else None
+    return msgspec.convert(row, StoredPlan, from_attributes=True) if row else None
 
 
 async def add_items(

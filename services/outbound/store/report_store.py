@@ -24,6 +24,7 @@ from shared.config import TrustConfig
 from shared.contracts.choices import MAX_ROWS
 from shared.contracts.erasure import AWAITS_SUSPENSION
 from shared.contracts.issues import GRACE_PERIOD, Issue, IssueKind, merge_issues
+from shared.contracts.plan import STAGE_LABELS
 from shared.db.conditions import any_of, has_rows
 from shared.errors import LmsBusyError
 from shared.platform.erasure.findings import Findings
@@ -111,7 +112,7 @@ async def load_learner_status(connection: AsyncConnection, vpd: str, people: lis
         "account": _describe_account(vpd, holder, differences) if holder else None,
         "to_lms": [row._asdict() | {"difference": by_delivery.get((row.person_id, row.key), "")} for row in deliveries],
         "to_esr": [row._asdict() for row in await connection.execute(_LEARNER_COMPLETIONS, params)],
-        "closed_stages": [stage for stage in _STAGES if not (getattr(holder, stage) if holder else not is_planning)],
+        "closed_stages": [name for name in STAGE_LABELS if not (getattr(holder, name) if holder else not is_planning)],
         "lms_error": await site_store.get_error(connection, vpd),
     }
 
@@ -152,14 +153,9 @@ async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig]
     )
     upcoming = await suspension_store.find_days_to_be_held(connection, trusts, now.astimezone(LONDON).date())
     issues += [Issue(day.vpd, IssueKind.UPCOMING_SUSPENSIONS, day.unapproved, day.day.isoformat()) for day in upcoming]
-    params = {
-        "vpds": [trust.vpd for trust in trusts],
-        "day": now.date(),
-        "overdue_since": now - MAX_PENDING_TIME,
-        "long_ago": now - GRACE_PERIOD,
-    }
-    params["planning"] = [trust.vpd for trust in trusts if trust.is_planning]
-    rows = await connection.execute(_ISSUES, params)
+    vpds = {"vpds": list(sites), "planning": [trust.vpd for trust in trusts if trust.is_planning]}
+    times = {"day": now.date(), "overdue_since": now - MAX_PENDING_TIME, "long_ago": now - GRACE_PERIOD}
+    rows = await connection.execute(_ISSUES, {**vpds, **times})
     return issues + [Issue(row.vpd, IssueKind(row.what), row.number, row.code) for row in rows]
 
 
@@ -258,7 +254,6 @@ FROM outbound.accounts
 WHERE vpd = :vpd AND person_id = ANY(ARRAY(SELECT person_id FROM starters UNION SELECT same_as FROM starters))
 """)
 
-_STAGES: Final = ("accounts", "training", "completions")
 
 _LEARNER_ACCOUNTS: Final = text(f"""
 SELECT a.person_id, a.seen, a.dirty, a.refused, a.matched, a.closes_on, a.warnings, a.holder,

@@ -81,7 +81,7 @@ async def _find(
 ) -> Run | None:
     query = select(RECONCILIATIONS).where(_C.vpd == vpd, *conditions)
     row = (await connection.execute(query.order_by(_C.number if oldest else _C.number.desc()).limit(1))).first()
-    return msgspec.convert(row._asdict(), Run) if row else None
+    return msgspec.convert(row, Run, from_attributes=True) if row else None
 
 
 _C: Final = RECONCILIATIONS.c

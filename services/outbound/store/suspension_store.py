@@ -14,6 +14,7 @@ from services.outbound.rules.admission import compute_suspension_limit
 from services.outbound.store.conditions import ACCOUNT_BARRIER, AWAITS_ADMISSION, build_stage_condition
 from services.outbound.store.schema import HAS_LEAVING_DATE
 from shared.config import TrustConfig
+from shared.db.bulk import to_columns
 
 
 class SuspensionDay(NamedTuple):
@@ -63,13 +64,8 @@ def _to_change(row: Row[Any], state: HoldState) -> HeldChange:
 
 
 def _build_params(trusts: Sequence[TrustConfig], today: date, last: date) -> dict[str, object]:
-    suspending = [trust for trust in trusts if trust.accounts.suspend_on_termination]
-    return {
-        "vpds": [trust.vpd for trust in suspending],
-        "grace": [trust.accounts.suspend_after_days for trust in suspending],
-        "day": today,
-        "last": last,
-    }
+    grace = [(item.vpd, item.accounts.suspend_after_days) for item in trusts if item.accounts.suspend_on_termination]
+    return {"day": today, "last": last, **to_columns(("vpds", "grace"), grace)}
 
 
 def forecast_limits(

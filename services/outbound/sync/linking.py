@@ -266,11 +266,8 @@ class AccountLinker(SyncWorker):
                 if key in locked and locked[key].revision == row.revision and current.get(key) == before.get(key):
                     is_free = owners.get(match.lms_id, key) == key
                     saved[key] = self._hide_other_trusts(match if is_free else _reopen(match, "belongs-to-another"))
-            changed = [
-                match
-                for key, match in saved.items()
-                if match != current.get(key) and (match.state != "new" or key in current)
-            ]
+            differing = {key: match for key, match in saved.items() if match != current.get(key)}
+            changed = [match for key, match in differing.items() if match.state != "new" or key in current]
             await match_store.save_matches(uow.connection, vpd, changed, self._work.clock.now())
             for match in changed:
                 publish_match(uow, vpd, match)

@@ -48,7 +48,6 @@ class CompletionFileService:
         self._trusts = {trust.vpd: trust for trust in trusts}
         self._profiles = profiles
         self._delivery = CompletionFileDelivery(work, trusts, files)
-        self._clock = work.clock
         self.waiting = self._delivery.waiting
         self.numbers = SequenceGuard(work, trusts, profiles, files)
 
@@ -65,7 +64,7 @@ class CompletionFileService:
 
         Raises DecisionError if the cut-off is still in the future.
         """
-        now = self._clock.now()
+        now = self._work.clock.now()
         today = int(now.strftime("%Y%m%d"))
         if day > today or (day == today and now.strftime("%H:%M") < self._trusts[vpd].completions.cut_off):
             raise DecisionError("the cut-off for that day has not passed yet. To write a file now, leave out the day")
@@ -93,7 +92,7 @@ class CompletionFileService:
                     left_over = False
                     if has_work:
                         await self._apply_policy_change(uow, vpd)
-                        file = await builder.build_next(uow, self._clock.now(), once_on)
+                        file = await builder.build_next(uow, self._work.clock.now(), once_on)
                         await completion_store.close_finished_rollback(uow.connection, vpd)
                         written, left_over = written + file.written, file.left_over
                     if once_on and not left_over:
@@ -120,9 +119,9 @@ class CompletionFileService:
 
         Each step that locks rows has its own transaction.
         """
-        today, condition = self._clock.today(), _build_work_condition(trust)
+        today, condition = self._work.clock.today(), _build_work_condition(trust)
         async with self._work.reading() as connection:
-            if not await check_condition(connection, condition, self._clock.now()):
+            if not await check_condition(connection, condition, self._work.clock.now()):
                 return False
         async with self._work.engine.begin() as connection:
             await completion_store.fix_go_live_day(connection, trust, today)

@@ -58,7 +58,7 @@ async def test_barrier_stays_closed_until_the_last_event_arrives(outbound: Outbo
     assert metric(outbound, "esrbridge_gates_waiting") == 1
 
     await deliver(outbound, hired(2), "3.2")
-    assert await outbound.handlers.barrier_opener.open() == 1
+    assert await outbound.handlers.open_barriers() == 1
     assert await outbound.reconcile() > 0
     assert metric(outbound, "esrbridge_gates_waiting") == 0
 
@@ -82,12 +82,12 @@ async def test_barrier_waits_for_the_barrier_of_the_previous_file(outbound: Outb
 async def test_barrier_times_out_on_missing_events_and_counts_it(outbound: OutboundBench) -> None:
     await deliver(outbound, hired(), "3.1")
     await deliver(outbound, file_completed(Told("people", 3, 2)))
-    assert await outbound.handlers.barrier_opener.open() == 0
+    assert await outbound.handlers.open_barriers() == 0
 
     async with outbound.work.engine.begin() as connection:
         for table in ("heard", "waiting"):
             await connection.execute(text(f"UPDATE outbound.{table} SET heard_at = now() - interval '61 minutes'"))
 
-    assert await outbound.handlers.barrier_opener.open() == 1
+    assert await outbound.handlers.open_barriers() == 1
     assert metric(outbound, "esrbridge_gates_forced_total") == 1
     assert await outbound.reconcile() > 0

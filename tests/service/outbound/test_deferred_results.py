@@ -6,8 +6,8 @@ import pytest
 from sqlalchemy import text
 
 from sandbox.lms.operations import Adopt, Reactivate, UpdateAccount
+from services.outbound.modes.night import DeferredResultHandler
 from services.outbound.store import retry_store
-from services.outbound.sync.deferred_results import DeferredResultHandler
 from shared import events
 from shared.lms.writer_port import DeferredResult, OperationResult
 from tests.service.outbound.bench import FEED, VPD, OutboundBench, make_person
