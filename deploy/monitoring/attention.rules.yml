@@ -122,7 +122,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: people awaiting a decision on a possible existing account: {{ $value }}"
-          description: "Decide whether the account is theirs."
+          description: "Decide which account is theirs, or whether they get a new one."
           runbook_url: docs/runbook.md#matcheswait
       - alert: AccountsMissing
         expr: >-

@@ -31,10 +31,11 @@ def describe_hold(hold: HoldDetails, target: str, vpd: str) -> Iterator[str]:
     yield from (f"  {_describe_change(change, has_key=not is_stage)}" for change in hold.changes)
     if any(MASK in (change.before, change.after) for change in hold.changes):
         yield "Names and other values of accounts are hidden. Add --reveal to see them."
+    if hold.rejected:
+        yield "An approval without --only also covers the rejected changes."
     options = f"--checksum {hold.checksum} --why REASON"
     yield f"next: {_format_command('approve', target, hold.id, vpd)} {options}  # {hold.on_approval}"
-    if hold.kind != "upcoming-suspensions":
-        yield f"  or: {_format_command('reject', target, hold.id, vpd)} {options}  # {hold.on_rejection}"
+    yield f"  or: {_format_command('reject', target, hold.id, vpd)} {options}  # {hold.on_rejection}"
 
 
 def describe_decision(result: DecidedHold, target: str, vpd: str) -> Iterator[str]:

@@ -85,8 +85,8 @@ class IssueKind(StrEnum):
     )
     MATCHES = (
         "matches",
-        "a person may already have an account",
-        "Decide whether the account is theirs.",
+        "a person may already have an account, or theirs was deleted",
+        "Decide which account is theirs, or whether they get a new one.",
         "runbook.md#matcheswait",
     )
     ACCOUNTS_MISSING = (

@@ -99,7 +99,7 @@ def test_approval_does_not_cover_people_who_took_the_place_of_those_shown(trust,
 
     if by == "checksum":
         output = run_for_text(trust, "approvals approve", "suspensions", "--checksum", checksum, *WHY, code=2)
-        assert "none of the changes that were shown" in output
+        assert "none of the changes with this checksum" in output
     else:
         assert "have taken the place" in run_for_text(trust, "accounts release", "--expected", 4, *WHY, code=2)
     trust.run_nights()
@@ -173,6 +173,18 @@ def test_upcoming_day_is_approved_in_advance(trust):
     assert (list_suspended(trust, people), list_holds(trust)) == ([], {})
     trust.run_nights()
     assert (list_suspended(trust, people), trust.report["exit"]) == (people, 0)
+
+
+def test_what_is_left_out_of_an_advance_approval_is_held_on_its_day(trust):
+    trust.settings["accounts"] = {"max_suspensions_always": 2}
+    people = [trust.employ() for _ in range(3)]
+    for person in people:
+        trust.esr.terminate(person, trust.first_day + timedelta(days=1))
+    trust.run_nights()
+    decide(trust, "approve", *list_holds(trust).values(), "--only", people[0])
+    assert [hold["count"] for hold in list_holds(trust).values()] == [2]
+    trust.run_nights(2)
+    assert (list_suspended(trust, people), list_holds(trust)["suspensions"]["count"]) == (people[:1], 2)
 
 
 def test_go_live_stage_is_written_only_as_it_was_shown(trust):

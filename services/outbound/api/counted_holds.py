@@ -155,7 +155,7 @@ async def describe_upcoming(
             "unapproved": day.unapproved,
             "accounts": open_accounts,
             "allowed": allowed,
-            "held": day.unapproved > allowed,
+            "held": day.is_held(allowed),
             "people": [_describe_leaver(item) for item in changes[day.day] if item.key > query.after][: query.limit],
         }
         for day, open_accounts, allowed in suspension_store.forecast_limits(trust, days, active)

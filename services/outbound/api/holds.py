@@ -15,6 +15,7 @@ from services.outbound.store.decision_store import AuditedDecision
 from shared.common.json_types import Json
 from shared.config import TrustConfig
 from shared.contracts import approvals as contract
+from shared.contracts.choices import MAX_ROWS
 from shared.contracts.plan import MASK, STAGE_LABELS, PlanItemQuery, StageApproval
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError
@@ -120,8 +121,8 @@ async def _get_stage_hold(work: UnitOfWorkFactory, trust: TrustConfig, hold_id: 
 
 async def _show_stage(work: UnitOfWorkFactory, trust: TrustConfig, hold_id: str, query: contract.HoldQuery) -> Json:
     number, hold = await _get_stage_hold(work, trust, hold_id)
-    after = query.after if query.after.isdecimal() else 0
-    values = query.model_dump() | {"stage": hold_id.removeprefix(_STAGE_PREFIX), "after": after}
+    after, limit = query.after if query.after.isdecimal() else 0, min(query.limit, MAX_ROWS)
+    values = query.model_dump() | {"stage": hold_id.removeprefix(_STAGE_PREFIX), "after": after, "limit": limit}
     async with work.reading() as connection:
         items = await list_masked_items(connection, trust.vpd, number, PlanItemQuery(**values))
     changes = [
@@ -130,7 +131,7 @@ async def _show_stage(work: UnitOfWorkFactory, trust: TrustConfig, hold_id: str,
         for item in items
         if item["kind"] not in ADVISORY_KINDS
     ]
-    return hold | {"changes": changes, "next": str(items[-1]["position"]) if len(items) == query.limit else ""}
+    return hold | {"changes": changes, "next": str(items[-1]["position"]) if len(items) == limit else ""}
 
 
 def _describe(hold: Hold) -> Json:

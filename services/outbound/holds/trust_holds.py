@@ -1,13 +1,12 @@
 """Admits a trust's changes, lists those on hold, and applies an operator's decisions. Each is one transaction."""
 
 from collections.abc import Collection, Iterable, Mapping
-from dataclasses import replace
 from datetime import date
 from typing import Final
 
 from services.outbound.holds.kinds import SOURCES, HoldSource
-from services.outbound.model.holds import WAITING_STATES, HeldChange, Hold, HoldKind, HoldState, Verdict
-from services.outbound.rules.admission import admit, choose_changes
+from services.outbound.model.holds import WAITING_STATES, HeldChange, Hold, HoldKind, Verdict
+from services.outbound.rules.admission import admit, apply_verdict, choose_changes
 from services.outbound.store import decision_store, hold_store, suspension_store
 from services.outbound.store.decision_store import AuditedDecision
 from shared.common.json_types import Json
@@ -98,10 +97,7 @@ class TrustHolds:
             chosen = choose_changes(hold, shown, only)
             await hold_store.close_lists(uow.connection, vpd, hold.id)
             kind = HoldKind.SUSPENSIONS if hold.day else hold.kind
-            if hold.day and verdict == "reject":
-                raise DecisionError("suspensions over the limit are held on their day anyway. Reject them then")
-            state: HoldState = "scheduled" if hold.day else "approved" if verdict == "approve" else "rejected"
-            await hold_store.save_changes(uow.connection, vpd, kind, [replace(item, state=state) for item in chosen])
+            await hold_store.save_changes(uow.connection, vpd, kind, apply_verdict(hold, chosen, verdict))
             if not hold.day:
                 await SOURCES[kind](kind, uow, self._trust, self._work.clock.now()).follow_decision(verdict, chosen)
             details: Json = {noun: len(chosen)} | ({"day": hold.day.isoformat()} if hold.day else {})

@@ -7,9 +7,10 @@ from datetime import date, datetime
 from enum import StrEnum
 from typing import Final, Literal
 
-HoldState = Literal["new", "upcoming", "unsettled", "held", "rejected", "approved", "scheduled"]
+HoldState = Literal["new", "upcoming", "unsettled", "held", "rejected", "approved", "scheduled", "withheld"]
 """A change is proposed as ``new`` (the limit decides), ``held`` (it needs approval whatever the limit), ``upcoming``
-(it is not due yet) or ``unsettled`` (its file is still arriving). ``scheduled`` means approved in advance.
+(it is not due yet) or ``unsettled`` (its file is still arriving). ``scheduled`` means approved in advance, and
+``withheld`` that it was left out of such an approval, so that it is held on its day whatever the limit.
 """
 Verdict = Literal["approve", "reject"]
 WAITING_STATES: Final = ("held", "rejected")
@@ -30,7 +31,7 @@ class HoldKind(StrEnum):
         return member
 
     SUSPENSIONS = ("suspensions", "The accounts are suspended.")
-    UPCOMING_SUSPENSIONS = ("upcoming-suspensions", "The accounts are suspended on their day.")
+    UPCOMING_SUSPENSIONS = ("upcoming-suspensions", "The accounts are suspended on their day.", "They are held then.")
     LMS_WITHDRAWALS = ("lms-withdrawals", "The training is removed from the LMS.", "It stays in the LMS.")
     ESR_WITHDRAWALS = (
         "esr-withdrawals",
@@ -64,8 +65,8 @@ class HeldChange:
 
     @property
     def digest(self) -> str:
-        """Identifies the change as it is now, without personal values."""
-        return make_digest(self.key, self.fingerprint)
+        """Identifies the change as it is now, without personal values. An earlier list cannot overrule a rejection."""
+        return make_digest(self.key, self.fingerprint, str(self.state == "rejected"))
 
 
 @dataclass(frozen=True, slots=True)

@@ -133,7 +133,8 @@ def build_update(row: AccountRow, account: Account, **details: Any) -> AccountCh
     after, overwrites = account, None
     for drift in (item for item in row.drift if item.code is DifferenceCode.ACCOUNT_CHANGED):
         old, new = list_values(row.seen), list_values(account)
-        kept = {value.name: value.in_lms for value in drift.values if old.get(value.name) == new.get(value.name)}
+        # A linked account's stored values may have been refreshed from the LMS, so they are not the only comparison.
+        kept = {it.name: it.in_lms for it in drift.values if new.get(it.name) in (old.get(it.name), it.written)}
         after = set_values(after, kept)
         if lost := tuple(
             value._replace(written=new.get(value.name, "")) for value in drift.values if value.name not in kept

@@ -6,10 +6,13 @@ A truncated file or a wrong site would otherwise suspend, withdraw or overwrite 
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
 from datetime import datetime
+from typing import Final
 
-from services.outbound.model.holds import WAITING_STATES, HeldChange, Hold, HoldState
+from services.outbound.model.holds import WAITING_STATES, HeldChange, Hold, HoldState, Verdict
 from shared.config.accounts import AccountPolicy
 from shared.errors import DecisionError
+
+_STATES_ON_THE_DAY: Final[Mapping[HoldState, HoldState]] = {"scheduled": "approved", "withheld": "held"}
 
 
 def admit(
@@ -35,13 +38,21 @@ def choose_changes(hold: Hold, shown: Collection[str], only: Collection[str] = (
     """
     covered = [change for change in hold.changes if change.digest in shown]
     if not covered:
-        raise DecisionError("none of the changes that were shown with this checksum still waits. List them again")
+        raise DecisionError("none of the changes with this checksum is still as it was shown. List them again")
     if unknown := set(only).difference(*((change.key, change.person_id) for change in covered)):
         raise DecisionError(
             f"nothing was decided, because no change that was shown still waits for {', '.join(sorted(unknown))}. "
-            "Give person IDs or keys from the hold"
+            "Give person IDs, or keys in brackets, from 'esrbridge approvals show'"
         )
     return [change for change in covered if not only or change.key in only or change.person_id in only]
+
+
+def apply_verdict(hold: Hold, chosen: Collection[HeldChange], verdict: Verdict) -> list[HeldChange]:
+    """Return the changes to store. The rest of a coming day is withheld, or it might fit in that day's limit."""
+    if not hold.day:
+        return [replace(change, state="approved" if verdict == "approve" else "rejected") for change in chosen]
+    approved = {change.key for change in chosen if verdict == "approve"}
+    return [replace(change, state="scheduled" if change.key in approved else "withheld") for change in hold.changes]
 
 
 def compute_suspension_limit(policy: AccountPolicy, accounts: int) -> int:
@@ -55,9 +66,9 @@ def _carry_over(change: HeldChange, stored: HeldChange | None) -> HeldChange | N
         return stored
     is_same = stored is not None and stored.fingerprint == change.fingerprint
     if change.state == "upcoming":
-        return stored if stored and is_same and stored.state == "scheduled" else None
+        return stored if stored and is_same and stored.state in _STATES_ON_THE_DAY else None
     if stored is None:
         return change
-    if stored.state == "scheduled":
-        return replace(change, state="approved") if is_same else change
+    if stored.state in _STATES_ON_THE_DAY:
+        return replace(change, state=_STATES_ON_THE_DAY[stored.state]) if is_same else change
     return replace(change, state=stored.state if is_same else "held", since=stored.since)

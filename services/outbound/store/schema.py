@@ -341,7 +341,7 @@ HELD_CHANGES: Final = _define_table(
     *_text_keys("kind", "key"),
     *(_defaulted(name, Text, "") for name in ("person_id", "fingerprint", "subject")),
     *(_defaulted(name, Text, "") for name in ("before", "after")),
-    Column("state", Text, nullable=False, comment="held, rejected, approved or scheduled"),
+    Column("state", Text, nullable=False, comment="held, rejected, approved, scheduled or withheld"),
     Column("since", DateTime(timezone=True)),
 )
 

@@ -24,6 +24,11 @@ class SuspensionDay(NamedTuple):
     day: date
     suspensions: int
     unapproved: int
+    has_withheld: bool
+
+    def is_held(self, limit: int) -> bool:
+        """Whether some of them will be held on a day with this limit."""
+        return self.has_withheld or self.unapproved > limit
 
 
 async def load_due(connection: AsyncConnection, trust: TrustConfig, day: date) -> list[HeldChange]:
@@ -86,12 +91,12 @@ async def find_days_to_be_held(
     for vpd, group in groupby(counts, key=lambda day: day.vpd):
         days, policy = list(group), by_vpd[vpd].accounts
         most = max(day.unapproved for day in days)
-        if most > policy.max_suspensions_always:
+        if any(day.is_held(policy.max_suspensions_always) for day in days):
             # This runs at every poll, so accounts are counted only until there are enough to allow the busiest day.
             enough = ceil((most + 1) * 100 / policy.max_suspensions_percent) if policy.max_suspensions_percent else 0
             limit = enough + sum(day.suspensions for day in days)
             active = await count_active(connection, vpd, limit=limit)
-            held += [day for day, _, allowed in forecast_limits(by_vpd[vpd], days, active) if day.unapproved > allowed]
+            held += [day for day, _, allowed in forecast_limits(by_vpd[vpd], days, active) if day.is_held(allowed)]
     return held
 
 
@@ -121,7 +126,8 @@ _SUSPENSION_DAY: Final = f"""CASE WHEN a.person->>'state' = 'leaver' THEN a.clos
 """What ``suspension_date`` will return once the person is a leaver. GREATEST skips nulls."""
 _UPCOMING: Final = f"""
 SELECT a.vpd, a.person_id, a.person->>'state' AS state, {_SUSPENSION_DAY} AS day, {_FINGERPRINT} AS fingerprint,
-    ((h.state, h.fingerprint) = ('scheduled', {_FINGERPRINT})) IS TRUE AS is_approved
+    ((h.state, h.fingerprint) = ('scheduled', {_FINGERPRINT})) IS TRUE AS is_approved,
+    ((h.state, h.fingerprint) = ('withheld', {_FINGERPRINT})) IS TRUE AS is_withheld
 FROM unnest(CAST(:vpds AS text[]), CAST(:grace AS integer[])) AS t(vpd, grace)
 JOIN outbound.accounts a ON a.vpd = t.vpd {_STORED}
 WHERE {HAS_LEAVING_DATE} AND NOT a.lms_suspends AND COALESCE(a.person->>'same_as', '') = ''
@@ -129,7 +135,7 @@ WHERE {HAS_LEAVING_DATE} AND NOT a.lms_suspends AND COALESCE(a.person->>'same_as
 """
 _PEOPLE: Final = text(f"{_UPCOMING} ORDER BY a.person_id")
 _DAYS: Final = text(
-    f"SELECT vpd, day, count(*), count(*) FILTER (WHERE NOT is_approved) "
+    f"SELECT vpd, day, count(*), count(*) FILTER (WHERE NOT is_approved), bool_or(is_withheld) "
     f"FROM ({_UPCOMING}) u GROUP BY 1, 2 ORDER BY 1, 2"
 )
 _ACTIVE: Final = text("""

@@ -46,7 +46,7 @@ def upgrade() -> None:
         "held_changes",
         *(sa.Column(name, sa.Text, primary_key=True) for name in ("vpd", "kind", "key")),
         *(sa.Column(name, sa.Text, nullable=False, server_default="") for name in texts),
-        sa.Column("state", sa.Text, nullable=False, comment="held, rejected, approved or scheduled"),
+        sa.Column("state", sa.Text, nullable=False, comment="held, rejected, approved, scheduled or withheld"),
         sa.Column("since", sa.DateTime(timezone=True)),
         schema="outbound",
     )

@@ -182,6 +182,11 @@ def test_update_repeats_held_edits_but_records_the_bridges_values() -> None:
     assert (update.account, update.overwrites) == (wanted, None)
 
 
+def test_update_repeats_an_edit_that_was_read_from_a_linked_account() -> None:
+    update = build_update(replace(EDITED, seen=replace(ACCOUNT, first_name="Zo")), ACCOUNT)
+    assert (update.after.first_name, update.overwrites) == ("Zo", None)
+
+
 def test_news_from_esr_replaces_a_held_edit_and_keeps_the_old_value() -> None:
     update = build_update(EDITED, replace(ACCOUNT, last_name="Married"))
     assert (update.after.first_name, update.after.last_name) == ("Zo", "Married")

@@ -94,6 +94,11 @@ def test_decision_covers_neither_newcomers_nor_changes_that_have_changed():
     assert hold.checksum != Hold(HoldKind.SUSPENSIONS, SHOWN).checksum
 
 
+def test_list_from_before_a_rejection_does_not_overrule_it():
+    hold = Hold(HoldKind.SUSPENSIONS, [replace(SHOWN[0], state="rejected"), *SHOWN[1:]])
+    assert choose_changes(hold, DIGESTS) == SHOWN[1:]
+
+
 def test_decision_can_be_narrowed_by_person_or_key():
     assert choose_changes(Hold(HoldKind.SUSPENSIONS, SHOWN), DIGESTS, ["a", "c/key"]) == [SHOWN[0], SHOWN[2]]
 

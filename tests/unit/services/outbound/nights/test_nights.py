@@ -400,7 +400,7 @@ class Nights(RuleBasedStateMachine):
 
 
 def as_shown(change):
-    return change.key, change.subject, change.before, change.after
+    return change.key, change.subject, change.before, change.after, change.state
 
 
 def select(topic, *sides):
