@@ -36,6 +36,13 @@ class Change(msgspec.Struct, Generic[ValueT], frozen=True):
     """The stream and number of the file that led to it, for tracing."""
     overwrites: Drift | None = None
     """What someone else had written, which is kept so that it can be put back."""
+    unedited: ValueT | None = None
+    """The bridge's own values, if ``after`` keeps edits whose repair is on hold."""
+
+    @property
+    def written(self) -> ValueT:
+        """The value to record as last written."""
+        return self.unedited or self.after
 
 
 class AccountChange(Change[Account], frozen=True):
@@ -45,13 +52,6 @@ class AccountChange(Change[Account], frozen=True):
     """Any but the final step is followed by another."""
     emails: tuple[str, ...] = ()
     """The kinds of message that the person then needs: a password, an invitation or their new user name."""
-    unedited: Account | None = None
-    """The bridge's own values, if ``after`` keeps edits whose repair is on hold."""
-
-    @property
-    def account(self) -> Account:
-        """The account to record as last written."""
-        return self.unedited or self.after
 
 
 @dataclass(frozen=True, slots=True)

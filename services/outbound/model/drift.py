@@ -1,7 +1,7 @@
 """The kinds of difference between the LMS and its desired state, and the runs that find them."""
 
-from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
 from datetime import datetime
 from enum import StrEnum
 from typing import Final, Literal, NamedTuple
@@ -42,12 +42,19 @@ class DifferenceCode(StrEnum):
         return member
 
     ACCOUNT_PENDING = ("account-pending", "pending", "a change to the account has not been written yet")
+    ACCOUNT_LOCKED = ("account-locked", "pending", "someone suspended the account in the LMS, so it is not compared")
     COPY_PENDING = ("copy-pending", "pending", "training from ESR has not been written yet")
     ACCOUNT_MISSING = ("account-missing", "repair", "the account is not in the LMS")
     ACCOUNT_DELETED = ("account-deleted", "note", "someone deleted the account in the LMS")
     ACCOUNT_UNNEEDED = ("account-unneeded", "note", "a suspended account is not in the LMS, and is not needed")
     IDNUMBER_CHANGED = ("idnumber-changed", "repair", "the account's ID number was changed in the LMS")
     ACCOUNT_OPEN = ("account-open", "repair", "the account is active, but should be suspended")
+    ACCOUNT_LEFT_OVER = (
+        "account-left-over",
+        "ask",
+        "an active account has a leaver's ID number, but the bridge has no record of it",
+        "Suspend it in the LMS by hand. A restore or an interrupted call can leave one.",
+    )
     ACCOUNT_CHANGED = ("account-changed", "repair", "fields that come from ESR were changed in the LMS")
     REHIRE_SUSPENDED = (
         "rehire-suspended",
@@ -57,6 +64,12 @@ class DifferenceCode(StrEnum):
     )
     JOB_MISSING = ("job-missing", "repair", "a job assignment from ESR is not in the LMS")
     JOB_CHANGED = ("job-changed", "repair", "a job assignment from ESR was changed in the LMS")
+    JOB_LEFT_OVER = (
+        "job-left-over",
+        "ask",
+        "a job assignment that ESR no longer has is in the LMS again",
+        "Remove it from the LMS by hand.",
+    )
     EXPIRY_CHANGED = ("expiry-changed", "repair", "the expiry date of training from ESR was changed in the LMS")
     COPY_MISSING = ("copy-missing", "repair", "training from ESR is not in the LMS")
     COPY_REMOVED = (
@@ -190,6 +203,13 @@ class Drift:
     def fingerprint(self) -> str:
         """A digest of everything that its repair would do."""
         return make_digest(self.facts, *(text for value in self.values for text in value))
+
+    def split(self, news: Mapping[str, str]) -> "tuple[dict[str, str], Drift | None]":
+        """Return the edits that a write repeats, and those that it overwrites because ESR has ``news`` for them."""
+        kept = {value.name: value.in_lms for value in self.values if value.name not in news}
+        lost = tuple(value._replace(written=news[value.name]) for value in self.values if value.name in news)
+        reference = join_names(lost) if self.kind == "account" else self.reference
+        return kept, replace(self, values=lost, reference=reference) if lost else None
 
     def describe(self, state: HoldState = "new") -> HeldChange:
         """Return its repair as an operator sees it."""

@@ -1,8 +1,9 @@
 """The stored state of organisations, positions and job assignments."""
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 
+from services.outbound.model.drift import Drift
 from shared.events import HierarchyChanged, Person
 from shared.lms.writer_port import HierarchyItem, JobAssignment
 
@@ -40,6 +41,8 @@ class JobsRow:
     """Whether the LMS owns the account's jobs, so that the bridge leaves them alone."""
     has_been_grouped: bool = False
     """Whether the account may have been given the jobs of another of the person's records."""
+    drift: Sequence[Drift] = ()
+    """The edits of jobs whose repair is on hold or was undone."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -183,6 +183,7 @@ class NightPreview(SyncWorker):
                 )
                 for row in await job_store.load_people(connection, self._trust, list(decisions))
                 for item in (decisions[row.person_id],)
+                if not row.closed or item.row.is_pending or item.steps  # the night does not return to a leaver's jobs
             ]
             desired = {row.person_id: list_desired_jobs(self._trust, row) for row in rows}
             references = await job_store.load_references(connection, self._vpd, desired.values(), is_forecast=True)

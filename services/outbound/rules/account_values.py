@@ -10,7 +10,7 @@ from typing import Any
 
 from services.outbound.model.accounts import AccountRow, Suspension, list_values, set_values
 from services.outbound.model.changes import AccountChange
-from services.outbound.model.drift import DifferenceCode, join_names
+from services.outbound.model.drift import DifferenceCode
 from services.outbound.model.keys import TEMPORARY_NAME_PREFIX, is_retired, is_stand_in_address, make_stand_in_address
 from services.outbound.rules.desired_state import desired_account
 from services.outbound.rules.ownership import Part, keep_lms_values, list_lms_owned
@@ -134,12 +134,9 @@ def build_update(row: AccountRow, account: Account, **details: Any) -> AccountCh
     for drift in (item for item in row.drift if item.code is DifferenceCode.ACCOUNT_CHANGED):
         old, new = list_values(row.seen), list_values(account)
         # A linked account's stored values may have been refreshed from the LMS, so they are not the only comparison.
-        kept = {it.name: it.in_lms for it in drift.values if new.get(it.name) in (old.get(it.name), it.written)}
+        values = ((name, new.get(name, ""), written) for name, _, written in drift.values)
+        kept, overwrites = drift.split({name: it for name, it, written in values if it not in (old.get(name), written)})
         after = set_values(after, kept)
-        if lost := tuple(
-            value._replace(written=new.get(value.name, "")) for value in drift.values if value.name not in kept
-        ):
-            overwrites = replace(drift, values=lost, reference=join_names(lost))
     details |= {"source": (row.stream, row.file_no), "overwrites": overwrites}
     return AccountChange(row.person_id, "update_account", after, row.seen, unedited=account, **details)
 

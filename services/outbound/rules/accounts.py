@@ -52,7 +52,7 @@ class AccountDecision:
     @property
     def account(self) -> Account | None:
         """The account once every step has been taken."""
-        return self.steps[-1].account if self.steps else self.row.seen
+        return self.steps[-1].written if self.steps else self.row.seen
 
 
 def decide_account(trust: TrustConfig, row: AccountRow, abilities: SiteAbilities, day: date) -> AccountDecision:
@@ -67,7 +67,7 @@ def decide_account(trust: TrustConfig, row: AccountRow, abilities: SiteAbilities
         steps.append(step)
         if step.purpose == "final":
             break
-        current = replace(current, seen=step.account, refused="")
+        current = replace(current, seen=step.written, refused="")
         desired, warnings = build_desired_account(trust, current, day)
     return AccountDecision(row, desired, warnings, steps, idnumber)
 
@@ -118,7 +118,7 @@ def record_accepted(
 ) -> AccountResult:
     """Return the result of a step that the LMS accepted. Someone who cannot be sent a message is listed instead."""
     row, is_final, is_suspension = decision.row, step.purpose == "final", step.operation == "suspend"
-    account = replace(step.account, lms_id=lms_id or (row.seen.lms_id if row.seen else ""))
+    account = replace(step.written, lms_id=lms_id or (row.seen.lms_id if row.seen else ""))
     # A suspension after a refusal has skipped giving up the values that another record's account needs.
     has_values_to_free = is_suspension and row.has_been_grouped and bool(row.refused)
     messages = step.emails if row.seen else ()
@@ -145,7 +145,7 @@ def record_refused(
     if step and step.purpose == "frees-values" and code in FIELD_BY_REFUSAL:
         code = TEMPORARY_VALUE_REFUSED  # or it would be moved again at once
     if step and result.account_exists and row.seen is None:
-        created = replace(step.account, email="", has_work_email=False, fields=(), lms_id=result.lms_id)
+        created = replace(step.written, email="", has_work_email=False, fields=(), lms_id=result.lms_id)
     if step and (step.operation == "suspend" or step.purpose == "precedes-suspension"):
         look_on = day + timedelta(days=1)
     return AccountResult(row.person_id, row.revision, created, refused=code, look_on=look_on)

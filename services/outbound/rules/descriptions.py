@@ -32,7 +32,7 @@ def describe_account(trust: TrustConfig, decision: AccountDecision, abilities: S
             if after.auth == "manual" and Capability.VALIDATES_ACCOUNTS in trust.lms.accounts_capabilities:
                 yield ("email", "password", "", after.email) if step.emails else ("cannot-log-in", "", "", "")
         elif step.operation == "update_account":
-            old, new = list_values(step.before), list_values(step.account)
+            old, new = list_values(step.before), list_values(step.written)
             yield from (("value", name, old.get(name, ""), new[name]) for name in new if old.get(name, "") != new[name])
             yield from (("email", kind, "", after.email) for kind in step.emails if abilities.can_send)
         else:

@@ -139,8 +139,11 @@ def compare(desired: DesiredState, written: WrittenState, observed: ObservedStat
 def _compare_account(desired: DesiredState, written: WrittenState, observed: ObservedState) -> Iterator[Drift]:
     person_id, last, current = desired.person_id, written.account, observed.account
     lms_suspends = last is not None and "suspended" in written.lms_owned
-    if desired.is_pending:
-        yield Drift(person_id, DifferenceCode.ACCOUNT_PENDING)
+    is_open = current is not None and not current.suspended
+    if desired.is_pending or (current and not is_open and not desired.account.suspended):
+        yield Drift(person_id, DifferenceCode.ACCOUNT_PENDING if desired.is_pending else DifferenceCode.ACCOUNT_LOCKED)
+    if last is None and is_open and desired.account.suspended and not written.is_disputed:
+        yield Drift(person_id, DifferenceCode.ACCOUNT_LEFT_OVER)
     if last is None or written.is_disputed or not observed.has_accounts:
         return
     if current is None:
@@ -203,6 +206,9 @@ def _compare_jobs(
     person_id: str, written: Mapping[str, JobAssignment], observed: Sequence[ExistingJob]
 ) -> Iterator[Drift]:
     existing = {item.job.idnumber: item for item in observed}
+    prefixes = tuple({key.partition("-")[0] + "-" for key in written})  # none while a change to the jobs is pending
+    for key in (key for key in existing if key.startswith(prefixes) and key not in written):
+        yield Drift(person_id, DifferenceCode.JOB_LEFT_OVER, "job", key)
     for key, job in written.items():
         if (item := existing.get(key)) is None:
             yield Drift(person_id, DifferenceCode.JOB_MISSING, "job", key)

@@ -18,6 +18,7 @@ from shared.lms.linking_port import ExistingJob
 from shared.lms.writer_port import HierarchyItem, JobAssignment, OperationResult
 
 _ENDED_STATES: Final = ("leaver", "out_of_scope", "unknown")
+_OWN_VALUES: Final = ("full_name", "start", "end")
 
 
 def decide_hierarchy(
@@ -50,15 +51,22 @@ def decide_jobs(
     if row.is_lms_owned:
         return []
     sendable = {key: _without_missing_references(job, references) for key, job in desired.items()}
-    return [
-        Change(row.person_id, "put_job_assignment", job, row.jobs.get(key), key)
-        for key, job in sendable.items()
-        if row.jobs.get(key) != job
-    ] + [
+    return [_build_put(row, job) for key, job in sendable.items() if row.jobs.get(key) != job] + [
         Change(row.person_id, "remove_job_assignment", job, job, key)
         for key, job in row.jobs.items()
         if key not in sendable
     ]
+
+
+def _build_put(row: JobsRow, job: JobAssignment) -> Change[JobAssignment]:
+    """It repeats the edits whose repair is on hold. An edited reference may have no idnumber to repeat it by."""
+    after, overwrites = job, None
+    for drift in (item for item in row.drift if item.reference == job.idnumber):
+        values = ((name, getattr(job, name), written) for name, _, written in drift.values)
+        kept, overwrites = drift.split({name: it for name, it, old in values if it != old or name not in _OWN_VALUES})
+        after = replace(job, **kept)
+    before = row.jobs.get(job.idnumber)
+    return Change(row.person_id, "put_job_assignment", after, before, job.idnumber, overwrites=overwrites, unedited=job)
 
 
 def record_jobs(
@@ -71,8 +79,8 @@ def record_jobs(
     jobs, code, moved, is_done = dict(row.jobs), "", [], True
     for change, result in outcomes:
         if result.is_successful:
-            moved.append(change.after)
-            jobs[change.key] = change.after
+            moved.append(change.written)
+            jobs[change.key] = change.written
             if change.operation == "remove_job_assignment":
                 del jobs[change.key]
         elif result.status == "rejected":

@@ -24,12 +24,12 @@ TEMPORARY_VALUE_REFUSED: Final = "temporary-value-refused"
 
 def list_claims(steps: Iterable[AccountChange]) -> set[UniqueValue]:
     """Return the values that the steps give to accounts which do not have them yet."""
-    return {value for step in steps for value in list_unique_values(step.account) - list_unique_values(step.before)}
+    return {value for step in steps for value in list_unique_values(step.written) - list_unique_values(step.before)}
 
 
 def list_releases(steps: Iterable[AccountChange]) -> set[UniqueValue]:
     """Return the values that the steps take away from accounts."""
-    return {value for step in steps for value in list_unique_values(step.before) - list_unique_values(step.account)}
+    return {value for step in steps for value in list_unique_values(step.before) - list_unique_values(step.written)}
 
 
 def move_holders_first(
@@ -57,10 +57,10 @@ def move_holders_first(
 
 def _make_temporary_step(step: AccountChange) -> AccountChange:
     """Return a step that only replaces the values which the account gives up. It keeps the edits that ``step`` does."""
-    name = TEMPORARY_NAME_PREFIX + step.account.idnumber.lower()
+    name = TEMPORARY_NAME_PREFIX + step.written.idnumber.lower()
     temporary = {"username": name, "email": f"{name}@{NO_MAIL_DOMAIN}"}
     unedited = set_values(step.before, {field: temporary[field] for field, _ in list_releases([step])})
-    edits = dict(list_values(step.after).items() - list_values(step.account).items())
+    edits = dict(list_values(step.after).items() - list_values(step.written).items())
     after = set_values(unedited, edits)
     return msgspec.structs.replace(step, after=after, unedited=unedited, purpose="frees-values", emails=())
 

@@ -13,6 +13,7 @@ WATCH_PERIODS: Final[Mapping[Treatment, timedelta]] = {
 }
 """How long the LMS's feed is given to report what an administrator did, before a difference is acted on."""
 
+_CONTENT_CODES: Final = (DifferenceCode.ACCOUNT_CHANGED, DifferenceCode.JOB_CHANGED, DifferenceCode.JOB_MISSING)
 _FIRST_STATES: Final[Mapping[Treatment, DifferenceState]] = {
     "repair": "found",
     "ask": "conflict",
@@ -31,7 +32,7 @@ def track(
     repair. If not, it is forgotten, so a later restore is repaired afresh.
     """
     current: dict[str, Difference] = {}
-    pending = set()
+    pending, uncompared = set(), set()
     # An edit's ID names its fields. What was decided about it outlasts an edit to another field.
     edits: dict[tuple[str, DifferenceCode], Difference] = {
         (item.drift.person_id, item.drift.code): item
@@ -40,7 +41,8 @@ def track(
     }
     for change in changes:
         if change.code.treatment == "pending":
-            pending.add(change.subject)
+            pending |= {change.subject} if change.code is not DifferenceCode.ACCOUNT_LOCKED else set()
+            uncompared |= {change.person_id} if change.kind == "account" else set()
         else:
             before = previous.get(change.id) or edits.get((change.person_id, change.code))
             current[change.id] = _advance(before, change, now)
@@ -51,10 +53,8 @@ def track(
             current[key] = before if before.drift.subject in pending else replace(before, state="repaired")
         elif before.state == "undoing" or (before.state == "repaired" and before.run == active_run):
             current[key] = before
-        elif (
-            edits.get((before.drift.person_id, before.drift.code)) is before and before.drift.subject in pending
-        ):  # it is not compared meanwhile
-            current[key] = before
+        elif before.drift.person_id in uncompared and before.drift.code in _CONTENT_CODES:
+            current |= {key: before} if before.state in ("held", "returned") else {}
     return current
 
 

@@ -34,6 +34,12 @@ def build_stage_condition(stage: Stage, account: str, is_planning: str = "CAST(:
     )
 
 
+def build_kept_edits(kind: str) -> str:
+    """Return an array of the differences of the account ``a`` that a write must leave as they are."""
+    return f"""ARRAY(SELECT d.change FROM outbound.differences d WHERE (d.vpd, d.person_id) = (a.vpd, a.person_id)
+        AND d.change->>'kind' = '{kind}' AND d.state IN ('held', 'returned'))"""
+
+
 def build_trust_condition(stage: Stage, vpd: str, is_planning: str = "CAST(:is_planning AS boolean)") -> str:
     """Return the condition that ``stage`` may be written for at least some of the trust's people."""
     return (

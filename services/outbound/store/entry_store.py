@@ -117,7 +117,8 @@ def _withdraw_copies(delivery: Delivery) -> Delivery:
 
 def _can_repair(row: EntryRow) -> bool:
     if row.source == "check":
-        return row.state in ("conflict", "returned", "refused")
+        is_by_hand = row.code in (DifferenceCode.ACCOUNT_LEFT_OVER, DifferenceCode.JOB_LEFT_OVER)
+        return row.state in ("conflict", "returned", "refused") and not is_by_hand
     return bool(row.code == DifferenceCode.COPY_KEPT)
 
 

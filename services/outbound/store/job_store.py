@@ -8,6 +8,7 @@ import msgspec
 from sqlalchemy import Row, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.outbound.model.drift import Drift
 from services.outbound.model.jobs import (
     HierarchyRow,
     JobHolder,
@@ -24,6 +25,7 @@ from services.outbound.store.account_store import Transition
 from services.outbound.store.conditions import (
     ACCOUNT_BARRIER,
     FILE_BARRIER,
+    build_kept_edits,
     build_trust_condition,
     build_write_condition,
 )
@@ -122,6 +124,7 @@ def _to_jobs_row(trust: TrustConfig, row: Row[Any]) -> JobsRow:
         is_linked,
         "jobs" in list_lms_owned(trust, account, is_linked=is_linked),
         row.has_been_grouped,
+        msgspec.convert(row.drift, list[Drift]),
     )
 
 
@@ -177,7 +180,8 @@ _REQUEUE_ORPHANS: Final = text(f"{_REQUEUE_BY_PARENT} AND h.seen->>'parent' <> '
 
 _SELECT_PEOPLE: Final = (
     "SELECT a.person_id, a.revision, a.file_no, a.person, a.seen, a.matched, a.jobs, a.jobs_refused, "
-    "a.own_person IS NOT NULL AS has_been_grouped FROM outbound.accounts a WHERE a.vpd = :vpd"
+    f"a.own_person IS NOT NULL AS has_been_grouped, {build_kept_edits('job')} AS drift "
+    "FROM outbound.accounts a WHERE a.vpd = :vpd"
 )
 
 _PEOPLE: Final = text(

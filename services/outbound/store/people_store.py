@@ -27,6 +27,7 @@ from services.outbound.store.conditions import (
     IS_DUE,
     IS_LIVE,
     UNWANTED_COPIES,
+    build_kept_edits,
     build_stage_condition,
     build_trust_condition,
     build_write_condition,
@@ -145,8 +146,7 @@ SELECT CAST(to_json(r) AS text) FROM (
         CASE WHEN {AWAITS_ADMISSION} THEN COALESCE((SELECT 'held' FROM outbound.held_changes h
             WHERE (h.vpd, h.kind, h.key) = (a.vpd, 'suspensions', a.person_id) AND h.state IN ('held', 'rejected')),
             'new') ELSE '' END AS admission,
-        ARRAY(SELECT d.change FROM outbound.differences d WHERE (d.vpd, d.person_id) = (a.vpd, a.person_id)
-            AND d.change->>'kind' = 'account' AND d.state IN ('held', 'returned')) AS drift
+        {build_kept_edits("account")} AS drift
     FROM (SELECT * FROM outbound.accounts a WHERE a.vpd = :vpd AND {condition} ORDER BY a.person_id {limit}) a) r
 """)
 

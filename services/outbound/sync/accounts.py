@@ -233,7 +233,7 @@ class AccountSync(SyncWorker):
             await account_store.restore_erased_suspensions(uow.connection, self._trust, list(rows.values()), day)
             if keeps_old_values(self._accounts, "accounts"):
                 values = [
-                    (row.person_id, list_account_values(row.seen), list_account_values(step.account))
+                    (row.person_id, list_account_values(row.seen), list_account_values(step.written))
                     for row, step, _ in accepted
                 ]
                 uncleared = compare_values(values, day)
@@ -251,7 +251,7 @@ class AccountSync(SyncWorker):
             if result.status == "rejected" and result.code in CONFLICT_REASONS and step.purpose != "frees-values"
             if not _may_be_given_up(row, result)
         ]
-        new = [(row, step.account, result) for row, step, result in conflicts if step.operation == "ensure_account"]
+        new = [(row, step.written, result) for row, step, result in conflicts if step.operation == "ensure_account"]
         referred = await self._linker.refer_conflicts(new) if new else set()
         return referred | await SecondAccountFinder(self._context).check_refused([row for row, *_ in conflicts])
 
@@ -291,9 +291,9 @@ def _publish_change(uow: UnitOfWork, vpd: str, row: AccountRow, step: AccountCha
     if step.operation in _EVENTS:
         event = _EVENTS[step.operation](**about)
     elif row.seen is None:
-        event = events.AccountProvisioned(**about, account_type=step.account.account_type)
-    elif (row.seen.account_type, step.account.account_type) == ("TEMP", "PERM"):
-        event = events.AccountPromoted(**about, account_type=step.account.account_type)
+        event = events.AccountProvisioned(**about, account_type=step.written.account_type)
+    elif (row.seen.account_type, step.written.account_type) == ("TEMP", "PERM"):
+        event = events.AccountPromoted(**about, account_type=step.written.account_type)
     else:
         return
     uow.emit(event, row.person_id, row.revision)

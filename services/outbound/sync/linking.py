@@ -137,10 +137,10 @@ class AccountLinker(SyncWorker):
         """
         results: list[AccountResult] = []
         attempts: list[MatchAttempt] = []
-        criteria = [_build_lost_criteria(self._vpd, row, row.seen or step.account) for row, step in lost]
+        criteria = [_build_lost_criteria(self._vpd, row, row.seen or step.written) for row, step in lost]
         candidate_lists = await self._accounts.find_candidates(criteria)
         for (row, step), candidates in zip(lost, candidate_lists, strict=True):
-            seen = row.seen or step.account
+            seen = row.seen or step.written
             # The LMS ID alone is not enough: a restored or rebuilt site may have reassigned it.
             similar = [candidate for candidate in candidates if is_similar(seen, candidate)]
             is_first_attempt = row.refused != IDNUMBER_RESTORED  # only once, to avoid an endless loop
@@ -154,7 +154,7 @@ class AccountLinker(SyncWorker):
                 match = Match("ask", "account-gone", among=tuple(candidate.lms_id for candidate in similar))
                 attempts.append(self._explain(row, match, similar))
             else:
-                results.append(AccountResult(row.person_id, row.revision, step.account))
+                results.append(AccountResult(row.person_id, row.revision, step.written))
         await self.save_matches(attempts)
         return results
 

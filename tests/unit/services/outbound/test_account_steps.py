@@ -179,7 +179,7 @@ def test_update_repeats_held_edits_but_records_the_bridges_values() -> None:
     wanted = replace(ACCOUNT, email="new@trust.example")
     update = build_update(EDITED, wanted)
     assert update.after == replace(wanted, first_name="Zo", last_name="Edited")
-    assert (update.account, update.overwrites) == (wanted, None)
+    assert (update.written, update.overwrites) == (wanted, None)
 
 
 def test_update_repeats_an_edit_that_was_read_from_a_linked_account() -> None:

@@ -59,7 +59,7 @@ def test_missing_and_edited_jobs_are_found():
     ids=["not read", "owned by the LMS", "suspended", "white space", "too early to store"],
 )
 def test_job_is_not_a_difference(case):
-    assert compare(**case) == []
+    assert [found for found in compare(**case) if found[0].treatment != "pending"] == []
 
 
 def test_edited_expiry_is_found():

@@ -312,7 +312,7 @@ class Bridge:
             result = accounts.record_accepted(TRUST, decision, step, answer.lms_id, ABILITIES, self.day)
         else:  # as ``recover_missing``
             is_closed = step.operation == "suspend"
-            result = AccountResult(row.person_id, 0, step.account if is_closed else None)
+            result = AccountResult(row.person_id, 0, step.written if is_closed else None)
             item.change(matched=row.matched if is_closed else MatchState.ASKED)
         seen = result.account or row.seen
         item.are_jobs_dirty |= (seen and seen.suspended) != (row.seen and row.seen.suspended)
@@ -325,7 +325,9 @@ class Bridge:
     def _decide_jobs(self, item, *, is_closed):
         account = item.row
         row = JobsRow(account.person_id, 0, 0, account.person, is_closed, item.jobs)
-        row = replace(row, has_been_grouped=account.has_been_grouped)
+        kept = [other.drift for other in self.differences.values() if other.state in ("held", "returned")]
+        kept = [one for one in kept if (one.person_id, one.kind) == (account.person_id, "job")]
+        row = replace(row, has_been_grouped=account.has_been_grouped, drift=kept)
         desired = jobs.list_desired_jobs(TRUST, row)
         return row, desired, jobs.decide_jobs(row, desired, NO_REFERENCES)
 

@@ -1,4 +1,4 @@
-"""The shortest histories in which outbound's rules still break a promise."""
+"""Histories that random ones seldom reach, and the shortest for each limit that the manual states."""
 
 import pytest
 
@@ -10,25 +10,11 @@ KNOWN_GAPS = {
         ("edit_account", "1", "last_name", "a"),
         ("correct_details", "1", "email", "a"),
     ],
-    "news about a job overwrites an edit whose repair is on hold": [
-        ("edit_account", "12", "job", "a"),
-        ("run_night",),
-        ("leave", "1", 1),
-        ("roll_back_a_night",),
-    ],
     "a rollback restores the bridge's value, not the edit whose repair is on hold": [
         ("edit_account", "12", "email", "a"),
         ("run_night",),
         ("correct_details", "1", "email", "b"),
         ("roll_back_a_night",),
-    ],
-    "a rejected repair is forgotten while the account is suspended": [
-        ("edit_account", "12", "email", "a"),
-        ("run_night",),
-        ("decide", 1, "rejected", ""),
-        ("edit_account", "12", "suspended", "a"),
-        ("run_night",),
-        ("edit_account", "1", "suspended", "a"),
     ],
     "after a rollback, a rehire whom a restore suspends is not noticed": [
         ("leave", "1", -1),
@@ -39,30 +25,6 @@ KNOWN_GAPS = {
         ("correct_details", "1", "email", "a"),
         ("roll_back_a_night",),
         ("restore",),
-    ],
-    "a job that a restore brought back is not noticed": [
-        ("correct_details", "1", "assignment", "b"),
-        ("run_night",),
-        ("restore",),
-    ],
-    "undoing a repair brings back a job that ESR has since removed": [
-        ("edit_account", "1", "job", "a"),
-        ("run_night",),
-        ("decide", 1, "approved", ""),
-        ("run_night",),
-        ("correct_details", "1", "assignment", "b"),
-        ("undo_repairs",),
-    ],
-    "a leaver's deleted account that a restore brought back is not noticed": [
-        ("leave", "1", -1),
-        ("edit_account", "1", "deleted", "a"),
-        ("run_night",),
-        ("restore",),
-    ],
-    "an account whose creation was not confirmed stays open when the person leaves": [
-        ("hire", "5"),
-        ("run_night_with_outage", 0, True),
-        ("leave", "5", -1),
     ],
     "an account whose suspension was not confirmed stays closed when the person returns": [
         ("leave", "1", -1),
@@ -75,11 +37,59 @@ KNOWN_GAPS = {
     ],
 }
 
+RARE_HISTORIES = {
+    "a rejected repair outlasts a suspension by hand": [
+        ("edit_account", "12", "email", "a"),
+        ("run_night",),
+        ("decide", 1, "rejected", ""),
+        ("edit_account", "12", "suspended", "a"),
+        ("run_night",),
+        ("edit_account", "1", "suspended", "a"),
+    ],
+    "a job that a restore brought back is noticed": [
+        ("correct_details", "1", "assignment", "b"),
+        ("run_night",),
+        ("restore",),
+    ],
+    "a job that an undo brought back is noticed": [
+        ("edit_account", "1", "job", "a"),
+        ("run_night",),
+        ("decide", 1, "approved", ""),
+        ("run_night",),
+        ("correct_details", "1", "assignment", "b"),
+        ("undo_repairs",),
+    ],
+    "a leaver's account that a restore brought back is noticed": [
+        ("leave", "1", -1),
+        ("edit_account", "1", "deleted", "a"),
+        ("run_night",),
+        ("restore",),
+    ],
+    "a leaver's account whose creation was not confirmed is noticed": [
+        ("hire", "5"),
+        ("run_night_with_outage", 0, True),
+        ("leave", "5", -1),
+    ],
+}
+
 
 def play(steps, **options):
     machine = Nights(**options)
     for name, *arguments in (("go_live", "12"), *steps, ("run_night",)):
         getattr(machine, name)(*arguments)
+    return machine
+
+
+@pytest.mark.parametrize("name", RARE_HISTORIES)
+def test_rare_history_keeps_the_promises(name):
+    play(RARE_HISTORIES[name], has_excuses=False)
+
+
+def test_news_about_a_job_keeps_an_edit_whose_repair_is_on_hold():
+    machine = play([("edit_account", "12", "job", "a"), ("run_night",), ("leave", "1", -1)])
+    assert [(job.full_name, bool(job.end)) for job in machine.lms.jobs.values() if job.account == "999-1"] == [
+        ("edited-a", True)
+    ]
 
 
 @pytest.mark.parametrize("name", KNOWN_GAPS)

@@ -150,11 +150,7 @@ class Nights(RuleBasedStateMachine):
 
     @rule()
     def restore(self):
-        self.untracked |= self.backup[1].keys() - self.lms.jobs.keys()
         self.lms.restore(self.backup)
-        known = {item.row.seen.lms_id for item in self.bridge.people.values() if item.row.seen}
-        forgotten = [person for person, account in self.lms.accounts.items() if account.lms_id not in known]
-        self.untracked |= {fact[:2] for fact in self.lms.list_facts() if fact[0] in forgotten}
         self.unseen |= set(self.esr.people)
 
     @rule()
@@ -220,8 +216,7 @@ class Nights(RuleBasedStateMachine):
             self.unseen |= {one.drift.person_id for one in self.bridge.differences.values() if one.is_approved}
             for person, operation in self.lms.calls[-1:]:
                 self.unseen.add(person)
-                self.untracked |= {key for key in self.lms.jobs if key[0] == person and "job" in operation}
-                if loses_reply and operation in ("ensure_account", "suspend"):
+                if loses_reply and operation == "suspend":
                     self.untracked.add((person, "account"))
         self.lms.calls_left = None
 
@@ -277,7 +272,6 @@ class Nights(RuleBasedStateMachine):
             before = self._facts()
             self.bridge.undo(drift)
             self.unseen.add(drift.person_id)
-            self.untracked |= {(drift.person_id, drift.reference)} if drift.job else set()
             self._unblock(drift.person_id)
             self.run_night()
             for value in drift.values:
@@ -330,10 +324,9 @@ class Nights(RuleBasedStateMachine):
         self.unseen |= {person for person, topic in self.listed if topic in VALUES}  # until it is compared below
         facts, expected, self.listed = self._facts(), self._expected(), held | set(self.bridge.list_attention())
         self.blocked |= {topic: select(topic, facts, expected) for topic in held}
-        if self.has_excuses:
-            self._unblock(
-                [person for person in self.esr.people if not self._is_open(person, facts, expected)], CONTENTS
-            )
+        closed = [person for person in self.esr.people if person not in self.lms.accounts]
+        closed += [person for person in self.esr.people if expected[person, "account", ""] != "open"]
+        self._unblock(closed, CONTENTS)  # a leaver's account needs no repair
         for fact in (fact for fact in facts | expected if facts.get(fact) != expected.get(fact)):
             assert fact[:2] in self.listed or not self._matters(fact, facts, expected), f"{fact} needs no attention"
         compared = (person for person in self.lms.accounts if (person, "account") not in self.listed)
