@@ -57,6 +57,20 @@ def test_edited_and_removed_jobs_are_put_back(trust):
     assert list_issues(trust) == {}
 
 
+def test_reopened_leaver_is_suspended_again_with_their_job_ended(trust):
+    trust.settings["accounts"] = {"jobs": True}
+    person = trust.employ()
+    trust.run_nights()
+    trust.esr.terminate(person, trust.clock.today())
+    trust.run_nights()
+    (job,) = trust.lms.jobs(account(person))
+    trust.lms.edit_account(account(person), suspended=False)
+    trust.lms.edit_job(account(person), job.idnumber, end=None)
+    trust.run_nights()
+    assert job.end
+    assert trust.lms.jobs(account(person)) == [job]
+
+
 def test_new_comparison_holds_its_first_repairs(trust):
     """Only the plugin lists jobs, so their first comparison comes with it."""
     trust.settings["accounts"] = {"jobs": True}

@@ -111,12 +111,10 @@ class EsrWithdrawals(LmsWithdrawals):
         changes = await withdrawal_store.load_esr_withdrawals(self.connection, self.trust, day)
         keys = [key for key, change in changes.items() if change.state == "new"]
         for first in range(0, len(keys), PAGE_SIZE):
-            for case in await completion_store.load_cases(
-                self.connection, self.trust, day, keys[first : first + PAGE_SIZE]
-            ):
-                if not needs_approval(
-                    case, decide_next_step(case.desired, case.items, case.person_summary, policy, day)
-                ):
+            page = keys[first : first + PAGE_SIZE]
+            for case in await completion_store.load_cases(self.connection, self.trust, day, page):
+                step = decide_next_step(case.desired, case.items, case.person_summary, policy, day)
+                if not needs_approval(case, step):
                     del changes[case.person_id, case.key]
         return changes.values()
 
@@ -128,14 +126,8 @@ class EsrWithdrawals(LmsWithdrawals):
         holders = await people_store.find_holders(self.connection, self.vpd, {row.person_id for row in rows})
         restored = []
         for person_id, key, revision, content in rows:
-            values: Json = {
-                "vpd": self.vpd,
-                "cause": NO_CAUSE,
-                "person_id": person_id,
-                "key": key,
-                "revision": revision,
-            }
-            self.uow.emit(events.WithdrawalRejected(**values), person_id, key, revision)
+            values: Json = {"vpd": self.vpd, "cause": NO_CAUSE, "revision": revision}
+            self.uow.emit(events.WithdrawalRejected(person_id=person_id, key=key, **values), person_id, key, revision)
             values |= {name: content.get(name, "") for name in _RESTORED_VALUES}
             values |= {"person_id": holders.get(person_id, person_id), "key": f"{RESTORE_KEY_PREFIX}{key}"}
             restored.append(events.CompetenceAchieved(**values))
@@ -170,13 +162,9 @@ class PurgedTraining(Repairs):
     async def follow_decision(self, verdict: Verdict, changes: Sequence[HeldChange]) -> None:
         await super().follow_decision(verdict, changes)
         if verdict == "reject":
-            keys, purged = (
-                {change.key for change in changes},
-                await difference_store.load_purged(self.connection, self.vpd),
-            )
-            entries = [
-                (item.drift.person_id, item.drift.id, item.drift.facts) for item in purged if item.drift.id in keys
-            ]
+            keys = {change.key for change in changes}
+            purged = (item.drift for item in await difference_store.load_purged(self.connection, self.vpd))
+            entries = [(drift.person_id, drift.id, drift.facts) for drift in purged if drift.id in keys]
             await difference_store.accept(self.connection, self.vpd, entries)
 
 

@@ -10,9 +10,9 @@ from services.outbound.model.copies import DeliveryRow, KnownTraining
 from services.outbound.model.keys import make_idnumber
 from services.outbound.model.mergers import PendingHandover
 from services.outbound.model.plans import PlannedChange, Stage
+from services.outbound.rules import descriptions
 from services.outbound.rules.account_values import build_linked_account, list_owned_by_lms
 from services.outbound.rules.accounts import AccountDecision, decide_account, decide_takeover, decide_with_taken_values
-from services.outbound.rules.descriptions import Item, describe_account, describe_job, describe_training
 from services.outbound.rules.jobs import decide_carry_over, decide_hierarchy, decide_jobs, list_desired_jobs
 from services.outbound.rules.swaps import has_unique_values, list_claims, list_releases, list_unique_values
 from services.outbound.rules.training import EXPIRED_CODES, decide_withdrawals, decide_write, is_due
@@ -28,7 +28,7 @@ from shared.lms.writer_port import Candidate, Certification, ListingUnsupportedE
 PAGE_SIZE: Final = 500
 _CERTIFIED: Final = CompletionPreview("certified")
 
-_Items = list[tuple[str, Item]]
+_Items = list[tuple[str, descriptions.Item]]
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,25 +59,12 @@ class NightPreview(SyncWorker):
         async with self._work.reading() as connection:
             rows = await job_store.load_all_items(connection, self._vpd) if self._trust.syncs_jobs else []
             held = await hold_store.list_waiting_keys(connection, self._vpd)
-        yield [
-            PlannedChange(
-                "accounts",
-                "",
-                "",
-                "hierarchy",
-                f"{item.kind} {item.idnumber}",
-                change.before.full_name if change.before else "",
-                item.full_name,
-            )
-            for change in decide_hierarchy(self._trust, rows, ())
-            for item in (change.after,)
-        ]
+        changes = decide_hierarchy(self._trust, rows, ())
+        yield [PlannedChange("accounts", "", "", *descriptions.describe_hierarchy(change)) for change in changes]
         async with read_ahead(self._decide_pages()) as pages:  # while the LMS previews the training
             async for page in pages:
-                stages: dict[Stage, _Items] = {
-                    "accounts": page.items,
-                    "training": await self._preview_training(page, held),
-                }
+                training = await self._preview_training(page, held)
+                stages: dict[Stage, _Items] = {"accounts": page.items, "training": training}
                 for stage, items in stages.items():
                     yield [
                         PlannedChange(stage, key, page.decisions[key].row.person.organisation_id, *item)
@@ -92,7 +79,7 @@ class NightPreview(SyncWorker):
             items += [
                 (key, item)
                 for key, decision in decisions.items()
-                for item in describe_account(self._trust, decision, abilities)
+                for item in descriptions.describe_account(self._trust, decision, abilities)
             ]
             with_account = {key: decision for key, decision in decisions.items() if decision.account}
             if self._trust.syncs_jobs and self._site.jobs is not None:
@@ -111,13 +98,10 @@ class NightPreview(SyncWorker):
         untouched = {row.person_id: row for row in rows if row.seen is None and row.matched == MatchState.LINKED}
         async with self._work.reading() as connection:
             matches = await match_store.load_matches(connection, self._vpd, list(untouched))
-            handovers = await handover_store.load_pending_handovers(
-                connection, matches, self._context.partners.old_trusts
-            )
-        decisions, items = (
-            await AccountReader(self._context).decide([row for row in rows if row.person_id not in untouched]),
-            _Items(),
-        )
+            old_trusts = self._context.partners.old_trusts
+            handovers = await handover_store.load_pending_handovers(connection, matches, old_trusts)
+        decisions = await AccountReader(self._context).decide([row for row in rows if row.person_id not in untouched])
+        items: _Items = []
         for key, row in untouched.items():
             candidate = matches[key].candidate(matches[key].lms_id) if key in matches else None
             account = build_linked_account(self._trust, row, candidate, day) if candidate else None
@@ -129,16 +113,14 @@ class NightPreview(SyncWorker):
                     items.append((key, ("refused", "account", "", CANNOT_KEEP_IDNUMBER.code)))
                     account = None
             closed_on = handovers[key].closed_on if key in handovers else row.closed_on
-            decisions[key] = decide_account(
-                self._trust, replace(row, seen=account, closed_on=closed_on), abilities, day
-            )
+            taken_over = replace(row, seen=account, closed_on=closed_on)
+            decisions[key] = decide_account(self._trust, taken_over, abilities, day)
         return decisions, handovers, items
 
     async def _resolve_conflicts(self, decisions: dict[str, AccountDecision]) -> _Items:
         """Apply the refusals that the night would get for a user name or address that another account keeps."""
-        claims = {
-            key: found for key, item in decisions.items() if (found := list_claims(item.steps) & self._holders.keys())
-        }
+        known = self._holders.keys()
+        claims = {key: found for key, item in decisions.items() if (found := list_claims(item.steps) & known)}
         if not claims:
             return []
         holders = {self._holders[value] for values in claims.values() for value in values}
@@ -146,13 +128,10 @@ class NightPreview(SyncWorker):
             matches = await match_store.load_matches(connection, self._vpd, list(claims))
             owners = await match_store.find_owners(connection, self._vpd, [holder.lms_id for holder in holders])
             prefix = make_idnumber(self._vpd, "")
-            owners = {
-                item.lms_id: item.key.removeprefix(prefix) for item in holders if item.key.startswith(prefix)
-            } | owners
+            owners = {it.lms_id: it.key.removeprefix(prefix) for it in holders if it.key.startswith(prefix)} | owners
             rows = await people_store.load_accounts(connection, self._vpd, set(owners.values()))
-        released = list_releases(
-            step for item in (await self._decide_accounts(rows))[0].values() for step in item.steps
-        )
+        of_holders, *_ = await self._decide_accounts(rows)
+        released = list_releases(step for item in of_holders.values() for step in item.steps)
         abilities, items = await self._context.fetch_abilities(), _Items()
         for key, values in claims.items():
             taken = {
@@ -164,10 +143,8 @@ class NightPreview(SyncWorker):
                 decisions[key], code = decide_with_taken_values(
                     self._trust, decisions[key], taken, matches.get(key), abilities, self._work.clock.today()
                 )
-                is_new = decisions[key].row.seen is None
-                items += (
-                    [(key, ("question", code, "", "") if is_new else ("refused", "account", "", code))] if code else []
-                )
+                refusal = ("refused", "account", "", code) if decisions[key].row.seen else ("question", code, "", "")
+                items += [(key, refusal)] if code else []
         return items
 
     async def _preview_jobs(
@@ -197,7 +174,7 @@ class NightPreview(SyncWorker):
         return [
             (change.person_id, item)
             for change in changes
-            for item in describe_job(change, adopted.get((change.person_id, change.key)))
+            for item in descriptions.describe_job(change, adopted.get((change.person_id, change.key)))
         ]
 
     async def _preview_training(self, page: _Page, held: Collection[str]) -> _Items:
@@ -207,7 +184,7 @@ class NightPreview(SyncWorker):
             for row in page.deliveries
             for change in (decide_withdrawals(self._vpd, row, known) if row.delivery.withdrawals else ())
             if change.before in row.delivery.written
-            for item in describe_training(change, is_held=f"{row.person_id}/{row.key}" in held)
+            for item in descriptions.describe_training(change, is_held=f"{row.person_id}/{row.key}" in held)
         ]
         due = [
             row for row in page.deliveries if is_due(row, day) and not page.decisions[row.person_id].row.person.same_as
@@ -218,25 +195,22 @@ class NightPreview(SyncWorker):
             for key, item in page.decisions.items()
             if item.account
         }
-        previews = iter(
-            await self._ask_lms(
-                [
-                    replace(change.after, idnumber=keys[row.person_id])
-                    if row.person_id in page.handovers
-                    else change.after
-                    for row, change in writes
-                    if isinstance(change.after, Certification)
-                ]
-            )
-        )
+        certifications = [
+            replace(change.after, idnumber=keys[row.person_id]) if row.person_id in page.handovers else change.after
+            for row, change in writes
+            if isinstance(change.after, Certification)
+        ]
+        previews = iter(await self._ask_lms(certifications))
         completed = set()
         for row, change in writes:
             preview = next(previews) if change.operation == "record_completion" else None
             if preview and preview.code in EXPIRED_CODES:
                 evidence = decide_write(self._vpd, row, known, is_expired=True)
-                items += [(row.person_id, item) for item in (describe_training(evidence) if evidence else ())]
+                items += [
+                    (row.person_id, item) for item in (descriptions.describe_training(evidence) if evidence else ())
+                ]
                 continue
-            items += [(row.person_id, item) for item in describe_training(change, preview)]
+            items += [(row.person_id, item) for item in descriptions.describe_training(change, preview)]
             if preview and preview.outcome == "certified":
                 completed.add((keys[row.person_id], row.content["certification"]))
         driver: object = self._site.learning

@@ -95,9 +95,8 @@ class Reconciler(SyncWorker):
             await entry_store.prune_acceptances(connection, self._vpd, self._work.clock.today())
             states, codes = await difference_store.count(connection, self._vpd, run.number)
             result = msgspec.structs.replace(result, states=states, codes=codes)
-            await run_store.save_result(
-                connection, self._vpd, run.number, result, None if started else self._work.clock.now()
-            )
+            finished_at = None if started else self._work.clock.now()
+            await run_store.save_result(connection, self._vpd, run.number, result, finished_at)
         if not started:
             await TrustHolds(self._work, self._trust).drop_unneeded()
             log.info("reconciliation finished", vpd=self._vpd, count=states.get("repaired", 0))
@@ -108,9 +107,8 @@ class Reconciler(SyncWorker):
         if run.rounds >= MAX_REPAIR_ROUNDS:
             return 0
         checks = {"accounts", "account details"} if not result.accounts_reason else set()
-        checks |= ({"training", "expiry"} if not result.training_reason else set()) | (
-            {"jobs"} if self._reads_jobs else set()
-        )
+        checks |= {"training", "expiry"} if not result.training_reason else set()
+        checks |= {"jobs"} if self._reads_jobs else set()
         async with self._work.engine.begin() as connection:
             first_checks = checks - await difference_store.list_checks(connection, self._vpd)
             if not await difference_store.has_any(connection, self._vpd):
@@ -122,9 +120,8 @@ class Reconciler(SyncWorker):
                 for item in await difference_store.load_unapproved(connection, self._vpd)
             ]
         holds = TrustHolds(self._work, self._trust)
-        is_held = any(
-            item.state in WAITING_STATES for item in await holds.admit(HoldKind.REPAIRS, proposed, result.limit)
-        )
+        changes = await holds.admit(HoldKind.REPAIRS, proposed, result.limit)
+        is_held = any(change.state in WAITING_STATES for change in changes)
         await holds.admit(HoldKind.PURGED_TRAINING)
         async with self._work.engine.begin() as connection:
             await difference_store.add_checks(connection, self._vpd, first_checks)
@@ -175,12 +172,9 @@ class Reconciler(SyncWorker):
                 await difference_store.replace_all(connection, self._vpd, previous, current)
             accounts += sum(row.seen is not None for row in rows)
             training += sum(_count_training(own, has_own=has_own) for row, own in page if row.seen)
-        checked = {
-            "accounts": None if read.accounts_reason else accounts,
-            "training": None if read.training_reason else training,
-        }
-        limit = self._trust.reconciliation.get_daily_limit(sum(filter(None, checked.values())))
-        return msgspec.structs.replace(read, limit=limit, **checked)
+        checked = (None if read.accounts_reason else accounts, None if read.training_reason else training)
+        limit = self._trust.reconciliation.get_daily_limit(sum(filter(None, checked)))
+        return msgspec.structs.replace(read, limit=limit, accounts=checked[0], training=checked[1])
 
     async def _compare_page(
         self, page: Sequence[tuple[AccountRow, PersonRecords]], blank: ObservedState
@@ -192,9 +186,8 @@ class Reconciler(SyncWorker):
         }
         searches = dict(zip(lost, await search_lost_accounts(self._accounts, list(lost.values())), strict=True))
         deleted = await self._find_deleted([account.lms_id for account in lost.values() if account.lms_id])
-        jobs = await self._read_jobs(
-            [row.seen.idnumber for row, own in page if row.seen and not row.seen.suspended and own.jobs]
-        )
+        employed = [row.seen.idnumber for row, own in page if row.seen and not row.seen.suspended and own.jobs]
+        jobs = await self._read_jobs(employed)
         day = self._work.clock.today()
 
         def compare_person(row: AccountRow, own: PersonRecords) -> list[Drift]:

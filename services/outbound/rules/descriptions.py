@@ -11,7 +11,7 @@ from shared.codes import AccountCode
 from shared.config import TrustConfig
 from shared.lms.linking_port import CompletionPreview, ExistingJob
 from shared.lms.product import Capability
-from shared.lms.writer_port import Certification, JobAssignment
+from shared.lms.writer_port import Certification, HierarchyItem, JobAssignment
 
 Item = tuple[str, str, str, str]
 """The kind, subject and the values before and after of a ``PlannedChange``."""
@@ -36,17 +36,19 @@ def describe_account(trust: TrustConfig, decision: AccountDecision, abilities: S
             yield from (("value", name, old.get(name, ""), new[name]) for name in new if old.get(name, "") != new[name])
             yield from (("email", kind, "", after.email) for kind in step.emails if abilities.can_send)
         else:
-            yield (
-                "suspension" if step.operation == "suspend" else "reactivation",
-                "",
-                "",
-                ON_HOLD * (row.admission == "held"),
-            )
+            kind = "suspension" if step.operation == "suspend" else "reactivation"
+            yield kind, "", "", ON_HOLD * (row.admission == "held")
     if account and not account.suspended:
         if decision.desired.suspended:
             yield "left-open", "", "", ""
         if AccountCode.A107 in decision.warnings:
             yield "shared-address", "", "", row.person.email
+
+
+def describe_hierarchy(change: Change[HierarchyItem]) -> Item:
+    """Return the change to an organisation or a position."""
+    item = change.after
+    return "hierarchy", f"{item.kind} {item.idnumber}", change.before.full_name if change.before else "", item.full_name
 
 
 def describe_job(change: Change[JobAssignment], existing: ExistingJob | None) -> Iterator[Item]:

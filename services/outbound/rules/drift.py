@@ -4,6 +4,7 @@ The bridge owns the parts of an account that ``ownership`` gives it, mapped prof
 and copies of training. Everything else belongs to the LMS's administrators and is never a difference.
 """
 
+import re
 import unicodedata
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -34,6 +35,7 @@ from shared.lms.writer_port import Account, Candidate, JobAssignment, ObservedTr
 
 _JOB_VALUES: Final = ("full_name", "start", "end", "organisation", "position", "manager", "manager_job")
 _FIRST_STORABLE_DAY: Final = "1970-01-02"
+_KEY: Final = re.compile(r"\d{3,4}-")
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,18 +97,10 @@ def decide_drift(
         lms_owned.add("email")  # whatever an administrator enters may be better than what ESR has
     sets_auth = not row.is_linked and Capability.KEEPS_AUTH not in trust.lms.accounts_capabilities
     jobs = {} if "jobs" in lms_owned else records.jobs
-    return compare(
-        DesiredState(
-            row.person_id,
-            decision.desired,
-            records.deliveries,
-            records.completions,
-            records.removed,
-            bool(decision.steps),
-        ),
-        WrittenState(row.seen, lms_owned, row.closed_on is not None, records.is_disputed, sets_auth, jobs),
-        observed,
-    )
+    training = (records.deliveries, records.completions, records.removed)
+    desired = DesiredState(row.person_id, decision.desired, *training, bool(decision.steps))
+    written = WrittenState(row.seen, lms_owned, row.closed_on is not None, records.is_disputed, sets_auth, jobs)
+    return compare(desired, written, observed)
 
 
 def compare(desired: DesiredState, written: WrittenState, observed: ObservedState) -> list[Drift]:
@@ -214,8 +208,10 @@ def _compare_jobs(
             yield Drift(person_id, DifferenceCode.JOB_MISSING, "job", key)
         elif item.job != job:
             values = (EditedValue(name, getattr(item.job, name), getattr(job, name)) for name in _JOB_VALUES)
-            is_unstorable = {name: "" < getattr(job, name) < _FIRST_STORABLE_DAY for name in ("start", "end")}
-            if edits := tuple(value for value in values if _differs(*value[1:]) and not is_unstorable.get(value.name)):
+            is_ignored = {name: "" < getattr(job, name) < _FIRST_STORABLE_DAY for name in ("start", "end")}
+            if _KEY.match(item.job.manager) and not item.job.manager.startswith(prefixes):  # handed over in a merger
+                is_ignored |= {"manager": True, "manager_job": True}
+            if edits := tuple(value for value in values if _differs(*value[1:]) and not is_ignored.get(value.name)):
                 yield Drift(person_id, DifferenceCode.JOB_CHANGED, "job", key, values=edits, job=item)
 
 
@@ -347,11 +343,8 @@ def _compare_completions(desired: DesiredState, listing: _Listing) -> Iterator[D
             continue
         # An administrator who adds the day again leaves the same row as a restore. Only a restore also loses a row.
         is_restored = own.certification in lost and not record.replaces
-        yield Drift(
-            desired.person_id,
-            DifferenceCode.COMPLETION_RESTORED if is_restored else DifferenceCode.COMPLETION_BACK,
-            *key,
-        )
+        code = DifferenceCode.COMPLETION_RESTORED if is_restored else DifferenceCode.COMPLETION_BACK
+        yield Drift(desired.person_id, code, *key)
 
 
 def _training_change(

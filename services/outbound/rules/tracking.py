@@ -37,7 +37,7 @@ def track(
     edits: dict[tuple[str, DifferenceCode], Difference] = {
         (item.drift.person_id, item.drift.code): item
         for item in previous.values()
-        if item.drift.code is DifferenceCode.ACCOUNT_CHANGED and item.state in ("held", "returned")
+        if item.drift.code is DifferenceCode.ACCOUNT_CHANGED and item.state in ("found", "held", "returned")
     }
     for change in changes:
         if change.code.treatment == "pending":
@@ -67,7 +67,7 @@ def _advance(before: Difference | None, change: Drift, now: datetime) -> Differe
         return Difference(change, "held" if is_held else _FIRST_STATES[treatment], now)
     if before.state == "undoing":
         return replace(before, drift=change, state="returned")
-    if before.is_approved and before.drift.values and before.drift.values != change.values:
+    if before.is_approved and before.drift.values and not set(change.values) <= set(before.drift.values):
         return Difference(change, "held", now)  # nobody has seen the value that the repair would overwrite
     if before.state == "watched" and now - before.found_at >= WATCH_PERIODS[treatment]:
         return replace(before, drift=change, state="found" if treatment == "repair-later" else "conflict")

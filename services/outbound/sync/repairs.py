@@ -123,9 +123,8 @@ class Repairer(SyncWorker):
         """An account that is being created again gets its copies then. The rest waits for the next round."""
         people = sorted({item.drift.person_id for item in page})
         async with self._work.engine.begin() as connection:
-            accounts = {
-                row.person_id: row.seen for row in await people_store.load_accounts(connection, self._vpd, people)
-            }
+            rows = await people_store.load_accounts(connection, self._vpd, people)
+            accounts = {row.person_id: row.seen for row in rows}
             observed = await observed_store.load_observed_accounts(connection, self._vpd, people)
             owners = {item.drift.person_id for item in page if item.drift.kind == "evidence" and item.drift.values}
             deliveries = await delivery_store.load_written_deliveries(connection, self._vpd, owners)
@@ -150,37 +149,32 @@ class Repairer(SyncWorker):
         people, jobs = defaultdict[str, list[str]](list), defaultdict[str, list[str]](list)
         for drift in drifts:
             people[drift.code].append(drift.person_id)
-            jobs[drift.person_id] += [drift.reference] if drift.code in JOB_CODES else []
+            if drift.code in JOB_CODES:
+                jobs[drift.person_id].append(drift.reference)
         if people[DifferenceCode.ACCOUNT_MISSING]:
             await retry_store.forget_accounts(connection, vpd, people[DifferenceCode.ACCOUNT_MISSING])
-        await account_store.apply(
-            connection, vpd, Transition.FOUND, people[DifferenceCode.IDNUMBER_CHANGED], is_reattached=True
-        )
-        if reopened := people[DifferenceCode.IDNUMBER_CHANGED] + people[DifferenceCode.REHIRE_SUSPENDED]:
+        renamed = people[DifferenceCode.IDNUMBER_CHANGED]
+        await account_store.apply(connection, vpd, Transition.FOUND, renamed, is_reattached=True)
+        if reopened := renamed + people[DifferenceCode.REHIRE_SUSPENDED]:
             await delivery_store.requeue_for_accounts(connection, vpd, reopened)
         await retry_store.requeue_copies(connection, vpd, [drift for drift in drifts if drift.code in COPY_CODES])
-        edited = [
-            build_overwritten_value(drift, self._work.clock.today())
-            for drift in drifts
-            if drift.values and drift.code not in EDIT_CODES
-        ]
+        day = self._work.clock.today()
+        edited = [build_overwritten_value(it, day) for it in drifts if it.values and it.code not in EDIT_CODES]
         await earlier_store.record(connection, vpd, "repair", edited)
-        await account_store.apply(
-            connection, vpd, Transition.RESEND_JOBS, {key: names for key, names in jobs.items() if names}
-        )
+        await account_store.apply(connection, vpd, Transition.RESEND_JOBS, jobs)
         if self._trust.syncs_jobs:
             await self._resend_unread(connection, [item.drift for item in done if item.drift.code.treatment != "ask"])
 
     async def _resend_unread(self, connection: AsyncConnection, drifts: Sequence[Drift]) -> None:
         """Send again what cannot be listed, which a restore has presumably lost with everything else."""
-        people = [drift.person_id for drift in drifts if drift.kind == "account"]
+        unread = (drift for drift in drifts if not self._has_read_jobs or drift.code is DifferenceCode.ACCOUNT_OPEN)
+        people = [drift.person_id for drift in unread if drift.kind == "account"]  # a leaver's jobs are never read
         if not self._has_resent_all and any(map(_may_be_from_restore, drifts)):
             self._has_resent_all = True
             await job_store.resend_hierarchy(connection, self._vpd)
-            people += (
-                [] if self._has_read_jobs else await people_store.list_written(connection, self._vpd, only_active=True)
-            )
-        await account_store.apply(connection, self._vpd, Transition.RESEND_JOBS, [] if self._has_read_jobs else people)
+            if not self._has_read_jobs:
+                people += await people_store.list_written(connection, self._vpd, only_active=True)
+        await account_store.apply(connection, self._vpd, Transition.RESEND_JOBS, people)
 
     def _apply_result(self, difference: Difference, result: OperationResult) -> Difference:
         if difference.state == "undoing":  # it is never repaired again unasked
@@ -188,9 +182,8 @@ class Repairer(SyncWorker):
         if result.is_successful:
             return replace(difference, state="queued", run=self._run, refusal="")
         is_harmless = difference.drift.code in WRITE_BACK_CODES and result.code in _HARMLESS_REFUSALS
-        return replace(
-            difference, state="ignored" if is_harmless else "refused", run=self._run, refusal=result.code or "refused"
-        )
+        code = result.code or "refused"
+        return replace(difference, state="ignored" if is_harmless else "refused", run=self._run, refusal=code)
 
 
 def _may_be_from_restore(drift: Drift) -> bool:

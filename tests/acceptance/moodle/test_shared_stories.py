@@ -36,6 +36,10 @@ from tests.acceptance.test_one_person import (
     test_leaver_who_returns_under_a_new_person_id_gets_the_old_account_back,
     test_merge_never_closes_the_only_open_account,
 )
+from tests.acceptance.test_repairs import (
+    test_deleted_account_is_a_question,
+    test_news_from_esr_does_not_execute_a_rejected_repair,
+)
 from tests.acceptance.test_restored_lms import (
     test_mass_removal_waits_and_is_undone_when_it_is_rejected,
     test_new_empty_lms_is_filled_after_one_approval,

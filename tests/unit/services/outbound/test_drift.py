@@ -54,9 +54,10 @@ def test_missing_and_edited_jobs_are_found():
         {"jobs": [], "owners": {"jobs": "lms"}},
         {"jobs": [], "account": replace(IN_LMS, suspended=True)},
         {"jobs": list_jobs(full_name="Porter ")},
+        {"jobs": list_jobs(manager="902-7", manager_job="902-70")},
         {"jobs": list_jobs(start=""), "job": replace(JOB, start="1969-06-01")},
     ],
-    ids=["not read", "owned by the LMS", "suspended", "white space", "too early to store"],
+    ids=["not read", "owned by the LMS", "suspended", "white space", "manager handed over", "too early to store"],
 )
 def test_job_is_not_a_difference(case):
     assert [found for found in compare(**case) if found[0].treatment != "pending"] == []

@@ -43,6 +43,11 @@ def test_approval_does_not_cover_a_value_that_was_edited_again():
     assert follow("found", [again], is_approved=True) == [(again, "held", False)]
 
 
+def test_approval_still_covers_an_edit_of_which_a_part_has_gone():
+    wider = make_edit(last_name="Edited", email="edited@trust.example")
+    assert follow("found", [EDIT], wider, is_approved=True) == [(EDIT, "found", True)]
+
+
 def test_undo_waits_although_nothing_differs():
     assert follow("undoing", []) == [(EDIT, "undoing", False)]
 
