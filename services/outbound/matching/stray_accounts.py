@@ -79,15 +79,11 @@ class AccountOwner:
 
 
 class SecondAccountIndex:
-    """Collects, from a site's accounts, those that have an identifier of one of ``owners``."""
+    """Indexes the accounts of a site that are nobody's by their identifiers."""
 
-    def __init__(self, owners: Iterable[AccountOwner]) -> None:
-        self._owners: dict[Identifier, list[AccountOwner]] = defaultdict(list)
-        for owner in owners:
-            for identifier in _list_owner_identifiers(owner):
-                self._owners[identifier].append(owner)
+    def __init__(self) -> None:
         self._listed_keys: set[str] = set()
-        self._found: dict[str, dict[str, Candidate]] = defaultdict(dict)
+        self.strays: dict[Identifier, list[Candidate]] = defaultdict(list)
 
     def add(self, accounts: Iterable[Candidate]) -> None:
         """Take note of some of the site's accounts."""
@@ -96,15 +92,14 @@ class SecondAccountIndex:
                 self._listed_keys.add(account.idnumber)
             elif account.username != make_unlinked_idnumber(account):
                 for identifier in _list_identifiers(account) | {("idnumber", account.idnumber.lower())}:
-                    for owner in self._owners.get(identifier, ()):
-                        if not account.suspended or _is_in_the_way(account, owner):
-                            self._found[owner.row.person_id][account.lms_id] = account
+                    self.strays[identifier].append(account)
 
     def list_accounts(self, owner: AccountOwner) -> list[Candidate]:
         """Return the accounts that may be this person's second."""
         if owner.written.idnumber not in self._listed_keys:
             return []  # what looks like a second account may be the first, with another idnumber
-        return sorted(self._found.get(owner.row.person_id, {}).values(), key=lambda account: account.lms_id)
+        found = {item.lms_id: item for key in _list_owner_identifiers(owner) for item in self.strays.get(key, ())}
+        return [item for _, item in sorted(found.items()) if not item.suspended or _is_in_the_way(item, owner)]
 
 
 def _list_owner_identifiers(owner: AccountOwner) -> set[Identifier]:

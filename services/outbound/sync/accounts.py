@@ -215,7 +215,7 @@ class AccountSync(SyncWorker):
         ]
         updates = await self._linker.recover_missing(lost) if lost else []
         referred |= {row.person_id for row, _ in lost}
-        abilities = await self._context.fetch_abilities()
+        abilities = await self._context.fetch_abilities_for(rows.values())
         async with self._work.unit() as uow:
             for row, step, result in accepted:
                 _publish_change(uow, self._vpd, row, step)

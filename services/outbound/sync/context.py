@@ -1,9 +1,10 @@
 """One trust's LMS, as every step of a sync pass needs it."""
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
 from services.outbound.lms.drivers import Directory, LmsDrivers
+from services.outbound.model.accounts import AccountRow
 from services.outbound.model.changes import SiteAbilities
 from services.outbound.model.mergers import NO_MERGER, MergerPartners
 from shared.config import TrustConfig
@@ -27,6 +28,10 @@ class SyncContext:
         driver: object = self.site.accounts
         can_link = isinstance(driver, SupportsLinks) and await driver.can_link()
         return SiteAbilities(can_link, can_link and isinstance(driver, SupportsLoginMessages))
+
+    async def fetch_abilities_for(self, rows: Iterable[AccountRow]) -> SiteAbilities:
+        """Save the call if none of these people has an account yet, as only existing accounts depend on it."""
+        return await self.fetch_abilities() if any(row.seen for row in rows) else SiteAbilities()
 
     async def read_accounts(self, keys: Sequence[str]) -> dict[str, Candidate]:
         """Return the accounts with these keys as the LMS holds them now. A driver that cannot read returns none."""

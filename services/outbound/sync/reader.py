@@ -44,7 +44,7 @@ class AccountReader(SyncWorker):
 
         An update sends every value, so a stale copy of one that the LMS owns would overwrite it.
         """
-        trust, day, abilities = self._trust, self._work.clock.today(), await self._context.fetch_abilities()
+        trust, day, abilities = self._trust, self._work.clock.today(), await self._context.fetch_abilities_for(rows)
         taken = await self._find_taken_values([row for row in rows if row.matched == MatchState.OWN], day)
         rows = [replace(row, taken=taken.get(row.person_id, {})) if row.taken or taken else row for row in rows]
         rows = await self._check_kept_accounts([await self._check_suspension(row, day) for row in rows], day)

@@ -199,30 +199,30 @@ class SecondAccountFinder(SyncWorker):
         owners = self._list_owners(rows)
         if not owners:
             return set()
-        index = SecondAccountIndex(owners)
+        index = SecondAccountIndex()
         criteria = [
             AccountSearchCriteria(owner.written.idnumber, owner.desired.username, owner.desired.email)
             for owner in owners
         ]
         for accounts in await self._accounts.find_candidates(criteria):
             index.add(accounts)
-        return await self._save(owners, index, withdraws=False)
+        return await self._save(owners, index, None)
 
     async def check_site(self) -> None:
         """Compare everyone with all of the site's accounts. A question whose accounts have gone is withdrawn."""
         if not isinstance(self._accounts, SupportsSiteListing):
             return
-        owners = [
-            owner
-            async for rows in people_store.iter_accounts(self._work, self._trust)
-            for owner in self._list_owners(rows)
-        ]
-        if owners:
-            index = SecondAccountIndex(owners)
-            with suppress(ListingUnsupportedError):
-                async for page in self._accounts.list_site_accounts():
-                    index.add(page)
-                await self._save(owners, index, withdraws=True)
+        async with self._work.reading() as connection:
+            if not await people_store.has_created_accounts(connection, self._vpd):
+                return
+            asked = set(await match_store.list_asked(connection, self._vpd, SECOND_ACCOUNT))
+        index = SecondAccountIndex()
+        with suppress(ListingUnsupportedError):
+            async for page in self._accounts.list_site_accounts():
+                index.add(page)
+            if index.strays or asked:
+                async for rows in people_store.iter_accounts(self._work, self._trust):
+                    await self._save(self._list_owners(rows), index, asked & {row.person_id for row in rows})
 
     def _list_owners(self, rows: Sequence[AccountRow]) -> list[AccountOwner]:
         """Leave out linked accounts. Replacing one says that it was never the person's, and withdraws its training."""
@@ -233,14 +233,16 @@ class SecondAccountFinder(SyncWorker):
             if row.seen is not None and not row.is_linked
         ]
 
-    async def _save(self, owners: Sequence[AccountOwner], index: SecondAccountIndex, *, withdraws: bool) -> set[str]:
+    async def _save(
+        self, owners: Sequence[AccountOwner], index: SecondAccountIndex, asked: set[str] | None
+    ) -> set[str]:
+        """The open questions in ``asked`` may be withdrawn. Without it, questions are only added."""
         vpd = self._vpd
         found = {owner.row.person_id: accounts for owner in owners if (accounts := index.list_accounts(owner))}
+        if not (found or asked):
+            return set()
         async with self._work.unit() as uow:
-            open_questions = await match_store.list_asked(uow.connection, vpd, SECOND_ACCOUNT) if withdraws else []
-            if not found and not open_questions:
-                return set()
-            people = await people_store.lock_people(uow.connection, vpd, [*found, *open_questions])
+            people = await people_store.lock_people(uow.connection, vpd, [*found, *(asked or ())])
             stored = await match_store.load_matches(uow.connection, vpd, sorted(people))
             lms_ids = [account.lms_id for accounts in found.values() for account in accounts]
             linked = await match_store.find_owners(uow.connection, vpd, lms_ids)
@@ -249,7 +251,7 @@ class SecondAccountFinder(SyncWorker):
                 for owner in owners
                 if (key := owner.row.person_id) in people
                 and (change := self._plan_match(owner, stored.get(key), found.get(key, ()), linked))
-                and (withdraws or change.state == "asked")
+                and (asked is not None or change.state == "asked")
             ]
             await match_store.save_matches(uow.connection, vpd, changes, self._work.clock.now())
             for change in changes:
