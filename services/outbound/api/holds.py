@@ -42,9 +42,7 @@ def make_holds_router(work: UnitOfWorkFactory, get_trust: TrustLookup) -> APIRou
             return await _show_stage(work, get_trust(vpd), hold, query)
         shown = await TrustHolds(work, get_trust(vpd)).show(hold)
         rest = [change for change in shown.changes if change.key > query.after]
-        changes = [
-            describe_change(change, reveal=query.reveal) | {"state": change.state} for change in rest[: query.limit]
-        ]
+        changes = [describe_change(item, reveal=query.reveal) | {"state": item.state} for item in rest[: query.limit]]
         return _describe(shown) | {"changes": changes, "next": changes[-1]["key"] if rest[query.limit :] else ""}
 
     @handle(router, contract.APPROVE_HOLD, refusal_code=False)
@@ -113,9 +111,7 @@ async def _load_stage_holds(work: UnitOfWorkFactory, trust: TrustConfig) -> dict
 
 async def _get_stage_hold(work: UnitOfWorkFactory, trust: TrustConfig, hold_id: str) -> tuple[int, Json]:
     if (found := (await _load_stage_holds(work, trust)).get(hold_id)) is None:
-        raise DecisionError(
-            "no planned stage with this ID waits for approval. 'esrbridge approvals list' shows the IDs"
-        )
+        raise DecisionError("no stage with this ID waits for approval. 'esrbridge approvals list' shows the IDs")
     return found
 
 

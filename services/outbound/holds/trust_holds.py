@@ -158,11 +158,8 @@ class TrustHolds:
         due = [(item.state, changes[item.key]) for item in proposed if item.state in ("new", "held")]
         if released := [change for _, change in due if change.state == "approved"]:
             await source.release(released)
-        if parked := [
-            change
-            for state, change in due
-            if change.state in WAITING_STATES and (state == "new" or change.key not in stored)
-        ]:
+        fresh = (change for state, change in due if state == "new" or change.key not in stored)
+        if parked := [change for change in fresh if change.state in WAITING_STATES]:
             await source.park(parked)
         kept = {key: change for key, change in changes.items() if key in stored or change.state in WAITING_STATES}
         kept = {key: change for key, change in kept.items() if change.state != "new"}

@@ -79,12 +79,12 @@ class Planner(SyncWorker):
     async def _list(self, plan: StoredPlan) -> None:
         """Store the plan's items page by page, so that memory does not grow with the trust."""
         work, trust = self._work, self._trust
-        preview, self._site_accounts = NightPreview(self._context, self._site_accounts or ()), None
-        can_link = (await self._context.fetch_abilities()).can_link
+        abilities = await self._context.fetch_abilities()
+        preview, self._site_accounts = NightPreview(self._context, self._site_accounts or (), abilities), None
         can_withdraw = self._site.learning is None or isinstance(self._site.learning, SupportsWithdrawal)
         async with work.engine.begin() as connection:
             plan_gaps = await stage_store.find_gaps(
-                connection, self._vpd, work.clock.now(), can_link=can_link, can_withdraw=can_withdraw
+                connection, self._vpd, work.clock.now(), can_link=abilities.can_link, can_withdraw=can_withdraw
             )
             await self._prune_items(connection)  # an interrupted attempt may have left some
         position = 1

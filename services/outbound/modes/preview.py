@@ -1,11 +1,12 @@
 """The night without its last two steps: loads everyone, decides their changes, and describes them."""
 
-from collections.abc import AsyncGenerator, Collection, Iterable, Mapping, Sequence
+from collections.abc import AsyncGenerator, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Final
 
 from services.outbound.model.accounts import CANNOT_KEEP_IDNUMBER, AccountRow, MatchState
+from services.outbound.model.changes import SiteAbilities
 from services.outbound.model.copies import DeliveryRow, KnownTraining
 from services.outbound.model.keys import make_idnumber
 from services.outbound.model.mergers import PendingHandover
@@ -15,7 +16,7 @@ from services.outbound.rules.account_values import build_linked_account, list_ow
 from services.outbound.rules.accounts import AccountDecision, decide_account, decide_takeover, decide_with_taken_values
 from services.outbound.rules.jobs import decide_carry_over, decide_hierarchy, decide_jobs, list_desired_jobs
 from services.outbound.rules.swaps import has_unique_values, list_claims, list_releases, list_unique_values
-from services.outbound.rules.training import EXPIRED_CODES, decide_withdrawals, decide_write, is_due
+from services.outbound.rules.training import EXPIRED_CODES, TrainingChange, decide_withdrawals, decide_write, is_due
 from services.outbound.store import delivery_store, handover_store, hold_store, job_store, match_store, people_store
 from services.outbound.sync.context import SyncContext, SyncWorker
 from services.outbound.sync.jobs import find_adoptable_jobs
@@ -40,13 +41,15 @@ class _Page:
     items: _Items
     deliveries: Sequence[DeliveryRow]
     known: KnownTraining
+    writes: Sequence[tuple[DeliveryRow, TrainingChange]]
 
 
 class NightPreview(SyncWorker):
     """Lists what the sync passes would write. ``site_accounts`` are those that matching has just read."""
 
-    def __init__(self, context: SyncContext, site_accounts: Iterable[Candidate]) -> None:
+    def __init__(self, context: SyncContext, site_accounts: Iterable[Candidate], abilities: SiteAbilities) -> None:
         super().__init__(context)
+        self._abilities = abilities
         self._holders = {
             value: AccountLink(account.idnumber, account.lms_id)
             for account in (site_accounts if has_unique_values(self._trust) else ())
@@ -61,9 +64,9 @@ class NightPreview(SyncWorker):
             held = await hold_store.list_waiting_keys(connection, self._vpd)
         changes = decide_hierarchy(self._trust, rows, ())
         yield [PlannedChange("accounts", "", "", *descriptions.describe_hierarchy(change)) for change in changes]
-        async with read_ahead(self._decide_pages()) as pages:  # while the LMS previews the training
-            async for page in pages:
-                training = await self._preview_training(page, held)
+        async with read_ahead(self._preview_pages()) as pages:
+            async for page, previews in pages:
+                training = await self._describe_training(page, iter(previews), held)
                 stages: dict[Stage, _Items] = {"accounts": page.items, "training": training}
                 for stage, items in stages.items():
                     yield [
@@ -71,8 +74,14 @@ class NightPreview(SyncWorker):
                         for key, item in items
                     ]
 
+    async def _preview_pages(self) -> AsyncGenerator[tuple[_Page, list[CompletionPreview]], None]:
+        """The LMS is the slowest part, so the next page is decided and the last described while it works."""
+        async with read_ahead(self._decide_pages()) as pages:
+            async for page in pages:
+                yield page, await self._ask_lms(page)
+
     async def _decide_pages(self) -> AsyncGenerator[_Page, None]:
-        abilities = await self._context.fetch_abilities()
+        day, abilities = self._work.clock.today(), self._abilities
         async for rows in people_store.iter_accounts(self._work, self._trust, PAGE_SIZE):
             decisions, handovers, items = await self._decide_accounts(rows)
             items += await self._resolve_conflicts(decisions)
@@ -88,13 +97,15 @@ class NightPreview(SyncWorker):
                 deliveries = await delivery_store.load_due_deliveries(connection, self._vpd, with_account)
                 known = await delivery_store.load_known_training(connection, self._vpd, deliveries)
             known.inherited.update({key: list(handover.training) for key, handover in handovers.items()})
-            yield _Page(decisions, handovers, sorted(items, key=lambda item: item[0]), deliveries, known)
+            due = (row for row in deliveries if is_due(row, day) and not decisions[row.person_id].row.person.same_as)
+            writes = [(row, change) for row in due if (change := decide_write(self._vpd, row, known))]
+            yield _Page(decisions, handovers, sorted(items, key=lambda item: item[0]), deliveries, known, writes)
 
     async def _decide_accounts(
         self, rows: Sequence[AccountRow]
     ) -> tuple[dict[str, AccountDecision], dict[str, PendingHandover], _Items]:
         """A linked account that has not been taken over is decided as it will be then."""
-        day, abilities = self._work.clock.today(), await self._context.fetch_abilities()
+        day, abilities = self._work.clock.today(), self._abilities
         untouched = {row.person_id: row for row in rows if row.seen is None and row.matched == MatchState.LINKED}
         async with self._work.reading() as connection:
             matches = await match_store.load_matches(connection, self._vpd, list(untouched))
@@ -132,7 +143,7 @@ class NightPreview(SyncWorker):
             rows = await people_store.load_accounts(connection, self._vpd, set(owners.values()))
         of_holders, *_ = await self._decide_accounts(rows)
         released = list_releases(step for item in of_holders.values() for step in item.steps)
-        abilities, items = await self._context.fetch_abilities(), _Items()
+        abilities, items = self._abilities, _Items()
         for key, values in claims.items():
             taken = {
                 value[0]: self._holders[value].lms_id
@@ -177,8 +188,8 @@ class NightPreview(SyncWorker):
             for item in descriptions.describe_job(change, adopted.get((change.person_id, change.key)))
         ]
 
-    async def _preview_training(self, page: _Page, held: Collection[str]) -> _Items:
-        day, known = self._work.clock.today(), page.known
+    async def _describe_training(self, page: _Page, previews: Iterator[CompletionPreview], held: set[str]) -> _Items:
+        known = page.known
         items = [
             (row.person_id, item)
             for row in page.deliveries
@@ -186,29 +197,17 @@ class NightPreview(SyncWorker):
             if change.before in row.delivery.written
             for item in descriptions.describe_training(change, is_held=f"{row.person_id}/{row.key}" in held)
         ]
-        due = [
-            row for row in page.deliveries if is_due(row, day) and not page.decisions[row.person_id].row.person.same_as
-        ]
-        writes = [(row, change) for row in due if (change := decide_write(self._vpd, row, known))]
         keys = {
             key: page.handovers[key].old_key if key in page.handovers else make_idnumber(self._vpd, key)
             for key, item in page.decisions.items()
             if item.account
         }
-        certifications = [
-            replace(change.after, idnumber=keys[row.person_id]) if row.person_id in page.handovers else change.after
-            for row, change in writes
-            if isinstance(change.after, Certification)
-        ]
-        previews = iter(await self._ask_lms(certifications))
         completed = set()
-        for row, change in writes:
+        for row, change in page.writes:
             preview = next(previews) if change.operation == "record_completion" else None
             if preview and preview.code in EXPIRED_CODES:
-                evidence = decide_write(self._vpd, row, known, is_expired=True)
-                items += [
-                    (row.person_id, item) for item in (descriptions.describe_training(evidence) if evidence else ())
-                ]
+                if evidence := decide_write(self._vpd, row, known, is_expired=True):
+                    items += [(row.person_id, item) for item in descriptions.describe_training(evidence)]
                 continue
             items += [(row.person_id, item) for item in descriptions.describe_training(change, preview)]
             if preview and preview.outcome == "certified":
@@ -222,7 +221,12 @@ class NightPreview(SyncWorker):
             if reset.idnumber in owners and (reset.idnumber, reset.certification) not in completed
         ]
 
-    async def _ask_lms(self, certifications: Sequence[Certification]) -> list[CompletionPreview]:
+    async def _ask_lms(self, page: _Page) -> list[CompletionPreview]:
+        certifications = [
+            replace(change.after, idnumber=old.old_key) if (old := page.handovers.get(row.person_id)) else change.after
+            for row, change in page.writes
+            if isinstance(change.after, Certification)
+        ]
         driver: object = self._site.learning
         if certifications and isinstance(driver, SupportsCompletionPreview):
             with suppress(ListingUnsupportedError):
