@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Final
 
 from services.outbound.delivery import purge_outgoing
-from services.outbound.store import run_store
+from services.outbound.store import hold_store, run_store
 from services.outbound.to_esr.completions import CompletionFileService
 from services.outbound.to_esr.file_builder import COMPLETION_FILE_KIND
 from shared.config import TrustConfig
@@ -69,10 +69,12 @@ def build_reconciliation_task(work: UnitOfWorkFactory, trusts: Sequence[TrustCon
 
 
 def build_purge_task(work: UnitOfWorkFactory, trusts: Sequence[TrustConfig], files: Path) -> ScheduledTask:
-    """Return the task that deletes outgoing files whose retention has ended."""
+    """Return the task that deletes outgoing files and holds' lists whose retention has ended."""
     by_vpd = {trust.vpd: trust for trust in trusts}
 
     async def run(night: StepRun) -> dict[str, int]:
+        async with work.engine.begin() as connection:
+            await hold_store.delete_old_lists(connection, night.vpd)
         return {"files": await purge_outgoing(work, files, by_vpd[night.vpd])}
 
     return ScheduledTask(purge_step, run)

@@ -199,7 +199,7 @@ def routes(app: FastAPI, word: str = "a") -> list[tuple[str, str]]:
     """Every method and path under ``/v1``, for trust 991, parameters filled in so that only the token is missing."""
     receipt = "0" * 32 if word == "a" else word
     filled = {"vpd": "991", "name": word, "line": "1", "person_id": word, "letter": word, "receipt": receipt}
-    filled |= {"one": word, "other": f"{word}x", "number": "1"}
+    filled |= {"one": word, "other": f"{word}x", "number": "1", "hold": "suspensions" if word == "a" else word}
     step = STEPS.get(app.title.rpartition(" ")[2], "")
     filled |= {"step": step if word == "a" else word, "day": "2026-03-03"}
     requests = [
@@ -340,6 +340,10 @@ BODIES = {
     "/upcoming-suspensions/revoke": {"who": "an operator", "why": "a test", "day": "2099-01-01"},
     "/withdrawals/approve": {"who": "an operator", "why": "a test", "system": "esr", "expected": 1},
     "/withdrawals/reject": {"who": "an operator", "why": "a test", "system": "lms", "expected": 1},
+    "/suspensions/approve": {"who": "an operator", "why": "a test", "checksum": "0"},
+    "/suspensions/reject": {"who": "an operator", "why": "a test", "checksum": "0"},
+    "/retention/admission": {"people": {}, "limit": 1},
+    "/overwritten/undo": {"who": "an operator", "why": "a test", "only": "1"},
     "/release": {"who": "an operator", "why": "a test", "expected": 1},
     "/refuse": {"who": "an operator", "why": "a test", "expected": 1},
     "/people/file": {"who": "an operator", "why": "a test", "person_id": "1"},

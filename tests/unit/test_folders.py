@@ -11,5 +11,5 @@ ROOT = Path(__file__).parents[2]
 
 @pytest.mark.parametrize("service", SERVICES)
 def test_every_service_has_the_standard_modules(service):
-    modules = {path.name for path in (ROOT / "services" / service).glob("*.py")}
-    assert {"domain.py", "store.py", "handlers.py", "api.py", "main.py"} <= modules
+    modules = {path.stem for path in (ROOT / "services" / service).iterdir()}
+    assert {"rules" if service == "outbound" else "domain", "store", "handlers", "api", "main"} <= modules

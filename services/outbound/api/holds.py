@@ -15,6 +15,7 @@ from services.outbound.store.decision_store import AuditedDecision
 from shared.common.json_types import Json
 from shared.config import TrustConfig
 from shared.contracts import approvals as contract
+from shared.contracts.base import Identifier
 from shared.contracts.choices import MAX_ROWS
 from shared.contracts.plan import MASK, STAGE_LABELS, PlanItemQuery, StageApproval
 from shared.db.unit_of_work import UnitOfWorkFactory
@@ -36,7 +37,7 @@ def make_holds_router(work: UnitOfWorkFactory, get_trust: TrustLookup) -> APIRou
         return {"holds": [*map(_describe, holds), *(hold for _, hold in stages.values())]}
 
     @handle(router, contract.GET_HOLD, refusal_code=False)
-    async def get_hold(vpd: Vpd, hold: str, query: contract.HoldQuery) -> Json:
+    async def get_hold(vpd: Vpd, hold: Identifier, query: contract.HoldQuery) -> Json:
         """Show a hold with a page of its changes. Returns 409 if no hold can have this ID."""
         if hold.startswith(_STAGE_PREFIX):
             return await _show_stage(work, get_trust(vpd), hold, query)
@@ -46,12 +47,12 @@ def make_holds_router(work: UnitOfWorkFactory, get_trust: TrustLookup) -> APIRou
         return _describe(shown) | {"changes": changes, "next": changes[-1]["key"] if rest[query.limit :] else ""}
 
     @handle(router, contract.APPROVE_HOLD, refusal_code=False)
-    async def approve_hold(vpd: Vpd, hold: str, body: contract.HoldDecision) -> Json:
+    async def approve_hold(vpd: Vpd, hold: Identifier, body: contract.HoldDecision) -> Json:
         """Approve the changes that were shown with the checksum. Returns 409 if none of them still waits."""
         return await _decide(work, get_trust(vpd), hold, "approve", body)
 
     @handle(router, contract.REJECT_HOLD, refusal_code=False)
-    async def reject_hold(vpd: Vpd, hold: str, body: contract.HoldDecision) -> Json:
+    async def reject_hold(vpd: Vpd, hold: Identifier, body: contract.HoldDecision) -> Json:
         """Reject the changes that were shown with the checksum. Returns 409 if none of them still waits."""
         return await _decide(work, get_trust(vpd), hold, "reject", body)
 

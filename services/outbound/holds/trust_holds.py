@@ -189,7 +189,5 @@ def _check_shown(hold: Hold, shown: Collection[str], noun: str, expected: int) -
         what = f"unapproved {noun} on {hold.day}" if hold.day else f"{noun} on hold"
         raise DecisionError(f"the number of {what} is not {expected}. Check them again before you decide")
     elif any(change.digest not in shown for change in hold.changes):
-        raise DecisionError(
-            f"other {noun} have taken the place of those that were shown. Check them again with 'esrbridge approvals "
-            f"show TARGET {hold.id}' before you decide"
-        )
+        advice = f"Check them again with 'esrbridge approvals show TARGET {hold.id}' before you decide"
+        raise DecisionError(f"other {noun} have taken the place of those that were shown. {advice}")

@@ -83,6 +83,12 @@ async def close_lists(connection: AsyncConnection, vpd: str, hold_id: str) -> No
     await connection.execute(HOLD_LISTS.update().where(lists.vpd == vpd, lists.hold == hold_id).values(is_decided=True))
 
 
+async def delete_old_lists(connection: AsyncConnection, vpd: str) -> None:
+    """Forget the lists that nobody has seen for 30 days."""
+    is_old = text("COALESCE(shown_at, created_at) < now() - interval '30 days'")
+    await connection.execute(HOLD_LISTS.delete().where(HOLD_LISTS.c.vpd == vpd, is_old))
+
+
 async def record_guard_day(connection: AsyncConnection, vpd: str, now: datetime, waiting: int, accounts: int) -> bool:
     """Record that suspensions are on hold today, and return whether that is the first time."""
     params = {"vpd": vpd, "day": now.date(), "now": now, "waiting": waiting, "accounts": accounts}
@@ -101,8 +107,6 @@ def _is_of_kind(vpd: str, kind: HoldKind) -> ColumnElement[bool]:
 
 _UPSERT: Final = build_bulk_insert(HELD_CHANGES, _COLUMNS, scalars=("vpd", "kind"), on_conflict="update", sort=True)
 _SAVE_LIST: Final = text("""
-WITH old AS (DELETE FROM outbound.hold_lists WHERE vpd = :vpd AND hold = :hold AND checksum <> :checksum
-    AND COALESCE(shown_at, created_at) < now() - interval '30 days')
 INSERT INTO outbound.hold_lists AS held (vpd, hold, checksum, digests, created_at, shown_at)
 VALUES (:vpd, :hold, :checksum, :digests, clock_timestamp(), CASE WHEN :is_shown THEN clock_timestamp() END)
 ON CONFLICT (vpd, hold, checksum) DO UPDATE SET shown_at = COALESCE(excluded.shown_at, held.shown_at),

@@ -43,7 +43,7 @@ IMPERSONAL_TABLES: Final = {
     },
     "outbound": {
         "gates", "waiting", "heard", "outfiles", "counters", "delivered", "hierarchy", "guards", "policies", "sites",
-        "reconciliations", "observed_pages", "stages", "plans", "plan_totals", "erased_suspensions",
+        "reconciliations", "observed_pages", "stages", "plans", "plan_totals", "erased_suspensions", "hold_lists",
     },
     "confirmations": {"sent_files", "file_answers", "cmc_files", "files_read"},
     "ingest": {
@@ -54,6 +54,7 @@ IMPERSONAL_TABLES: Final = {
 """Tables of org units, files, rules and counters. ``outfiles`` keeps whole files for a time, like the archive.
 
 ``observed_pages`` has rows only while an LMS is being read. ``erased_suspensions`` has only the IDs of erased people.
+``hold_lists`` has only digests, for 30 days.
 """
 
 COMMON_TABLES: Final = {"outbox", "line_fates", "nights", "night_runs", "retellings", "facts", "deletions"}
