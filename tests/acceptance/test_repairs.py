@@ -57,7 +57,7 @@ def test_edited_and_removed_jobs_are_put_back(trust):
     assert list_issues(trust) == {}
 
 
-def test_reopened_leaver_is_suspended_again_with_their_job_ended(trust):
+def test_reopened_leaver_is_suspended_again_and_their_job_is_sent_again(trust):
     trust.settings["accounts"] = {"jobs": True}
     person = trust.employ()
     trust.run_nights()
@@ -65,10 +65,9 @@ def test_reopened_leaver_is_suspended_again_with_their_job_ended(trust):
     trust.run_nights()
     (job,) = trust.lms.jobs(account(person))
     trust.lms.edit_account(account(person), suspended=False)
-    trust.lms.edit_job(account(person), job.idnumber, end=None)
+    trust.lms.edit_job(account(person), job.idnumber, name="Acting sister", end=None)
     trust.run_nights()
-    assert job.end
-    assert trust.lms.jobs(account(person)) == [job]
+    assert (trust.lms.account(account(person)).suspended, trust.lms.jobs(account(person))) == (True, [job])
 
 
 def test_new_comparison_holds_its_first_repairs(trust):

@@ -32,7 +32,7 @@ from tests.support.responses import OPERATIONS
 CONFIG = BridgeConfig.model_validate({"trusts": [{"vpd": "991"}]})
 REASON = {"who": "anna", "why": "ticket 7"}
 UNAUDITED_POSTS = {"ingest.SEND_COMPLETIONS", "ingest.SEND_NON_STAFF", "approvals.ADMIT_ERASURES"}
-"""Data from an LMS, a trust's list or the retention step, not an operator's action. Batches and erasures are recorded."""
+"""Data from an LMS, a trust's list or the retention step, not an operator's action. Each has its own record."""
 
 
 def test_every_action_and_reveal_declares_its_audit():
