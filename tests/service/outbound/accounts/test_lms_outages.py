@@ -11,7 +11,7 @@ from sqlalchemy.exc import DBAPIError
 from services.outbound.lms.circuit import MAX_BACKOFF_SECONDS
 from services.outbound.lms.drivers import LmsDrivers
 from services.outbound.modes.night import TrustSync
-from services.outbound.store import site_store
+from services.outbound.store import report_store, site_store
 from shared import events
 from shared.common.transient_errors import get_error_code
 from shared.db.engine import make_engine
@@ -153,6 +153,28 @@ async def test_retry_after_is_respected(particular, kind) -> None:
         await outbound.advance_backoff(seconds)
         await outbound.reconcile()
         assert len(outbound.lms.accounts()) == accounts
+
+
+async def test_change_that_a_busy_lms_keeps_waiting_for_a_day_needs_attention(particular, monkeypatch) -> None:
+    outbound, driver = particular
+
+    async def refuse(_):
+        raise LmsBusyError("not now")
+
+    async def list_issues_after(hours):
+        outbound.advance_clock(hours=hours)
+        await outbound.advance_backoff(hours * 3600)
+        await outbound.reconcile()
+        async with outbound.work.reading() as connection:
+            issues = await report_store.find_issues(connection, [outbound.trust], outbound.clock.now())
+        return [issue.what for issue in issues if issue.number]
+
+    await outbound.sync_people(make_person())
+    with monkeypatch.context() as busy:
+        busy.setattr(driver, "update_account", refuse)
+        await outbound.sync_people(make_person(last_name="Married", revision=2))
+        assert [await list_issues_after(hours) for hours in (12, 13)] == [[], ["changes-overdue"]]
+    assert await list_issues_after(1) == []
 
 
 async def test_an_outage_that_needs_a_person_is_shown_with_its_cause(particular) -> None:
