@@ -67,7 +67,7 @@ class DifferenceCode(StrEnum):
     JOB_LEFT_OVER = (
         "job-left-over",
         "ask",
-        "a job assignment that ESR no longer has is in the LMS again",
+        "a job assignment that ESR no longer has is open in the LMS",
         "Remove it from the LMS by hand.",
     )
     EXPIRY_CHANGED = ("expiry-changed", "repair", "the expiry date of training from ESR was changed in the LMS")

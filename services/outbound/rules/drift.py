@@ -201,7 +201,7 @@ def _compare_jobs(
 ) -> Iterator[Drift]:
     existing = {item.job.idnumber: item for item in observed}
     prefixes = tuple({key.partition("-")[0] + "-" for key in written})  # none while a change to the jobs is pending
-    for key in (key for key in existing if key.startswith(prefixes) and key not in written):
+    for key in (key for key in existing.keys() - written if key.startswith(prefixes) and not existing[key].job.end):
         yield Drift(person_id, DifferenceCode.JOB_LEFT_OVER, "job", key)
     for key, job in written.items():
         if (item := existing.get(key)) is None:

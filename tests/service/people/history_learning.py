@@ -72,7 +72,7 @@ def completion(rng: Random, people: Sequence[str]) -> RawRecord:
         "completed_at": f"{day}T10:00:00",
     }
     if rng.random() < 0.5:
-        return "completion.upsert", columns | {"reference": "r"}
+        return "completion.upsert", columns | {"reference": f"r{day}"}  # a reused one would be a correction
     return "certification.upsert", columns | {"status": rng.choice(("certified", "window-open", "history"))}
 
 
