@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
+from sys import maxsize
 from typing import Final
 
 from services.outbound.model.copies import RESTORE_KEY_PREFIX, Delivery, keep_copies
@@ -63,6 +64,8 @@ class Suspensions(HoldSource):
         return await suspension_store.load_due(self.connection, self.trust, self.now.date())
 
     async def compute_limit(self) -> int:
+        if self.trust.accounts.max_suspensions_percent >= _ALL_PERCENT:
+            return maxsize  # an account that is suspended twice in a day counts twice
         accounts = await suspension_store.count_active(self.connection, self.vpd, closed_on=self.now.date())
         return compute_suspension_limit(self.trust.accounts, accounts)
 
@@ -181,6 +184,7 @@ def _keep_held_copies(delivery: Delivery) -> Delivery:
 
 
 PAGE_SIZE: Final = 1_000
+_ALL_PERCENT: Final = 100
 _RESTORED_VALUES: Final = ("competence_name", "certification", "achieved_on", "expires_on")
 SOURCES: Final[Mapping[HoldKind, type[HoldSource]]] = {
     HoldKind.SUSPENSIONS: Suspensions,

@@ -123,10 +123,8 @@ class TrustHolds:
         except ValueError:
             raise DecisionError("there is no hold with this ID. 'esrbridge approvals list' shows the IDs") from None
         if day <= self._work.clock.today():
-            raise DecisionError(
-                "only a day after today can be approved in advance. Suspensions that are already on hold have the ID "
-                "'suspensions' in 'esrbridge approvals list'"
-            )
+            advice = "Suspensions that are already on hold have the ID 'suspensions' in 'esrbridge approvals list'"
+            raise DecisionError(f"only a day after today can be approved in advance. {advice}")
         changes = [change for change in await self._load_day(uow, day) if change.state == "held"]
         return Hold(HoldKind.UPCOMING_SUSPENSIONS, changes, day)
 

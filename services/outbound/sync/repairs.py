@@ -88,11 +88,8 @@ class Repairer(SyncWorker):
         async with self._work.reading() as connection:
             rows = await people_store.load_accounts(connection, self._vpd, [item.drift.person_id for item in page])
         deleted = {item.drift.person_id for item in page if not item.drift.lms_id}
-        lost = [
-            (row, row.seen)
-            for row in rows
-            if row.seen and (row.person_id not in deleted or row.matched != MatchState.ASKED)
-        ]
+        unasked = (row for row in rows if row.person_id not in deleted or row.matched != MatchState.ASKED)
+        lost = [(row, row.seen) for row in unasked if row.seen]
         searches = await search_lost_accounts(self._accounts, [account for _, account in lost])
         attempts = [
             MatchAttempt(row.person_id, row.revision, Match("ask", "account-gone"), found.lookalikes)

@@ -86,7 +86,8 @@ class Learning:
     """Dates of completions reported by the LMS, by certification."""
     sent: list[tuple[str, str]] = field(default_factory=list)
     """Competence and date of each completion sent to ESR."""
-    deleted: bool = False
+    deleted: set[tuple[str, str]] = field(default_factory=set)
+    """Competence and date of each achievement that ESR has deleted."""
 
 
 async def read(engine: AsyncEngine, outbound: AsyncEngine, vpd: str) -> Mapping[str, Learning]:
@@ -100,7 +101,8 @@ async def read(engine: AsyncEngine, outbound: AsyncEngine, vpd: str) -> Mapping[
             elif row.entity in ("completion", "certification") and data.get("completed_at"):
                 by_person[row.owner].completed[data["certification_idnumber"]].append(data["completed_at"][:10])
         for row in await connection.execute(_DELETED, {"vpd": vpd}):
-            by_person[row.key[:-2]].deleted = True
+            day, competence = divmod(int(row.key[-2:]), 3)
+            by_person[row.key[:-2]].deleted.add((list(NAMES)[competence], str(START + timedelta(days=day * 100))))
     async with outbound.connect() as connection:
         for row in await connection.execute(_SENT, {"vpd": vpd}):
             by_person[row.person_id].sent.append((row.content["competence_id"], row.content["achieved_on"]))
@@ -123,7 +125,8 @@ def check(person: Learning, current: Mapping[str, str], evidence: Iterable[str])
             newest = max(days)
             in_esr = person.achieved.get(competence, [])
             known = {newest} & {*in_esr, *(day for key, day in person.sent if key == competence)}
-            assert known or newest < max(in_esr, default=""), "ESR lacks a completion"
+            is_copy = (competence, newest) in person.deleted  # it cannot be told from the bridge's own
+            assert known or is_copy or newest < max(in_esr, default=""), "ESR lacks a completion"
 
 
 def _competence(data: Mapping[str, Any]) -> str:
