@@ -261,7 +261,7 @@ class Bridge:
         if self._awaits_admission(item):
             state = "held" if key in self._list_waiting(HoldKind.SUSPENSIONS) else "new"
         kept = [other.drift for other in self.differences.values() if other.state in ("held", "returned")]
-        return replace(item.row, admission=state, drift=[one for one in kept if one.subject == (key,)])
+        return replace(item.row, admission=state, drift=[entry for entry in kept if entry.subject == (key,)])
 
     def _load_known(self, item):
         own = {events.TrainingCopy(OWN, day) for day in item.own_days}
@@ -326,7 +326,7 @@ class Bridge:
         account = item.row
         row = JobsRow(account.person_id, 0, 0, account.person, is_closed, item.jobs)
         kept = [other.drift for other in self.differences.values() if other.state in ("held", "returned")]
-        kept = [one for one in kept if (one.person_id, one.kind) == (account.person_id, "job")]
+        kept = [entry for entry in kept if (entry.person_id, entry.kind) == (account.person_id, "job")]
         row = replace(row, has_been_grouped=account.has_been_grouped, drift=kept)
         desired = jobs.list_desired_jobs(TRUST, row)
         return row, desired, jobs.decide_jobs(row, desired, NO_REFERENCES)
@@ -349,7 +349,7 @@ class Bridge:
             if row.delivery.withdrawals and f"{row.person_id}/{key}" not in waiting:
                 known = self._load_known(item)
                 results = {
-                    one.before: self._execute(one) for one in training_rules.decide_withdrawals("999", row, known)
+                    entry.before: self._execute(entry) for entry in training_rules.decide_withdrawals("999", row, known)
                 }
                 failed = {copy: result.code for copy, result in results.items() if not result.is_successful}
                 refused, code = training_rules.find_refused_withdrawals(row, failed, known)
@@ -391,9 +391,9 @@ class Bridge:
         """As ``sync.repairs``."""
         found = self.differences
         back = {
-            one.drift.person_id
-            for one in found.values()
-            if (one.drift.code, one.run) == (Code.ACCOUNT_MISSING, self.run)
+            entry.drift.person_id
+            for entry in found.values()
+            if (entry.drift.code, entry.run) == (Code.ACCOUNT_MISSING, self.run)
         }
         for key, item in found.items():
             if item.state == "found" and item.drift.person_id in back:

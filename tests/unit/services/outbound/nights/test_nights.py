@@ -162,13 +162,13 @@ class Nights(RuleBasedStateMachine):
 
     @rule(age=st.integers(1, 4), verdict=st.sampled_from(["approved", "rejected"]), people=st.just("") | PEOPLE)
     def decide(self, age, verdict, people):
-        """Decide on a list that was shown after this night or an earlier one."""
+        """Decide on a list that was shown after this night or an earlier entry."""
         for hold in self.shown[-age:][:1]:
             waiting = {as_shown(change) for change in self.bridge.show(hold.kind).changes}
             covered = [change for change in hold.changes if as_shown(change) in waiting]
             covered = [change for change in covered if change.person_id in people] or covered
             with suppress(DecisionError):
-                self.bridge.decide(hold.kind, hold.checksum, verdict, {one.person_id for one in covered if people})
+                self.bridge.decide(hold.kind, hold.checksum, verdict, {entry.person_id for entry in covered if people})
                 COUNTS[f"{hold.kind} {verdict}"] += 1
                 if verdict == "approved":
                     topics = {topic for change in covered for topic in list_topics(hold.kind, change)}
@@ -176,8 +176,8 @@ class Nights(RuleBasedStateMachine):
                     self.unseen |= {person for person, name in topics if name in VALUES}
                     self.blocked = {fact: value for fact, value in self.blocked.items() if fact[:2] not in topics}
                 elif hold.kind == "esr-withdrawals":
-                    kept = {one.person_id for one in covered} - {one.person_id for one in self._show(hold.kind)}
-                    self.completions |= {one.person_id: one.before for one in covered if one.person_id in kept}
+                    kept = {entry.person_id for entry in covered} - {entry.person_id for entry in self._show(hold.kind)}
+                    self.completions |= {entry.person_id: entry.before for entry in covered if entry.person_id in kept}
 
     @rule(is_in_esr=st.booleans(), people=PEOPLE, verdict=st.sampled_from(["approved", "rejected"]))
     def remove_training_and_decide(self, is_in_esr, people, verdict):
@@ -213,7 +213,7 @@ class Nights(RuleBasedStateMachine):
             self.run_night()
         except OutageError:
             COUNTS["outages"] += 1
-            self.unseen |= {one.drift.person_id for one in self.bridge.differences.values() if one.is_approved}
+            self.unseen |= {entry.drift.person_id for entry in self.bridge.differences.values() if entry.is_approved}
             for person, operation in self.lms.calls[-1:]:
                 self.unseen.add(person)
                 if loses_reply and operation == "suspend":
@@ -292,10 +292,10 @@ class Nights(RuleBasedStateMachine):
         self.lms.calls.clear()
         self.bridge.sync()
         facts = self._facts()
-        waiting = [(one.person_id, "", "") for one in self._show(HoldKind.SUSPENSIONS)]
-        for one in self._show(HoldKind.LMS_WITHDRAWALS):
-            copies = self.bridge.people[one.person_id].deliveries[one.own_key].delivery.withdrawals
-            waiting += [(one.person_id, copy.certification, copy.completed_on) for copy in copies]
+        waiting = [(entry.person_id, "", "") for entry in self._show(HoldKind.SUSPENSIONS)]
+        for entry in self._show(HoldKind.LMS_WITHDRAWALS):
+            copies = self.bridge.people[entry.person_id].deliveries[entry.own_key].delivery.withdrawals
+            waiting += [(entry.person_id, copy.certification, copy.completed_on) for copy in copies]
         predicted = apply_plan(before, planned, waiting if self.has_excuses else ())
         for fact in predicted | facts:
             if not self._is_unseen(fact) and fact[0] in self.lms.accounts:
