@@ -58,6 +58,7 @@ KIND_LABELS: Final[Mapping[str, str]] = {
     "esr-withdrawal": "Withdrawals from ESR",
     "esr-waiting": "Waiting to be sent",
     "esr-withheld": "Withheld",
+    "over-limit": "Over a daily limit, so on hold",
 }
 """The kinds of item, in the order in which they are shown."""
 

@@ -10,7 +10,7 @@ from datetime import date
 
 from tests.acceptance.established import LINK_BY_NUMBER, add_old_account
 from tests.acceptance.site_interface import NewAccount, SiteJob
-from tests.acceptance.trust import FIRE, LOCAL, SAFEGUARDING
+from tests.acceptance.trust import FIRE, LOCAL, SAFEGUARDING, account
 
 PEOPLE = int(os.environ.get("GO_LIVE_PEOPLE", "30"))
 NIGHTS = int(os.environ.get("GO_LIVE_NIGHTS", "2"))
@@ -189,3 +189,38 @@ def test_rollback_restores_adopted_jobs_and_removes_added_ones(trust):
 
     trust.run("rollback", "--stage", "accounts", *WHY)
     assert (trust.lms.jobs(with_job), trust.lms.jobs(without_job)) == ([porter], [])
+
+
+def test_plan_lists_what_is_over_the_daily_limit(trust):
+    trust.settings |= {"mode": "plan", "accounts": LINK_BY_NUMBER | {"max_suspensions_always": 2}}
+    people = [trust.employ() for _ in range(4)]
+    users = [add_old_account(trust, person) for person in people]
+    trust.run_nights()
+    for leavers, over_limit in ((people[:2], []), (people[2:3], people[:3])):
+        for person in leavers:
+            trust.esr.terminate(person, trust.clock.today())
+        trust.run_nights()
+        assert list_items(trust.run("plan", "--json"), "over-limit", "person_id") == [(key,) for key in over_limit]
+
+    trust.run("apply", "--stage", "accounts", *WHY, code=None)
+    assert not any(trust.lms.account(user).suspended for user in users)
+    assert list_items(trust.run("plan", "--json", code=None), "suspension", "after") == [("waits for approval",)] * 3
+
+
+def test_rollback_restores_what_an_administrator_had_done_unnoticed(trust):
+    edited, leaver = trust.employ(), trust.employ()
+    trust.run_nights()
+    trust.settings["mode"] = "plan"
+    trust.lms.edit_account(account(edited), firstname="Known-As")
+    trust.lms.edit_account(account(leaver), suspended=True)
+    before = [trust.lms.account(account(person)) for person in (edited, leaver)]
+    trust.esr.edit_person(edited, last_name="Married")
+    trust.esr.terminate(leaver, trust.clock.today())
+    trust.run_nights()
+    plan = trust.run("plan", "--json", "--reveal")
+    assert ("first_name", "Known-As") in list_items(plan, "value", "subject", "before")
+
+    apply(trust, "accounts")
+    assert trust.lms.account(account(edited)).last_name == "Married"
+    trust.run("rollback", "--stage", "accounts", *WHY)
+    assert [trust.lms.account(account(person)) for person in (edited, leaver)] == before

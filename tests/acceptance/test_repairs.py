@@ -98,6 +98,31 @@ def test_news_from_esr_does_not_execute_a_rejected_repair(trust):
     assert (held.first_name, held.last_name, list_issues(trust)) == ("Known-As", "Married", {"repairs": 1})
 
 
+def test_edit_that_news_from_esr_overwrites_before_any_check_can_be_put_back(trust):
+    person = trust.employ()
+    trust.run_nights()
+    trust.lms.edit_account(account(person), firstname="Known-As")
+    trust.esr.edit_person(person, last_name="Married")
+    trust.run_nights()
+    assert trust.lms.account(account(person)).first_name != "Known-As"
+    trust.run("reconciliation undo", person, *WHY)
+    trust.run_nights()
+    restored = trust.lms.account(account(person))
+    assert (restored.first_name, restored.last_name, list_issues(trust)) == ("Known-As", "Married", {})
+
+
+def test_edited_job_that_a_leaving_date_overwrites_is_kept(trust):
+    trust.settings["accounts"] = {"jobs": True}
+    person = trust.employ()
+    trust.run_nights()
+    trust.lms.edit_job(account(person), trust.lms.jobs(account(person))[0].idnumber, name="Acting sister")
+    trust.esr.terminate(person, trust.clock.today())
+    trust.run_nights()
+    assert [value["before"] for value in trust.run("reconciliation overwritten", "--reveal")] == [
+        "full_name: Acting sister"
+    ]
+
+
 def test_undoing_a_merge_leaves_an_administrators_suspension(trust):
     kept, suspended = trust.employ(), trust.employ()
     trust.run_nights()

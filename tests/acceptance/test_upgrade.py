@@ -125,3 +125,19 @@ def test_people_merged_earlier_keep_their_open_account_and_get_the_other_records
     # Each current record already had its safeguarding and resuscitation.
     assert sorted(trust.received_by_esr()) == [("NEW", fire)] * 3
     assert trust.people_needing_attention() == set()
+
+
+@pytest.mark.parametrize("upgraded", ["merges"], indirect=True)
+def test_reopened_account_of_a_merged_record_waits_for_approval(upgraded):
+    trust, key = upgraded, account(LEAVER)
+    trust.esr.accept_earlier_training()
+    trust.lms.edit_account(key, suspended=False)
+    before = trust.lms.account(key)
+
+    trust.run_nights(2)
+    assert trust.lms.account(key) == before
+
+    (hold,) = trust.run("approvals list", "--json")["holds"]
+    trust.run("approvals approve", "repairs", "--checksum", hold["checksum"], "--why", "a duplicate", "--json")
+    trust.run_nights()
+    assert (trust.lms.account(key).suspended, trust.lms.account(key).username) == (True, key)

@@ -48,12 +48,15 @@ class AccountRow:
     directory_name: str = ""
     closes_on: date | None = None
     closed_on: date | None = None
-    """When the bridge last suspended the account, or found it already suspended when due."""
+    """When the bridge last sent a suspension, or found it already suspended when due."""
     suspended_by: str = ""
     admission: Literal["", "new", "held"] = ""
     """The state of a due suspension that has not been admitted."""
     drift: Sequence[Drift] = ()
     """What others have changed in the account, where the repair is on hold or was undone."""
+    edits: Drift | None = None
+    is_found_suspended: bool = False
+    """With ``edits``, what they have done by now. The LMS is asked only before a write that overwrites it."""
     is_pending: bool = False
     login_messages: Sequence[str] = ()
     """The kinds of message that are still to be sent."""

@@ -1,6 +1,6 @@
 """The kinds of difference between the LMS and its desired state, and the runs that find them."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 from enum import StrEnum
@@ -204,10 +204,21 @@ class Drift:
         """A digest of everything that its repair would do."""
         return make_digest(self.facts, *(text for value in self.values for text in value))
 
-    def split(self, news: Mapping[str, str]) -> "tuple[dict[str, str], Drift | None]":
-        """Return the edits that a write repeats, and those that it overwrites because ESR has ``news`` for them."""
-        kept = {value.name: value.in_lms for value in self.values if value.name not in news}
-        lost = tuple(value._replace(written=news[value.name]) for value in self.values if value.name in news)
+    @property
+    def values_in_lms(self) -> dict[str, str]:
+        """The edited values by name."""
+        return {value.name: value.in_lms for value in self.values}
+
+    def split(
+        self, held: Sequence[EditedValue], old: dict[str, str], new: dict[str, str]
+    ) -> "tuple[dict[str, str], Drift | None]":
+        """Return which of these edits a write from ``old`` to ``new`` values repeats, and which it overwrites.
+
+        It repeats those whose repair is ``held``, unless ESR has news for them. ``old`` may itself hold such an edit.
+        """
+        edits = {name: value for name, value, _ in held if old.get(name) == value} | self.values_in_lms
+        kept = {name: edits[name] for name, _, it in held if name in edits and new.get(name) in (old.get(name), it)}
+        lost = tuple(EditedValue(name, it, new[name]) for name, it in edits.items() if (new | kept).get(name, it) != it)
         reference = join_names(lost) if self.kind == "account" else self.reference
         return kept, replace(self, values=lost, reference=reference) if lost else None
 

@@ -1,10 +1,11 @@
 """The stored state of organisations, positions and job assignments."""
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from services.outbound.model.drift import Drift
 from shared.events import HierarchyChanged, Person
+from shared.lms.linking_port import ExistingJob
 from shared.lms.writer_port import HierarchyItem, JobAssignment
 
 
@@ -43,6 +44,8 @@ class JobsRow:
     """Whether the account may have been given the jobs of another of the person's records."""
     drift: Sequence[Drift] = ()
     """The edits of jobs whose repair is on hold or was undone."""
+    existing: Mapping[str, ExistingJob] = field(default_factory=dict)
+    """What the LMS holds in place of the jobs that are about to be written, by the bridge's idnumber."""
 
 
 @dataclass(frozen=True, slots=True)

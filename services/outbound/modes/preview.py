@@ -1,25 +1,36 @@
-"""The night without its last two steps: loads everyone, decides their changes, and describes them."""
+"""The night without its last two steps: loads everyone, decides and admits their changes, and describes them."""
 
 from collections.abc import AsyncGenerator, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Final
 
+from services.outbound.holds.trust_holds import TrustHolds
 from services.outbound.model.accounts import CANNOT_KEEP_IDNUMBER, AccountRow, MatchState
 from services.outbound.model.changes import SiteAbilities
 from services.outbound.model.copies import DeliveryRow, KnownTraining
+from services.outbound.model.holds import HeldChange, HoldKind
 from services.outbound.model.keys import make_idnumber
 from services.outbound.model.mergers import PendingHandover
 from services.outbound.model.plans import PlannedChange, Stage
 from services.outbound.rules import descriptions
 from services.outbound.rules.account_values import build_linked_account, list_owned_by_lms
 from services.outbound.rules.accounts import AccountDecision, decide_account, decide_takeover, decide_with_taken_values
-from services.outbound.rules.jobs import decide_carry_over, decide_hierarchy, decide_jobs, list_desired_jobs
+from services.outbound.rules.admission import compute_suspension_limit
+from services.outbound.rules.jobs import decide_carry_over, decide_hierarchy, list_desired_jobs
 from services.outbound.rules.swaps import has_unique_values, list_claims, list_releases, list_unique_values
 from services.outbound.rules.training import EXPIRED_CODES, TrainingChange, decide_withdrawals, decide_write, is_due
-from services.outbound.store import delivery_store, handover_store, hold_store, job_store, match_store, people_store
+from services.outbound.store import (
+    delivery_store,
+    handover_store,
+    hold_store,
+    job_store,
+    match_store,
+    people_store,
+    suspension_store,
+)
 from services.outbound.sync.context import SyncContext, SyncWorker
-from services.outbound.sync.jobs import find_adoptable_jobs
+from services.outbound.sync.jobs import decide_after_reading
 from services.outbound.sync.reader import AccountReader
 from shared.common.read_ahead import read_ahead
 from shared.lms.linking_port import AccountLink, CompletionPreview, ExistingJob, SupportsCompletionPreview
@@ -27,6 +38,11 @@ from shared.lms.reset_port import SupportsResets
 from shared.lms.writer_port import Candidate, Certification, ListingUnsupportedError
 
 PAGE_SIZE: Final = 500
+_LIMITED_KINDS: Final[Mapping[HoldKind, Stage]] = {
+    HoldKind.SUSPENSIONS: "accounts",
+    HoldKind.LMS_WITHDRAWALS: "training",
+    HoldKind.ESR_WITHDRAWALS: "completions",
+}
 _CERTIFIED: Final = CompletionPreview("certified")
 
 _Items = list[tuple[str, descriptions.Item]]
@@ -50,6 +66,8 @@ class NightPreview(SyncWorker):
     def __init__(self, context: SyncContext, site_accounts: Iterable[Candidate], abilities: SiteAbilities) -> None:
         super().__init__(context)
         self._abilities = abilities
+        self._open_accounts = 0
+        self._linked_leavers: list[HeldChange] = []
         self._holders = {
             value: AccountLink(account.idnumber, account.lms_id)
             for account in (site_accounts if has_unique_values(self._trust) else ())
@@ -73,6 +91,21 @@ class NightPreview(SyncWorker):
                         PlannedChange(stage, key, page.decisions[key].row.person.organisation_id, *item)
                         for key, item in items
                     ]
+        yield await self._admit(held)
+
+    async def _admit(self, held: set[str]) -> list[PlannedChange]:
+        """Return what the daily limits would put on hold if all were written for everyone. So it has no ward."""
+        live = self._trust.model_copy(update={"mode": "live"})
+        async with self._work.reading() as connection:
+            due = await suspension_store.load_due(connection, live, self._work.clock.today())
+        limit = compute_suspension_limit(live.accounts, self._open_accounts)
+        given = {HoldKind.SUSPENSIONS: ([*due, *self._linked_leavers], limit)}
+        return [
+            PlannedChange(stage, change.person_id, "", "over-limit", f"{kind}: {change.subject}")
+            for kind, stage in _LIMITED_KINDS.items()
+            for change in await TrustHolds(self._work, live).admit(kind, *given.get(kind, ()), is_preview=True)
+            if change.state == "held" and change.key not in held
+        ]
 
     async def _preview_pages(self) -> AsyncGenerator[tuple[_Page, list[CompletionPreview]], None]:
         """The LMS is the slowest part, so the next page is decided and the last described while it works."""
@@ -85,6 +118,10 @@ class NightPreview(SyncWorker):
         async for rows in people_store.iter_accounts(self._work, self._trust, PAGE_SIZE):
             decisions, handovers, items = await self._decide_accounts(rows)
             items += await self._resolve_conflicts(decisions)
+            for row, item in ((row, decisions[row.person_id]) for row in rows):
+                self._open_accounts += bool(item.row.seen and not item.row.seen.suspended)
+                if not (row.seen or row.person.same_as) and any(step.operation == "suspend" for step in item.steps):
+                    self._linked_leavers.append(HeldChange(row.person_id, row.person_id, "", row.person.state))
             items += [
                 (key, item)
                 for key, decision in decisions.items()
@@ -175,8 +212,7 @@ class NightPreview(SyncWorker):
             ]
             desired = {row.person_id: list_desired_jobs(self._trust, row) for row in rows}
             references = await job_store.load_references(connection, self._vpd, desired.values(), is_forecast=True)
-        adopted = await find_adoptable_jobs(self._site.jobs, self._vpd, rows, desired, day)
-        changes = [change for row in rows for change in decide_jobs(row, desired[row.person_id], references)]
+        changes, adopted = await decide_after_reading(self._context, rows, desired, references)
         for row in (row for row in rows if row.person_id in handovers and not row.is_lms_owned):
             old_jobs = [ExistingJob("", job, "") for job in handovers[row.person_id].jobs]
             for change in decide_carry_over(self._trust, row.person, old_jobs, day):

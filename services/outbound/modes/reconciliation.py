@@ -31,7 +31,6 @@ from services.outbound.sync.reader import search_lost_accounts
 from services.outbound.sync.repairs import Repairer
 from services.outbound.sync.survey import SecondAccountFinder
 from shared.common.transient_errors import get_error_code
-from shared.lms.linking_port import ExistingJob, SupportsJobAdoption
 from shared.lms.writer_port import (
     ListingUnsupportedError,
     SupportsAccountListing,
@@ -52,8 +51,6 @@ _NEEDS_FRESH_READ: Final = (
     DifferenceCode.COMPLETION_BACK,
 )
 """Learners and administrators work during the read, so the LMS's feed can be ahead of it."""
-
-_NOT_SEARCHED: Final = SearchResult()
 
 log = structlog.get_logger(__name__)
 
@@ -187,11 +184,11 @@ class Reconciler(SyncWorker):
         searches = dict(zip(lost, await search_lost_accounts(self._accounts, list(lost.values())), strict=True))
         deleted = await self._find_deleted([account.lms_id for account in lost.values() if account.lms_id])
         employed = [row.seen.idnumber for row, own in page if row.seen and not row.seen.suspended and own.jobs]
-        jobs = await self._read_jobs(employed)
-        day = self._work.clock.today()
+        jobs = await self._context.read_jobs(employed) if self._reads_jobs else None
+        self._reads_jobs, day = jobs is not None, self._work.clock.today()
 
         def compare_person(row: AccountRow, own: PersonRecords) -> list[Drift]:
-            search = searches.get(row.person_id, _NOT_SEARCHED)
+            search = searches.get(row.person_id) or SearchResult()
             observed = ObservedState(
                 blank.has_accounts,
                 own.observed_account if blank.has_accounts else None,
@@ -200,7 +197,7 @@ class Reconciler(SyncWorker):
                 None if blank.training is None else own.observed_training,
                 blank.has_lms_completions,
                 row.person_id in lost and lost[row.person_id].lms_id in deleted,
-                jobs.get(row.seen.idnumber) if row.seen else None,
+                jobs.get(row.seen.idnumber) if jobs and row.seen else None,
             )
             return decide_drift(self._trust, row, own, observed, day)
 
@@ -229,18 +226,6 @@ class Reconciler(SyncWorker):
         async with self._work.reading() as connection:
             newest = await people_store.find_newest_survivor(connection, self._vpd)
         return {lms_id for lms_id in lms_ids if lms_id.isdecimal() and int(lms_id) < newest}
-
-    async def _read_jobs(self, keys: Sequence[str]) -> dict[str, list[ExistingJob]]:
-        """Return the jobs of these accounts, or nothing if the site cannot list them."""
-        driver: object = self._site.jobs
-        if self._reads_jobs and isinstance(driver, SupportsJobAdoption):
-            with suppress(ListingUnsupportedError):
-                jobs: dict[str, list[ExistingJob]] = {key: [] for key in keys}
-                for existing in await driver.list_jobs(keys):
-                    jobs.get(existing.job.account, []).append(existing)
-                return jobs
-        self._reads_jobs = False
-        return {}
 
 
 def _count_training(records: PersonRecords, *, has_own: bool) -> int:

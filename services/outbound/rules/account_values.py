@@ -10,7 +10,6 @@ from typing import Any
 
 from services.outbound.model.accounts import AccountRow, Suspension, list_values, set_values
 from services.outbound.model.changes import AccountChange
-from services.outbound.model.drift import DifferenceCode
 from services.outbound.model.keys import TEMPORARY_NAME_PREFIX, is_retired, is_stand_in_address, make_stand_in_address
 from services.outbound.rules.desired_state import desired_account
 from services.outbound.rules.ownership import Part, keep_lms_values, list_lms_owned
@@ -129,14 +128,12 @@ def _drop_unused(warnings: Sequence[AccountCode], source: Account, desired: Acco
 
 
 def build_update(row: AccountRow, account: Account, **details: Any) -> AccountChange:  # noqa: ANN401 - its fields
-    """Return an update. It sends every value, so it repeats the edits whose repair is on hold, unless ESR has news."""
+    """Return an update. It sends every value, so it must repeat or overwrite each edit."""
     after, overwrites = account, None
-    for drift in (item for item in row.drift if item.code is DifferenceCode.ACCOUNT_CHANGED):
-        old, new = list_values(row.seen), list_values(account)
-        # A linked account's stored values may have been refreshed from the LMS, so they are not the only comparison.
-        values = ((name, new.get(name, ""), written) for name, _, written in drift.values)
-        kept, overwrites = drift.split({name: it for name, it, written in values if it not in (old.get(name), written)})
-        after = set_values(after, kept)
+    if row.edits:
+        held = [value for drift in row.drift for value in drift.values]
+        kept, overwrites = row.edits.split(held, list_values(row.seen), list_values(account))
+        after = set_values(account, kept)
     details |= {"source": (row.stream, row.file_no), "overwrites": overwrites}
     return AccountChange(row.person_id, "update_account", after, row.seen, unedited=account, **details)
 

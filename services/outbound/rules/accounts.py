@@ -10,7 +10,16 @@ from datetime import date, timedelta
 from itertools import takewhile
 from typing import Final
 
-from services.outbound.model.accounts import NOT_FOUND_CODES, AccountResult, AccountRow, MatchState, Suspension
+from msgspec import structs
+
+from services.outbound.model.accounts import (
+    NOT_FOUND_CODES,
+    AccountResult,
+    AccountRow,
+    MatchState,
+    Suspension,
+    set_values,
+)
 from services.outbound.model.changes import AccountChange, Change, SiteAbilities
 from services.outbound.model.keys import is_stand_in_address, make_stand_in_address
 from services.outbound.model.matches import StoredMatch
@@ -64,6 +73,11 @@ def decide_account(trust: TrustConfig, row: AccountRow, abilities: SiteAbilities
     desired, warnings = build_desired_account(trust, row, day)
     steps, current = [], row
     while step := _choose_step(trust, current, desired):
+        if row.edits:
+            # A rollback would take an administrator's suspension of an employee for the bridge's, and lift it.
+            is_suspended = row.is_found_suspended and (desired.suspended or step.before.suspended)
+            found = replace(set_values(step.before, row.edits.values_in_lms), suspended=is_suspended)
+            step = structs.replace(step, before=found)
         steps.append(step)
         if step.purpose == "final":
             break
@@ -125,7 +139,6 @@ def record_accepted(
     is_untold = messages and not abilities.can_send and Capability.VALIDATES_ACCOUNTS in trust.lms.accounts_capabilities
     return replace(
         build_result(trust, row, account, done=is_final and not has_values_to_free),
-        closed_on=day if is_suspension else None,
         suspended_by=row.suspended_by,
         released=False if is_suspension else None,
         look_on=find_next_check_day(trust, row, day) if is_final else None,

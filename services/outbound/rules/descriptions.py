@@ -24,7 +24,7 @@ def describe_account(trust: TrustConfig, decision: AccountDecision, abilities: S
     row, account = decision.row, decision.account
     if (change := decision.idnumber) and change.after.idnumber != change.before.own_idnumber:
         yield "value", "idnumber", change.before.own_idnumber, change.after.idnumber
-    for step in decision.steps:
+    for step in (step for step in decision.steps if row.admission != "held" or step.operation == "suspend"):
         after = step.after
         if step.before is None:
             yield "new-account", "", "", f"{after.first_name} {after.last_name}, {after.username}, {after.email}"
@@ -32,7 +32,7 @@ def describe_account(trust: TrustConfig, decision: AccountDecision, abilities: S
             if after.auth == "manual" and Capability.VALIDATES_ACCOUNTS in trust.lms.accounts_capabilities:
                 yield ("email", "password", "", after.email) if step.emails else ("cannot-log-in", "", "", "")
         elif step.operation == "update_account":
-            old, new = list_values(step.before), list_values(step.written)
+            old, new = list_values(step.before), list_values(after)
             yield from (("value", name, old.get(name, ""), new[name]) for name in new if old.get(name, "") != new[name])
             yield from (("email", kind, "", after.email) for kind in step.emails if abilities.can_send)
         else:

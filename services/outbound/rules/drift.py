@@ -6,16 +6,16 @@ and copies of training. Everything else belongs to the LMS's administrators and 
 
 import re
 import unicodedata
-from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
 from datetime import date
+from functools import cached_property
 from typing import Final
 
 from services.outbound.model.accounts import AccountRow
 from services.outbound.model.changes import SiteAbilities
 from services.outbound.model.drift import (
     PURGE_CODES,
-    DifferenceCode,
     Drift,
     EditedValue,
     ExpectedTraining,
@@ -23,12 +23,11 @@ from services.outbound.model.drift import (
     TrainingKey,
     join_names,
 )
+from services.outbound.model.drift import DifferenceCode as Code
 from services.outbound.model.keys import is_stand_in_address
 from services.outbound.rules.account_values import list_owned_by_lms
-from services.outbound.rules.accounts import decide_account
-from services.outbound.rules.ownership import Part
+from services.outbound.rules.accounts import AccountDecision, decide_account
 from shared.config import TrustConfig
-from shared.events import LmsCompletion
 from shared.lms.linking_port import ExistingJob
 from shared.lms.product import Capability
 from shared.lms.writer_port import Account, Candidate, JobAssignment, ObservedTraining
@@ -36,34 +35,6 @@ from shared.lms.writer_port import Account, Candidate, JobAssignment, ObservedTr
 _JOB_VALUES: Final = ("full_name", "start", "end", "organisation", "position", "manager", "manager_job")
 _FIRST_STORABLE_DAY: Final = "1970-01-02"
 _KEY: Final = re.compile(r"\d{3,4}-")
-
-
-@dataclass(frozen=True, slots=True)
-class DesiredState:
-    """What the LMS should hold for a person. ``completions`` and ``removed`` originated in the LMS."""
-
-    person_id: str
-    account: Account
-    deliveries: Sequence[ExpectedTraining] = ()
-    completions: Sequence[LmsCompletion] = ()
-    removed: Sequence[LmsCompletion] = ()
-    is_pending: bool = False
-    """Whether ``decide_account`` has a step for the account."""
-
-
-@dataclass(frozen=True, slots=True)
-class WrittenState:
-    """The account as the LMS last accepted it. Each delivery carries its own written state."""
-
-    account: Account | None
-    lms_owned: Collection[Part] = ()
-    """The parts of the account that the bridge leaves to the LMS."""
-    was_suspended: bool = False
-    """Whether the bridge has ever suspended it."""
-    is_disputed: bool = False
-    """Whether an operator has to decide which account is the person's."""
-    sets_auth: bool = False
-    jobs: Mapping[str, JobAssignment] = field(default_factory=dict)
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,92 +62,78 @@ def decide_drift(
     trust: TrustConfig, row: AccountRow, records: PersonRecords, observed: ObservedState, day: date
 ) -> list[Drift]:
     """Return how the LMS differs from what the night's own decision wants for a person."""
-    decision = decide_account(trust, row, SiteAbilities(), day)
-    lms_owned = set(list_owned_by_lms(trust, row))
-    if not row.person.email or row.person.has_home_email or decision.desired.email != row.person.email:
-        lms_owned.add("email")  # whatever an administrator enters may be better than what ESR has
-    sets_auth = not row.is_linked and Capability.KEEPS_AUTH not in trust.lms.accounts_capabilities
-    jobs = {} if "jobs" in lms_owned else records.jobs
-    training = (records.deliveries, records.completions, records.removed)
-    desired = DesiredState(row.person_id, decision.desired, *training, bool(decision.steps))
-    written = WrittenState(row.seen, lms_owned, row.closed_on is not None, records.is_disputed, sets_auth, jobs)
-    return compare(desired, written, observed)
-
-
-def compare(desired: DesiredState, written: WrittenState, observed: ObservedState) -> list[Drift]:
-    """Return every difference for one person: changes still to be written, drift and conflicts."""
-    changes = list(_compare_account(desired, written, observed))
-    is_missing = observed.has_accounts and observed.account is None
-    # Training is read by idnumber, so the read says nothing about an account that may have another.
-    is_elsewhere = is_missing and bool(
-        observed.renamed or observed.lookalikes or observed.is_deleted or desired.account.suspended
-    )
-    changes += (
-        _training_change(desired, DifferenceCode.COPY_PENDING, delivery.copy, delivery)
-        for delivery in desired.deliveries
-        if delivery.status == "pending"
-    )
-    if observed.jobs is not None and observed.account and not (written.is_disputed or observed.account.suspended):
-        changes += _compare_jobs(desired.person_id, written.jobs, observed.jobs)
-    if written.account is None or written.is_disputed or is_elsewhere or observed.training is None:
+    decision, current = decide_account(trust, row, SiteAbilities(), day), observed.account
+    is_leaver, copies = decision.desired.suspended, _TrainingComparison(row.person_id, records, observed.training or ())
+    changes = list(copies.list_pending())
+    if decision.steps or (current and current.suspended and not is_leaver):
+        changes.append(Drift(row.person_id, Code.ACCOUNT_PENDING if decision.steps else Code.ACCOUNT_LOCKED))
+    if records.is_disputed:
         return changes
-    listing = _Listing(observed.training)
-    training = list(_compare_copies(desired, listing))
-    if observed.has_lms_completions:
-        training += _compare_completions(desired, listing)
-    if desired.account.suspended:  # purging a leaver is routine, and there is nothing to decide unless they return
-        training = [change for change in training if change.code not in PURGE_CODES]
-    is_suspended = written.account.suspended or (observed.account is not None and observed.account.suspended)
-    return changes + [replace(change, is_suspended=is_suspended) for change in training]
+    if row.seen is None:
+        is_left_over = is_leaver and current is not None and not current.suspended
+        return changes + [Drift(row.person_id, Code.ACCOUNT_LEFT_OVER)] * is_left_over
+    if observed.has_accounts and current is None:
+        changes += _explain_absence(row.person_id, row.seen, observed, is_leaver=is_leaver)
+        # Training is read by idnumber, so the read says nothing about an account that may have another.
+        if observed.renamed or observed.lookalikes or observed.is_deleted or is_leaver:
+            return changes
+    elif current:
+        changes += _compare_account(trust, decision, row.seen, current)
+        if observed.jobs is not None and not current.suspended and "jobs" not in list_owned_by_lms(trust, row):
+            changes += _compare_jobs(row.person_id, records.jobs, observed.jobs)
+    if observed.training is None:
+        return changes
+    training = (*copies.compare_copies(), *(copies.compare_completions() if observed.has_lms_completions else ()))
+    is_suspended = row.seen.suspended or (current is not None and current.suspended)
+    # Purging a leaver is routine, and there is nothing to decide unless they return.
+    needed = (change for change in training if not (is_leaver and change.code in PURGE_CODES))
+    return changes + [replace(change, is_suspended=is_suspended) for change in needed]
 
 
-def _compare_account(desired: DesiredState, written: WrittenState, observed: ObservedState) -> Iterator[Drift]:
-    person_id, last, current = desired.person_id, written.account, observed.account
-    lms_suspends = last is not None and "suspended" in written.lms_owned
-    is_open = current is not None and not current.suspended
-    if desired.is_pending or (current and not is_open and not desired.account.suspended):
-        yield Drift(person_id, DifferenceCode.ACCOUNT_PENDING if desired.is_pending else DifferenceCode.ACCOUNT_LOCKED)
-    if last is None and is_open and desired.account.suspended and not written.is_disputed:
-        yield Drift(person_id, DifferenceCode.ACCOUNT_LEFT_OVER)
-    if last is None or written.is_disputed or not observed.has_accounts:
-        return
-    if current is None:
-        yield from _explain_absence(desired, last, observed)
-    elif last.suspended or current.suspended:
-        if not lms_suspends:
-            yield from _compare_suspension(desired, written, last, current)
-    elif not (desired.is_pending or desired.account.suspended) and (edits := _list_edits(written, last, current)):
-        yield Drift(person_id, DifferenceCode.ACCOUNT_CHANGED, reference=join_names(edits), values=edits)
+def add_edits(trust: TrustConfig, decision: AccountDecision, current: Candidate) -> AccountRow:
+    """Return the row of an account that is about to be written, with what others have done to it."""
+    row = decision.row
+    if row.seen and row.seen.suspended and decision.desired.suspended and not current.suspended:
+        return replace(row, admission="held")  # closing it again is a repair
+    edits = _list_edits(trust, decision, row.seen, current) if row.seen else ()
+    drift = Drift(row.person_id, Code.ACCOUNT_CHANGED, values=edits)
+    return replace(row, edits=drift, is_found_suspended=current.suspended)
 
 
-def _compare_suspension(
-    desired: DesiredState, written: WrittenState, last: Account, current: Candidate
-) -> Iterator[Drift]:
-    if last.suspended:
-        if desired.account.suspended and not current.suspended:
-            yield Drift(desired.person_id, DifferenceCode.ACCOUNT_OPEN, values=(EditedValue("suspended", "no", "yes"),))
-    elif written.was_suspended and not desired.account.suspended:
-        # A suspension by hand looks the same, so this is never repaired without an operator.
-        yield Drift(desired.person_id, DifferenceCode.REHIRE_SUSPENDED, values=(EditedValue("suspended", "yes", "no"),))
+def _compare_account(trust: TrustConfig, decision: AccountDecision, last: Account, current: Candidate) -> list[Drift]:
+    row, is_leaver = decision.row, decision.desired.suspended
+    if not (last.suspended or current.suspended):
+        edits = () if decision.steps or is_leaver else _list_edits(trust, decision, last, current)
+        return [Drift(row.person_id, Code.ACCOUNT_CHANGED, reference=join_names(edits), values=edits)] if edits else []
+    if last.suspended == current.suspended or "suspended" in list_owned_by_lms(trust, row):
+        return []
+    if last.suspended and is_leaver:
+        return [Drift(row.person_id, Code.ACCOUNT_OPEN, values=(EditedValue("suspended", "no", "yes"),))]
+    # A suspension by hand looks the same, so this is never repaired without an operator.
+    if current.suspended and row.closed_on and not is_leaver:
+        return [Drift(row.person_id, Code.REHIRE_SUSPENDED, values=(EditedValue("suspended", "yes", "no"),))]
+    return []
 
 
-def _explain_absence(desired: DesiredState, last: Account, observed: ObservedState) -> Iterator[Drift]:
-    person_id = desired.person_id
+def _explain_absence(person_id: str, last: Account, observed: ObservedState, *, is_leaver: bool) -> Iterator[Drift]:
     if observed.renamed is not None:
         edit = EditedValue("idnumber", observed.renamed.idnumber, last.idnumber)
-        yield Drift(person_id, DifferenceCode.IDNUMBER_CHANGED, lms_id=observed.renamed.lms_id, values=(edit,))
-    elif observed.is_deleted and not (desired.account.suspended or observed.lookalikes):
-        yield Drift(person_id, DifferenceCode.ACCOUNT_DELETED)
-    elif not desired.account.suspended or any(not account.suspended for account in observed.lookalikes):
-        lookalike = observed.lookalikes[0].lms_id if observed.lookalikes else ""
-        yield Drift(person_id, DifferenceCode.ACCOUNT_MISSING, lms_id=lookalike)
+        yield Drift(person_id, Code.IDNUMBER_CHANGED, lms_id=observed.renamed.lms_id, values=(edit,))
+    elif observed.is_deleted and not (is_leaver or observed.lookalikes):
+        yield Drift(person_id, Code.ACCOUNT_DELETED)
+    elif not is_leaver or any(not account.suspended for account in observed.lookalikes):
+        yield Drift(
+            person_id, Code.ACCOUNT_MISSING, lms_id=observed.lookalikes[0].lms_id if observed.lookalikes else ""
+        )
     elif last.suspended:
-        yield Drift(person_id, DifferenceCode.ACCOUNT_UNNEEDED)
+        yield Drift(person_id, Code.ACCOUNT_UNNEEDED)
 
 
-def _list_edits(written: WrittenState, last: Account, current: Candidate) -> tuple[EditedValue, ...]:
+def _list_edits(
+    trust: TrustConfig, decision: AccountDecision, last: Account, current: Candidate
+) -> tuple[EditedValue, ...]:
     """Return the bridge's values that differ, apart from those that the LMS hides or changes by itself."""
-    lms_owned, values = written.lms_owned, []
+    row, lms_owned, values = decision.row, list_owned_by_lms(trust, decision.row), []
     if "username" not in lms_owned and _differs(last.username.lower(), current.username.lower()):
         values.append(EditedValue("username", current.username, last.username))
     if "names" not in lms_owned:
@@ -184,11 +141,13 @@ def _list_edits(written: WrittenState, last: Account, current: Candidate) -> tup
         values.append(EditedValue("last_name", current.last_name, last.last_name.rstrip()))
         if last.middle_names and current.middle_names is not None:
             values.append(EditedValue("middle_names", current.middle_names, last.middle_names))
-    # A real address is better than the bridge's stand-in.
-    owns_email = bool(current.email) and not is_stand_in_address(last.email) and "email" not in lms_owned
-    if owns_email and _differs(last.email.lower(), current.email.lower()):
-        values.append(EditedValue("email", current.email, last.email))
-    if written.sets_auth and "username" not in lms_owned and last.auth and current.auth:
+    if "email" not in lms_owned and current.email and _differs(last.email.lower(), current.email.lower()):
+        # Whatever an administrator enters may be better than a stand-in or a home address.
+        is_from_work = decision.desired.email == row.person.email != "" and not row.person.has_home_email
+        if is_from_work and not is_stand_in_address(last.email):
+            values.append(EditedValue("email", current.email, last.email))
+    sets_auth = not row.is_linked and Capability.KEEPS_AUTH not in trust.lms.accounts_capabilities
+    if sets_auth and "username" not in lms_owned and last.auth and current.auth:
         values.append(EditedValue("auth", current.auth, last.auth))
     for item in last.fields:
         empty = "0" if item.kind == "checkbox" else ""
@@ -202,28 +161,22 @@ def _compare_jobs(
     existing = {item.job.idnumber: item for item in observed}
     prefixes = tuple({key.partition("-")[0] + "-" for key in written})  # none while a change to the jobs is pending
     for key in (key for key in existing.keys() - written if key.startswith(prefixes) and not existing[key].job.end):
-        yield Drift(person_id, DifferenceCode.JOB_LEFT_OVER, "job", key)
+        yield Drift(person_id, Code.JOB_LEFT_OVER, "job", key)
     for key, job in written.items():
         if (item := existing.get(key)) is None:
-            yield Drift(person_id, DifferenceCode.JOB_MISSING, "job", key)
-        elif item.job != job:
-            values = (EditedValue(name, getattr(item.job, name), getattr(job, name)) for name in _JOB_VALUES)
-            is_ignored = {name: "" < getattr(job, name) < _FIRST_STORABLE_DAY for name in ("start", "end")}
-            if _KEY.match(item.job.manager) and not item.job.manager.startswith(prefixes):  # handed over in a merger
-                is_ignored |= {"manager": True, "manager_job": True}
-            if edits := tuple(value for value in values if _differs(*value[1:]) and not is_ignored.get(value.name)):
-                yield Drift(person_id, DifferenceCode.JOB_CHANGED, "job", key, values=edits, job=item)
+            yield Drift(person_id, Code.JOB_MISSING, "job", key)
+        elif item.job != job and (drift := find_job_edits(person_id, job, item)).values:
+            yield drift
 
 
-def _find_expiry_edit(
-    desired: DesiredState, delivery: ExpectedTraining, record: ObservedTraining
-) -> EditedValue | None:
-    if record.origin != "bridge" or record.expires_on in ("", delivery.expires_on) or not delivery.expires_on:
-        return None
-    # ESR may have two records of that day, and the one written last has set the expiry.
-    valid = (other for other in desired.deliveries if other.status != "ended" or other.outdated)
-    is_shared = any(other.copy == delivery.copy and other.expires_on == record.expires_on for other in valid)
-    return None if is_shared else EditedValue("expires_on", record.expires_on, delivery.expires_on)
+def find_job_edits(person_id: str, job: JobAssignment, item: ExistingJob) -> Drift:
+    """Return how a job in the LMS differs from the one that was written. It may have no values."""
+    values = (EditedValue(name, getattr(item.job, name), getattr(job, name)) for name in _JOB_VALUES)
+    is_ignored = {name: "" < getattr(job, name) < _FIRST_STORABLE_DAY for name in ("start", "end")}
+    if (key := _KEY.match(item.job.manager)) and not job.idnumber.startswith(key[0]):  # handed over in a merger
+        is_ignored |= {"manager": True, "manager_job": True}
+    edits = tuple(value for value in values if _differs(*value[1:]) and not is_ignored.get(value.name))
+    return Drift(person_id, Code.JOB_CHANGED, "job", job.idnumber, values=edits, job=item)
 
 
 def _differs(written: str, observed: str) -> bool:
@@ -235,126 +188,109 @@ def _normalise(value: str) -> str:
     return unicodedata.normalize("NFC", value).strip()
 
 
-class _Listing:
-    """One account's observed training, indexed by key."""
+class _TrainingComparison:
+    """Compares a person's training with what their account was seen to hold."""
 
-    def __init__(self, records: Sequence[ObservedTraining]) -> None:
-        self.present = {_get_key(record): record for record in records if not record.is_removed}
-        self.markers = {_get_key(record): record for record in records if record.is_removed}
+    def __init__(self, person_id: str, records: PersonRecords, observed: Sequence[ObservedTraining]) -> None:
+        self._person_id, self._records = person_id, records
+        self._present = {(it.kind, it.reference, it.completed_on): it for it in observed if not it.is_removed}
+        self._markers = {(it.kind, it.reference, it.completed_on): it for it in observed if it.is_removed}
+        self._has_moves = any(record.replaces for record in observed)
 
-    def is_purged(self, key: TrainingKey) -> bool:
+    def list_pending(self) -> Iterator[Drift]:
+        """Yield the copies that have not been written yet."""
+        pending = (delivery for delivery in self._records.deliveries if delivery.status == "pending")
+        return (self._build_drift(Code.COPY_PENDING, delivery.copy, delivery) for delivery in pending)
+
+    def compare_copies(self) -> Iterator[Drift]:
+        """Yield the differences in the training that came from ESR."""
+        for delivery in self._records.deliveries:
+            if delivery.status == "written" and (drift := self._compare_copy(delivery)):
+                yield drift
+            for key in map(delivery.get_key, delivery.unwanted or ()):
+                if key not in self._present:
+                    yield self._build_drift(Code.COPY_GONE, key, delivery)
+            for key in map(delivery.get_key, delivery.withdrawn or ()):
+                if self._is_back(key):
+                    yield replace(self._build_drift(Code.COPY_RETIRED, key, delivery), expires_on="")
+            if self._has_moves:
+                yield from self._find_left_overs(delivery)
+
+    def compare_completions(self) -> Iterator[Drift]:
+        """Yield the differences in the LMS's own completions."""
+        newest = {own.certification: own for own in sorted(self._records.completions) if own.mapped}
+        lost = set()
+        for own in newest.values():
+            key: TrainingKey = ("certification", own.certification, own.completed_on)
+            if key in self._present:
+                continue
+            code = Code.COMPLETION_REMOVED if key in self._markers else Code.COMPLETION_MISSING
+            if self._is_purged(key):
+                code = Code.COMPLETION_PURGED
+            elif code is Code.COMPLETION_MISSING:
+                lost.add(own.certification)
+            yield Drift(self._person_id, code, *key, expires_on=own.expires_on)
+        for own in self._records.removed:
+            key = ("certification", own.certification, own.completed_on)
+            if (record := self._present.get(key)) and key not in self._needed:
+                # Adding the day again leaves the same row as a restore. Only a restore also loses a row.
+                is_restored = own.certification in lost and not record.replaces
+                yield Drift(self._person_id, Code.COMPLETION_RESTORED if is_restored else Code.COMPLETION_BACK, *key)
+
+    @cached_property
+    def _needed(self) -> set[TrainingKey]:
+        """The records that must not be withdrawn, because a live achievement or completion has the same key."""
+        deliveries = self._records.deliveries
+        needed = {delivery.copy for delivery in deliveries if delivery.status != "ended"}
+        needed |= {delivery.get_key(copy) for delivery in deliveries for copy in delivery.outdated or ()}
+        return needed | {("certification", own.certification, own.completed_on) for own in self._records.completions}
+
+    def _compare_copy(self, delivery: ExpectedTraining) -> Drift | None:
+        key = delivery.copy
+        if record := self._present.get(key):
+            if record.origin != "bridge" or record.expires_on in ("", delivery.expires_on) or not delivery.expires_on:
+                return None
+            # ESR may have two records of that day, and the one written last has set the expiry.
+            valid = (other for other in self._records.deliveries if other.status != "ended" or other.outdated)
+            if any((other.copy, other.expires_on) == (key, record.expires_on) for other in valid):
+                return None
+            edit = EditedValue("expires_on", record.expires_on, delivery.expires_on)
+            return replace(self._build_drift(Code.EXPIRY_CHANGED, key, delivery), values=(edit,))
+        if key not in self._markers:
+            return self._build_drift(Code.COPY_PURGED if self._is_purged(key) else Code.COPY_MISSING, key, delivery)
+        if (new_day := self._find_new_day(key)) and (*key[:2], new_day) not in self._needed:
+            drift = self._build_drift(Code.COPY_REDATED, key, delivery)
+            return replace(drift, lms_completed_on=new_day, values=(EditedValue("completed_on", new_day, key[2]),))
+        return self._build_drift(Code.COPY_REMOVED, key, delivery)
+
+    def _is_back(self, key: TrainingKey) -> bool:
+        """Whether a withdrawn copy is there again, and was not entered by hand."""
+        if (record := self._present.get(key)) is None or record.origin == "lms" or record.replaces:
+            return False
+        # Evidence is withdrawn by its reference alone, which would also remove the current version.
+        return not any(other == key or (key[0] == "evidence" and other[:2] == key[:2]) for other in self._needed)
+
+    def _find_left_overs(self, delivery: ExpectedTraining) -> Iterator[Drift]:
+        """Yield the outdated copies that a withdrawal or a rewrite misses, because a person has changed their day."""
+        rewritten = [delivery.copy] if delivery.copy in self._present else []
+        for key in (*rewritten, *map(delivery.get_key, (*(delivery.withdrawn or ()), *(delivery.unwanted or ())))):
+            moved = (*key[:2], self._find_new_day(key))
+            if moved in self._present and self._present[moved].origin != "lms" and moved not in self._needed:
+                yield replace(self._build_drift(Code.COPY_LEFT_OVER, moved, delivery), expires_on="")
+
+    def _is_purged(self, key: TrainingKey) -> bool:
         """Whether a purge explains a missing record: it has no marker of its own, and its certification has one."""
-        return key not in self.markers and (*key[:2], "") in self.markers
+        return key not in self._markers and (*key[:2], "") in self._markers
 
-    def find_new_day(self, key: TrainingKey) -> str:
+    def _find_new_day(self, key: TrainingKey) -> str:
         """Return the day to which a person moved a record, following repeated edits; empty if there is none."""
-        kind, reference, day = key
-        moves = {
-            record.replaces: record.completed_on
-            for record in (*self.markers.values(), *self.present.values())
-            if record.replaces and (record.kind, record.reference) == (kind, reference)
-        }
+        records = (*self._markers.items(), *self._present.items())
+        moves = {item.replaces: other[2] for other, item in records if item.replaces and other[:2] == key[:2]}
+        day = key[2]
         while day in moves:
-            day = moves.pop(day)
-            if (kind, reference, day) in self.present:
+            if (*key[:2], day := moves.pop(day)) in self._present:
                 return day
         return ""
 
-
-def _get_key(record: ObservedTraining) -> TrainingKey:
-    return (record.kind, record.reference, record.completed_on)
-
-
-def _list_needed(desired: DesiredState) -> set[TrainingKey]:
-    """Return the records that must not be withdrawn, because a live achievement or completion has the same key."""
-    needed = {delivery.copy for delivery in desired.deliveries if delivery.status != "ended"}
-    needed |= {delivery.get_key(copy) for delivery in desired.deliveries for copy in delivery.outdated or ()}
-    return needed | {("certification", own.certification, own.completed_on) for own in desired.completions}
-
-
-def _compare_copies(desired: DesiredState, listing: _Listing) -> Iterator[Drift]:
-    for delivery in desired.deliveries:
-        if delivery.status == "written" and (drift := _compare_copy(desired, delivery, listing)):
-            yield drift
-        for unwanted in map(delivery.get_key, delivery.unwanted or ()):
-            if unwanted not in listing.present:
-                yield _training_change(desired, DifferenceCode.COPY_GONE, unwanted, delivery)
-        if delivery.withdrawn:
-            yield from _compare_withdrawn(desired, delivery, listing)
-        if delivery.withdrawn or delivery.unwanted:
-            yield from _find_left_overs(desired, delivery, listing)
-
-
-def _compare_copy(desired: DesiredState, delivery: ExpectedTraining, listing: _Listing) -> Drift | None:
-    key = delivery.copy
-    if record := listing.present.get(key):
-        edit = _find_expiry_edit(desired, delivery, record)
-        return edit and replace(_training_change(desired, DifferenceCode.EXPIRY_CHANGED, key, delivery), values=(edit,))
-    if listing.is_purged(key):
-        return _training_change(desired, DifferenceCode.COPY_PURGED, key, delivery)
-    if key not in listing.markers:
-        return _training_change(desired, DifferenceCode.COPY_MISSING, key, delivery)
-    if (new_day := listing.find_new_day(key)) and (*key[:2], new_day) not in _list_needed(desired):
-        drift = _training_change(desired, DifferenceCode.COPY_REDATED, key, delivery)
-        return replace(drift, lms_completed_on=new_day, values=(EditedValue("completed_on", new_day, key[2]),))
-    return _training_change(desired, DifferenceCode.COPY_REMOVED, key, delivery)
-
-
-def _compare_withdrawn(desired: DesiredState, delivery: ExpectedTraining, listing: _Listing) -> Iterator[Drift]:
-    needed = _list_needed(desired)
-    for key in map(delivery.get_key, delivery.withdrawn or ()):
-        record = listing.present.get(key)
-        # Evidence is withdrawn by its reference alone, which would also remove the current version.
-        is_needed = key in needed or (key[0] == "evidence" and any(other[:2] == key[:2] for other in needed))
-        if record is not None and not is_needed and not _is_entered_by_hand(record):
-            yield replace(_training_change(desired, DifferenceCode.COPY_RETIRED, key, delivery), expires_on="")
-
-
-def _find_left_overs(desired: DesiredState, delivery: ExpectedTraining, listing: _Listing) -> Iterator[Drift]:
-    """Yield the outdated copies that a withdrawal misses, because a person has given them another day."""
-    for key in map(delivery.get_key, (*(delivery.withdrawn or ()), *(delivery.unwanted or ()))):
-        moved = (*key[:2], listing.find_new_day(key))
-        if moved in listing.present and listing.present[moved].origin != "lms" and moved not in _list_needed(desired):
-            yield replace(_training_change(desired, DifferenceCode.COPY_LEFT_OVER, moved, delivery), expires_on="")
-
-
-def _is_entered_by_hand(record: ObservedTraining) -> bool:
-    return record.origin == "lms" or bool(record.replaces)
-
-
-def _compare_completions(desired: DesiredState, listing: _Listing) -> Iterator[Drift]:
-    newest = {own.certification: own for own in sorted(desired.completions) if own.mapped}
-    lost = set()
-    for own in newest.values():
-        key: TrainingKey = ("certification", own.certification, own.completed_on)
-        if key in listing.present:
-            continue
-        code = DifferenceCode.COMPLETION_REMOVED if key in listing.markers else DifferenceCode.COMPLETION_MISSING
-        if listing.is_purged(key):
-            code = DifferenceCode.COMPLETION_PURGED
-        elif code is DifferenceCode.COMPLETION_MISSING:
-            lost.add(own.certification)
-        yield Drift(desired.person_id, code, *key, expires_on=own.expires_on)
-    needed = _list_needed(desired) if desired.removed else set()
-    for own in desired.removed:
-        key = ("certification", own.certification, own.completed_on)
-        record = listing.present.get(key)
-        if record is None or key in needed:
-            continue
-        # An administrator who adds the day again leaves the same row as a restore. Only a restore also loses a row.
-        is_restored = own.certification in lost and not record.replaces
-        code = DifferenceCode.COMPLETION_RESTORED if is_restored else DifferenceCode.COMPLETION_BACK
-        yield Drift(desired.person_id, code, *key)
-
-
-def _training_change(
-    desired: DesiredState, code: DifferenceCode, key: TrainingKey, delivery: ExpectedTraining
-) -> Drift:
-    return Drift(
-        desired.person_id,
-        code,
-        *key,
-        expires_on=delivery.expires_on,
-        source_person_id=delivery.person_id,
-        source_key=delivery.key,
-    )
+    def _build_drift(self, code: Code, key: TrainingKey, item: ExpectedTraining) -> Drift:
+        return Drift(self._person_id, code, *key, item.expires_on, source_person_id=item.person_id, source_key=item.key)

@@ -5,13 +5,14 @@ and is sent again once it exists.
 """
 
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import asdict, replace
 from datetime import date, timedelta
 from typing import Any, Final
 
 from services.outbound.model.changes import Change
 from services.outbound.model.jobs import HierarchyRow, JobHolder, JobReferences, JobsResult, JobsRow
 from services.outbound.rules.desired_state import desired_hierarchy_item, desired_jobs, ended_jobs
+from services.outbound.rules.drift import find_job_edits
 from shared.config import TrustConfig
 from shared.events import Person
 from shared.lms.linking_port import ExistingJob
@@ -52,7 +53,7 @@ def decide_jobs(
         return []
     sendable = {key: _without_missing_references(job, references) for key, job in desired.items()}
     return [_build_put(row, job) for key, job in sendable.items() if row.jobs.get(key) != job] + [
-        Change(row.person_id, "remove_job_assignment", job, job, key)
+        Change(row.person_id, "remove_job_assignment", job, row.existing[key].job if key in row.existing else job, key)
         for key, job in row.jobs.items()
         if key not in sendable
     ]
@@ -60,12 +61,12 @@ def decide_jobs(
 
 def _build_put(row: JobsRow, job: JobAssignment) -> Change[JobAssignment]:
     """It repeats the edits whose repair is on hold. An edited reference may have no idnumber to repeat it by."""
-    after, overwrites = job, None
-    for drift in (item for item in row.drift if item.reference == job.idnumber):
-        values = ((name, getattr(job, name), written) for name, _, written in drift.values)
-        kept, overwrites = drift.split({name: it for name, it, old in values if it != old or name not in _OWN_VALUES})
-        after = replace(job, **kept)
-    before = row.jobs.get(job.idnumber)
+    after, before, overwrites = job, row.jobs.get(job.idnumber), None
+    if before and (existing := row.existing.get(job.idnumber)):
+        held = (value for drift in row.drift if drift.reference == job.idnumber for value in drift.values)
+        edits = find_job_edits(row.person_id, before, existing)
+        kept, overwrites = edits.split([it for it in held if it.name in _OWN_VALUES], asdict(before), asdict(job))
+        after, before = replace(job, **kept), replace(before, **edits.values_in_lms)
     return Change(row.person_id, "put_job_assignment", after, before, job.idnumber, overwrites=overwrites, unedited=job)
 
 

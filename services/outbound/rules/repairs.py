@@ -87,7 +87,7 @@ def decide_undo(
     if drift.code is DifferenceCode.IDNUMBER_CHANGED:
         link = AccountLink(drift.values[0].in_lms or make_unlinked_idnumber(current), drift.lms_id)
         return drift, Change(drift.person_id, "adopt", link, key=written.idnumber, cause="reversal")
-    return drift, _build_edit(drift, current, {item.name: item.in_lms for item in drift.values}, name)
+    return drift, _build_edit(drift, current, drift.values_in_lms, name)
 
 
 def _build_edit(drift: Drift, current: Account, values: Mapping[str, str], name: str) -> Change[Any]:

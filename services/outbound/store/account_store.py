@@ -21,6 +21,8 @@ class Transition(Enum):
 
     REQUEUE = ("dirty = true", "true")
     RELEASE_SUSPENSION = ("released = true, dirty = true", "a.closes_on <= :day")
+    START_SUSPENSION = ("closed_on = :day", "true")
+    """It is stored before the call, whose reply may be lost."""
     SEARCH = (
         "look_on = LEAST(look_on, :day), refused = 'unknown-account'",
         "a.seen IS NOT NULL AND a.refused = '' AND a.matched <> 'asked'",
@@ -64,7 +66,7 @@ class Transition(Enum):
     """The person is matched again, because the site may now hold an account from before the link."""
     REVERT = (
         """seen = NULLIF(t.value, 'null'), dirty = true, refused = '', released = false, login_messages = '',
-    training_read_for = NULL, closed_on = CASE WHEN CAST(t.value->>'suspended' AS boolean) THEN closed_on END""",
+    training_read_for = NULL, closed_on = CASE WHEN t.value <> 'null' THEN closed_on END""",
         "true",
     )
     """Without an account, the bridge has to take it over again."""

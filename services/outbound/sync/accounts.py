@@ -62,7 +62,7 @@ class AccountSync(SyncWorker):
         super().__init__(context)
         self._reader = AccountReader(context)
         self._linker = AccountLinker(context)
-        self._are_addresses_checked = False
+        self._are_addresses_checked = self._is_admitted = False
         self._followers = RefusalRetrier(self._vpd, "accounts", self._accounts)
 
     async def run(self) -> int:
@@ -71,23 +71,26 @@ class AccountSync(SyncWorker):
         All existing accounts are matched and taken over first, because the limit on suspensions is a share of them.
         """
         if done := await self._linker.run() or await self._take_over_links():
-            self._are_addresses_checked = False
+            self._are_addresses_checked = self._is_admitted = False
             return done
         if not (rows := await self._load(AccountSelection.PENDING)):
             return await self._check_addresses()
         if kept_open := await self.keep_open():  # the rows may include leavers who have arrived during this pass
             return kept_open
         self._are_addresses_checked = False
-        if any(row.admission == "new" for row in rows):
+        if any(row.admission == "new" or not (row.seen or self._is_admitted) for row in rows):
+            self._is_admitted = True  # before the first new account, so that the limit does not depend on their order
             await TrustHolds(self._work, self._trust).admit(HoldKind.SUSPENSIONS)
             rows = [row for row in await self._load(AccountSelection.PENDING) if row.admission != "new"]
         decisions = await self._write_idnumbers(await self._reader.decide(await self._reader.add_usernames(rows)))
         day = self._work.clock.today()
-        if resting := [item for item in decisions.values() if item.row.admission or not item.steps]:
+        resting = [item for item in decisions.values() if item.row.admission or not item.steps]
+        steps = await self._free_unique_values(_list_next_steps(decisions), decisions)
+        if (closing := [step.person_id for step in steps if step.operation == "suspend"]) or resting:
             async with self._work.engine.begin() as connection:
                 results = [record_no_change(self._trust, item, day) for item in resting]
                 await account_store.save_results(connection, self._vpd, results)
-        steps = await self._free_unique_values(_list_next_steps(decisions), decisions)
+                await account_store.apply(connection, self._vpd, Transition.START_SUSPENSION, closing, day=day)
         steps.sort(key=lambda step: (step.operation, step.person_id))
         for _, group in groupby(steps, lambda step: step.operation):
             batch = list(group)
@@ -148,7 +151,7 @@ class AccountSync(SyncWorker):
             return 0
         async with self._work.engine.begin() as connection:
             requeued = await account_store.requeue_changed_addresses(connection, self._vpd)
-        self._are_addresses_checked = True
+        self._are_addresses_checked, self._is_admitted = True, False
         return requeued
 
     async def _take_over_links(self) -> int:

@@ -1,6 +1,7 @@
 """One trust's LMS, as every step of a sync pass needs it."""
 
 from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 
 from services.outbound.lms.drivers import Directory, LmsDrivers
@@ -9,8 +10,8 @@ from services.outbound.model.changes import SiteAbilities
 from services.outbound.model.mergers import NO_MERGER, MergerPartners
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWorkFactory
-from shared.lms.linking_port import SupportsLinks, SupportsLoginMessages
-from shared.lms.writer_port import AccountSearchCriteria, Candidate
+from shared.lms.linking_port import ExistingJob, SupportsJobAdoption, SupportsLinks, SupportsLoginMessages
+from shared.lms.writer_port import AccountSearchCriteria, Candidate, ListingUnsupportedError
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,6 +43,17 @@ class SyncContext:
             for candidate in reversed(candidates)
             if candidate.idnumber == key
         }
+
+    async def read_jobs(self, keys: Sequence[str]) -> dict[str, list[ExistingJob]] | None:
+        """Return the jobs of the accounts with these keys, or None if the site cannot list them."""
+        driver: object = self.site.jobs
+        if isinstance(driver, SupportsJobAdoption):
+            with suppress(ListingUnsupportedError):
+                jobs: dict[str, list[ExistingJob]] = {key: [] for key in keys}
+                for existing in await driver.list_jobs(keys):
+                    jobs.get(existing.job.account, []).append(existing)
+                return jobs
+        return None
 
 
 class SyncWorker:

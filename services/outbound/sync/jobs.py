@@ -2,10 +2,10 @@
 
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
-from datetime import date
+from dataclasses import replace
 
 from services.outbound.model.changes import Change
-from services.outbound.model.jobs import HierarchyRow, JobHolder, JobsRow
+from services.outbound.model.jobs import HierarchyRow, JobHolder, JobReferences, JobsRow
 from services.outbound.model.keys import make_idnumber
 from services.outbound.rules.jobs import (
     decide_hierarchy,
@@ -21,8 +21,10 @@ from services.outbound.store.account_store import Transition
 from services.outbound.store.retry_store import RefusalRetrier
 from services.outbound.sync.context import SyncContext, SyncWorker
 from services.outbound.sync.execute import execute, execute_known, require_known
-from shared.lms.linking_port import ExistingJob, SupportsJobAdoption
-from shared.lms.writer_port import JobAssignment, ListingUnsupportedError, OperationResult
+from shared.lms.linking_port import ExistingJob
+from shared.lms.writer_port import JobAssignment, OperationResult, SupportsDeferredResults
+
+DesiredJobs = Mapping[str, Mapping[str, JobAssignment]]
 
 
 class JobSync(SyncWorker):
@@ -70,11 +72,12 @@ class JobSync(SyncWorker):
         desired = {key: list_desired_jobs(self._trust, row) for key, row in rows.items()}
         async with self._work.reading() as connection:
             references = await job_store.load_references(connection, self._vpd, desired.values())
-            changes = [change for key, row in rows.items() for change in decide_jobs(row, desired[key], references)]
-            puts = [change for change in changes if change.operation == "put_job_assignment"]
-            claims = {put.key: rows[put.person_id] for put in sorted(puts, key=lambda put: rows[put.person_id].file_no)}
-            # Someone else holds a job in the LMS when ESR has corrected the assignment's person.
-            new = {key: row.person_id for key, row in claims.items() if key not in row.jobs}
+        changes, adoptable = await decide_after_reading(self._context, batch, desired, references)
+        puts = [change for change in changes if change.operation == "put_job_assignment"]
+        claims = {put.key: rows[put.person_id] for put in sorted(puts, key=lambda put: rows[put.person_id].file_no)}
+        # Someone else holds a job in the LMS when ESR has corrected the assignment's person.
+        new = {key: row.person_id for key, row in claims.items() if key not in row.jobs}
+        async with self._work.reading() as connection:
             others = await job_store.find_other_holders(connection, self._vpd, new) if new else []
         if releasable := [holder for holder in others if is_released(holder, claims)]:
             await self._release_jobs(releasable)
@@ -82,7 +85,6 @@ class JobSync(SyncWorker):
         held_keys = {holder.job.idnumber for holder in others}
         contested = held_keys | {put.key for put in puts if claims[put.key].person_id != put.person_id}
         puts = [put for put in puts if claims[put.key].person_id == put.person_id and put.key not in held_keys]
-        adoptable = await find_adoptable_jobs(self._site.jobs, self._vpd, batch, desired, self._work.clock.today())
         # A job that refuses the bridge's idnumber has gone, so the desired one is added.
         renames = [
             Change(put.person_id, "adopt_jobs", (job.lms_id, put.key), job, put.key, "link")
@@ -110,7 +112,7 @@ class JobSync(SyncWorker):
     async def _record(
         self,
         rows: Mapping[str, JobsRow],
-        desired: Mapping[str, Mapping[str, JobAssignment]],
+        desired: DesiredJobs,
         outcomes: Sequence[tuple[Change[JobAssignment], OperationResult]],
         contested: Collection[str],
     ) -> None:
@@ -136,28 +138,25 @@ class JobSync(SyncWorker):
                 await account_store.apply(uow.connection, self._vpd, Transition.NOTE_UNCLEARED, uncleared)
 
 
-async def find_adoptable_jobs(
-    driver: object, vpd: str, rows: Sequence[JobsRow], desired: Mapping[str, Mapping[str, JobAssignment]], day: date
-) -> dict[tuple[str, str], ExistingJob]:
-    """Return the jobs to take over, by person ID and the idnumber that they would get.
+async def decide_after_reading(
+    context: SyncContext, rows: Sequence[JobsRow], desired: DesiredJobs, references: JobReferences
+) -> tuple[list[Change[JobAssignment]], dict[tuple[str, str], ExistingJob]]:
+    """Return the changes, knowing the jobs that they overwrite, and the jobs to take over by person and idnumber.
 
-    Once the bridge has written a job for someone, their other jobs are left alone.
+    Once the bridge has written a job for someone, their other jobs are left alone. An import's jobs may be out of date.
     """
-    first = {
-        make_idnumber(vpd, row.person_id): row
+    driver: object = context.site.jobs
+    changes = {row.person_id: decide_jobs(row, desired[row.person_id], references) for row in rows}
+    sought = {
+        make_idnumber(context.trust.vpd, row.person_id): row
         for row in rows
-        if row.is_linked and desired[row.person_id] and not row.jobs
+        for change in changes[row.person_id]
+        if (row.is_linked and not row.jobs) or (change.before and not isinstance(driver, SupportsDeferredResults))
     }
-    if not first or not isinstance(driver, SupportsJobAdoption):
-        return {}
-    by_account = defaultdict(list)
-    try:
-        for existing in await driver.list_jobs(list(first)):
-            by_account[existing.job.account].append(existing)
-    except ListingUnsupportedError:
-        return {}
-    adoptable: dict[tuple[str, str], ExistingJob] = {}
-    for account, row in first.items():
-        pairs = pair_existing_jobs(row.person, desired[row.person_id], by_account[account], day.isoformat())
-        adoptable |= {(row.person_id, key): existing for key, existing in pairs.items()}
-    return adoptable
+    adoptable, today = dict[tuple[str, str], ExistingJob](), context.work.clock.today().isoformat()
+    for key, jobs in ((sought and await context.read_jobs(list(sought))) or {}).items():
+        person_id, row = sought[key].person_id, replace(sought[key], existing={it.job.idnumber: it for it in jobs})
+        changes[person_id] = decide_jobs(row, desired[person_id], references)
+        pairs = {} if row.jobs else pair_existing_jobs(row.person, desired[person_id], jobs, today)
+        adoptable |= {(person_id, idnumber): existing for idnumber, existing in pairs.items()}
+    return [change for own in changes.values() for change in own], adoptable

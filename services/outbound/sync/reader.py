@@ -10,6 +10,7 @@ from services.outbound.model.keys import is_stand_in_address, make_idnumber
 from services.outbound.rules.account_values import build_desired_account, is_suspended_by_lms, list_owned_by_lms
 from services.outbound.rules.accounts import AccountDecision, decide_account
 from services.outbound.rules.desired_state import needs_directory_lookup
+from services.outbound.rules.drift import add_edits
 from services.outbound.rules.ownership import refresh_lms_values
 from services.outbound.rules.taken_values import list_taken
 from services.outbound.store import account_store, people_store
@@ -40,10 +41,7 @@ class AccountReader(SyncWorker):
         ]
 
     async def decide(self, rows: Sequence[AccountRow]) -> dict[str, AccountDecision]:
-        """Decide each person's changes, after reading the LMS's current values where those matter.
-
-        An update sends every value, so a stale copy of one that the LMS owns would overwrite it.
-        """
+        """Decide each person's changes. An update sends every value, so what it would overwrite is read first."""
         trust, day, abilities = self._trust, self._work.clock.today(), await self._context.fetch_abilities_for(rows)
         taken = await self._find_taken_values([row for row in rows if row.matched == MatchState.OWN], day)
         rows = [replace(row, taken=taken.get(row.person_id, {})) if row.taken or taken else row for row in rows]
@@ -51,7 +49,10 @@ class AccountReader(SyncWorker):
         decisions = {row.person_id: decide_account(trust, row, abilities, day) for row in rows}
         stale = {row.seen.idnumber: row for row in rows if row.seen and self._needs_read(decisions[row.person_id])}
         for key, observed in (await self._context.read_accounts(list(stale))).items():
-            decisions[stale[key].person_id] = decide_account(trust, self._apply(stale[key], observed), abilities, day)
+            decision = decisions[stale[key].person_id]
+            row = add_edits(trust, replace(decision, row=stale[key]), observed)
+            row = self._refresh(row, observed) if self._keeps_values(decision) else row
+            decisions[row.person_id] = decide_account(trust, row, abilities, day)
         return decisions
 
     async def _find_taken_values(self, rows: Sequence[AccountRow], day: date) -> dict[str, Mapping[str, str]]:
@@ -115,18 +116,20 @@ class AccountReader(SyncWorker):
         )
 
     def _needs_read(self, decision: AccountDecision) -> bool:
+        is_kept = (step.operation == "update_account" or self._trust.is_planning for step in decision.steps)
+        return any(is_kept) or self._keeps_values(decision)
+
+    def _keeps_values(self, decision: AccountDecision) -> bool:
         row, desired = decision.row, decision.desired
-        if desired.suspended:
-            return False
         has_work_email = bool(row.person.email) and not row.person.has_home_email
         keeps_values = list_owned_by_lms(self._trust, row) or is_stand_in_address(desired.email) or not has_work_email
-        return bool(keeps_values) and desired != row.seen
+        return bool(keeps_values) and not desired.suspended and desired != row.seen
 
-    def _apply(self, row: AccountRow, observed: Candidate) -> AccountRow:
+    def _refresh(self, row: AccountRow, observed: Candidate) -> AccountRow:
         if row.seen is None:
             return row
-        seen = refresh_lms_values(row.seen, observed, list_owned_by_lms(self._trust, row))
-        if "suspended" in list_owned_by_lms(self._trust, row):
+        seen = refresh_lms_values(row.seen, observed, owned := list_owned_by_lms(self._trust, row))
+        if "suspended" in owned:
             seen = replace(seen, suspended=observed.suspended)
         return replace(row, seen=seen, is_refreshed=True)
 

@@ -5,7 +5,6 @@ before the account's key changes, and starts again only after it has changed bac
 """
 
 import asyncio
-from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
@@ -33,7 +32,6 @@ from shared.common.json_types import Json
 from shared.db import locks
 from shared.db.unit_of_work import UnitOfWork
 from shared.errors import LmsBusyError
-from shared.lms.linking_port import SupportsJobAdoption
 from shared.lms.writer_port import Account, Candidate, OperationResult
 from shared.messaging.audit import build_person_entry
 
@@ -140,21 +138,19 @@ class AccountTakeover(SyncWorker):
 
     async def _carry_jobs_over(self, rows: Sequence[AccountRow]) -> None:
         """Take over the old trusts' job assignments in these people's accounts, once those have their new keys."""
-        driver: object = self._site.jobs
-        if not (rows and self._trust.syncs_jobs and isinstance(driver, SupportsJobAdoption)):
+        if not (rows and self._trust.syncs_jobs):
             return
         async with self._work.reading() as connection:
             transfers = await handover_store.list_transfers(connection, self._vpd, [row.person_id for row in rows])
             old_keys = await handover_store.list_old_jobs(connection, self._vpd, transfers) if transfers else set()
         if not old_keys:
             return
-        by_account, changes = defaultdict(list), []
-        for existing in await driver.list_jobs([make_idnumber(self._vpd, item.person_id) for item in transfers]):
-            by_account[existing.job.account].append(existing)
+        accounts = [make_idnumber(self._vpd, item.person_id) for item in transfers]
+        listed, changes = await self._context.read_jobs(accounts) or {}, []
         for row in rows:
             # A job has its new idnumber already if an earlier attempt was interrupted.
             keys = old_keys | desired_jobs(self._vpd, row.person, self._trust.accounts).keys()
-            jobs = [item for item in by_account[make_idnumber(self._vpd, row.person_id)] if item.job.idnumber in keys]
+            jobs = [it for it in listed.get(make_idnumber(self._vpd, row.person_id), ()) if it.job.idnumber in keys]
             changes += decide_carry_over(self._trust, row.person, jobs, self._work.clock.today())
         await execute_known(self._context, changes)
 

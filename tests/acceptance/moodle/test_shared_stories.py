@@ -38,6 +38,7 @@ from tests.acceptance.test_one_person import (
 )
 from tests.acceptance.test_repairs import (
     test_deleted_account_is_a_question,
+    test_edit_that_news_from_esr_overwrites_before_any_check_can_be_put_back,
     test_news_from_esr_does_not_execute_a_rejected_repair,
 )
 from tests.acceptance.test_restored_lms import (

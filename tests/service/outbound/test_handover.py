@@ -51,11 +51,11 @@ async def test_calls_are_counted_over_all_processes(
         for number in range(1, 4):
             await first.send_people("901", revised(FERN, number, last_name=f"Name{number}"), file_no=number)
             await first.reconcile()
-        assert lms.transports["901"].calls == 4  # the list of accounts, and three writes
+        assert lms.transports["901"].calls == 6  # the list of accounts, a creation, and two reads with their updates
         slept.clear()
         await first.send_people("901", ROWAN, file_no=4)
         await other.take_over()
-        assert 4 * 60 - LEASE_SECONDS - 20 < slept[0] < 4 * 70
+        assert 6 * 60 - LEASE_SECONDS - 20 < slept[0] < 6 * 70
 
 
 async def test_rate_limit_allows_for_calls_by_a_crashed_process(

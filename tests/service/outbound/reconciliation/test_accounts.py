@@ -5,9 +5,11 @@ from datetime import date
 import pytest
 
 from sandbox.lms.operations import Suspend
+from services.outbound.sync.execute import execute
 from shared import events
 from shared.contracts import accounts as accounts_contract
 from shared.contracts import reconciliation as contract
+from shared.lms.writer_port import OperationResult
 from shared.network.service_client import RefusedError
 from tests.service.outbound.bench import FEED, VPD
 from tests.service.outbound.reconciliation.conftest import FERN, IDNUMBER
@@ -128,6 +130,21 @@ async def test_rehire_that_a_restore_suspended_is_listed_and_can_be_repaired(sta
     await outbound.decide("repair")
     assert not outbound.site.account(IDNUMBER).suspended
     assert await outbound.issues() == set()
+
+
+async def test_rehire_whose_suspension_was_not_confirmed_is_listed(start, monkeypatch) -> None:
+    async def lose_replies(context, changes):
+        return [OperationResult("unknown", "outcome-unknown") for _ in await execute(context, changes)]
+
+    outbound = await start()
+    await outbound.receive(outbound.person())
+    with monkeypatch.context() as patch:
+        patch.setattr("services.outbound.sync.accounts.execute", lose_replies)
+        await outbound.receive(outbound.person(**LEFT))
+        await outbound.receive(outbound.person())
+    await outbound.next_night()
+    assert outbound.site.account(IDNUMBER).suspended
+    assert await outbound.issues() == {("differences", 1, "rehire-suspended")}
 
 
 async def test_difference_that_returns_is_reported_and_not_repaired_again(start) -> None:

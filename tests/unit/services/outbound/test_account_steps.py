@@ -172,7 +172,7 @@ def test_any_account_reaches_the_desired_state_in_two_steps(subject: Person, see
 
 EDITS = (EditedValue("first_name", "Zo", "Zoë"), EditedValue("last_name", "Edited", "O'Placeholder"))
 HELD = Drift(ZOE.person_id, DifferenceCode.ACCOUNT_CHANGED, reference="first_name, last_name", values=EDITS)
-EDITED = AccountRow(ZOE.person_id, 1, ZOE, ACCOUNT, drift=[HELD])
+EDITED = AccountRow(ZOE.person_id, 1, ZOE, ACCOUNT, drift=[HELD], edits=HELD)
 
 
 def test_update_repeats_held_edits_but_records_the_bridges_values() -> None:

@@ -19,7 +19,7 @@ from services.outbound.model.jobs import JobReferences, JobsRow, UnverifiedJob
 from services.outbound.rules import accounts, admission, completions, descriptions, groups, jobs, repairs, reversal
 from services.outbound.rules import training as training_rules
 from services.outbound.rules.desired_state import suspension_date
-from services.outbound.rules.drift import ObservedState, decide_drift
+from services.outbound.rules.drift import ObservedState, add_edits, decide_drift
 from services.outbound.rules.tracking import track
 from shared import events
 from shared.config import TrustConfig
@@ -123,7 +123,7 @@ class Bridge:
     def plan(self):
         """As ``modes.preview``."""
         for key, item in self.people.items():
-            decision = accounts.decide_account(TRUST, self._load(item), ABILITIES, self.day)
+            decision = self._decide_account(item)
             items = list(descriptions.describe_account(TRUST, decision, ABILITIES))
             if decision.account:
                 for change in self._decide_jobs(item, is_closed=decision.account.suspended)[2]:
@@ -135,6 +135,11 @@ class Bridge:
                     if change := self._decide_write(item, row):
                         items += descriptions.describe_training(change, descriptions.CompletionPreview("certified"))
             yield from ((key, *planned) for planned in items)
+        for kind in (HoldKind.SUSPENSIONS, HoldKind.LMS_WITHDRAWALS):
+            allowance, waiting = LIMIT - self.admitted[kind, self.day], self._list_waiting(kind)
+            for key, change in admission.admit(self._propose(kind), self.held[kind], allowance, self.now).items():
+                if change.state == "held" and key not in waiting:
+                    yield change.person_id, "over-limit", kind, change.own_key, ""
 
     def sync(self):
         """As ``modes.night``: jobs come before accounts, and training after both."""
@@ -195,8 +200,7 @@ class Bridge:
                 current = reversal.merge_observed(seen, self.lms.accounts.get(person))
                 changes += reversal.decide_reversal(TRUST, target, current)
                 seen, item.is_released = value.account or replace(seen, suspended=True), False
-                closed_on = item.row.closed_on if seen.suspended else None
-                item.change(seen=seen, is_pending=True, refused="", closed_on=closed_on)
+                item.change(seen=seen, is_pending=True, refused="")
             for change in changes:
                 self._execute(change)
 
@@ -301,11 +305,21 @@ class Bridge:
             self.earlier[cause].setdefault((value.person_id, value.kind, value.key), value)
         return self.lms.execute(change.person_id, change.operation, change.after)
 
+    def _decide_account(self, item):
+        """As ``AccountReader``."""
+        decision = accounts.decide_account(TRUST, self._load(item), ABILITIES, self.day)
+        current = self.lms.accounts.get(item.row.person_id)
+        if current and any(step.operation == "update_account" or self.is_planning for step in decision.steps):
+            return accounts.decide_account(TRUST, add_edits(TRUST, decision, current), ABILITIES, self.day)
+        return decision
+
     def _sync_account(self, item):
         if not (item.row.is_pending or (item.look_on and item.look_on <= self.day)):
             return False
-        row = self._load(item)
-        decision = accounts.decide_account(TRUST, row, ABILITIES, self.day)
+        decision = self._decide_account(item)
+        row = decision.row
+        if decision.steps and decision.steps[0].operation == "suspend" and not row.admission:
+            item.change(closed_on=self.day)
         if row.admission or not decision.steps:
             result = accounts.record_no_change(TRUST, decision, self.day)
         elif (answer := self._execute(step := decision.steps[0])).is_successful:
@@ -318,7 +332,7 @@ class Bridge:
         item.are_jobs_dirty |= (seen and seen.suspended) != (row.seen and row.seen.suspended)
         item.is_released &= result.released is None
         item.look_on = result.look_on if result.done else item.look_on
-        is_pending, closed_on = row.is_pending and not result.done, result.closed_on or row.closed_on
+        is_pending, closed_on = row.is_pending and not result.done, result.closed_on or item.row.closed_on
         item.change(seen=seen, refused=result.refused, is_pending=is_pending, closed_on=closed_on)
         return True
 
@@ -327,7 +341,8 @@ class Bridge:
         row = JobsRow(account.person_id, 0, 0, account.person, is_closed, item.jobs)
         kept = [other.drift for other in self.differences.values() if other.state in ("held", "returned")]
         kept = [entry for entry in kept if (entry.person_id, entry.kind) == (account.person_id, "job")]
-        row = replace(row, has_been_grouped=account.has_been_grouped, drift=kept)
+        existing = {key[1]: ExistingJob("", job, "") for key, job in self.lms.jobs.items() if key[0] == row.person_id}
+        row = replace(row, has_been_grouped=account.has_been_grouped, drift=kept, existing=existing)
         desired = jobs.list_desired_jobs(TRUST, row)
         return row, desired, jobs.decide_jobs(row, desired, NO_REFERENCES)
 

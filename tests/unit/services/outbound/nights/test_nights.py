@@ -1,8 +1,6 @@
 """Random histories of a small trust, run through outbound's rules against an in-memory LMS and ESR.
 
 ``ESRBRIDGE_TEST_NIGHTS=100000`` runs unseeded histories until that many nights have passed. Add ``-s`` for the counts.
-
-The code behind ``has_excuses`` lets histories get past the faults in ``test_known_gaps.py``. Remove it with each fault.
 """
 
 import os
@@ -17,7 +15,6 @@ from hypothesis import HealthCheck, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, rule, run_state_machine_as_test
 
-from services.outbound.model.holds import HoldKind
 from services.outbound.rules.repairs import UNDOABLE_CODES
 from shared import events
 from shared.errors import DecisionError
@@ -40,16 +37,15 @@ VARIANTS = st.sampled_from("abc")
 
 
 class Nights(RuleBasedStateMachine):
-    def __init__(self, *, has_excuses=True):
+    def __init__(self):
         super().__init__()
         self.lms, self.esr = Lms(), Esr()
         self.bridge = Bridge(self.lms, self.esr)
         self.completions, self.achievements, self.revision = {}, defaultdict(lambda: ("", set())), 0
         self.backup, self.shown, self.allowance = self.lms.back_up(), [], 0
         self.blocked, self.approved, self.listed = {}, set(), set()
-        self.closed_by_hand, self.has_excuses = set(), has_excuses
-        self.unseen, self.untracked = set(), set()
-        """People whose data in the LMS has changed since it was compared, and topics that the bridge lost track of."""
+        self.closed_by_hand, self.unverified = set(), set()
+        """People whose records may have come or gone since they were compared. A plan or rollback does not look."""
 
     @initialize(trained=st.sampled_from(["1234", "12"]))
     def go_live(self, trained):
@@ -121,7 +117,8 @@ class Nights(RuleBasedStateMachine):
 
     @rule(people=PEOPLE, name=st.sampled_from(["last_name", "email", "job", "suspended", "deleted"]), variant=VARIANTS)
     def edit_account(self, people, name, variant):
-        for person in self._touch(people):
+        self.unverified |= set(people) if name == "deleted" or (name, variant) == ("job", "c") else set()
+        for person in (person for person in people if person in self.lms.accounts):
             if name == "deleted":
                 self.lms.delete(person)
             elif name == "suspended":
@@ -135,9 +132,9 @@ class Nights(RuleBasedStateMachine):
 
     @rule(people=PEOPLE, edit=st.sampled_from(["expiry", "remove", "redate"]))
     def edit_copies(self, people, edit):
-        touched = self._touch(people)
+        self.unverified |= set(people) if edit != "expiry" else set()
         for key, record in list(self.lms.training.items()):
-            if key[0] in touched and key[1] != OWN and record.origin == "bridge" and not record.is_removed:
+            if key[0] in people and key[1] != OWN and record.origin == "bridge" and not record.is_removed:
                 values = {"expires_on": "2030-01-01"} if edit == "expiry" else {"is_removed": True}
                 self.lms.training[key] = replace(record, **values)
                 if edit == "redate" and not record.replaces:
@@ -151,7 +148,7 @@ class Nights(RuleBasedStateMachine):
     @rule()
     def restore(self):
         self.lms.restore(self.backup)
-        self.unseen |= set(self.esr.people)
+        self.unverified |= set(self.esr.people)
 
     @rule()
     def recreate_deleted_accounts(self):
@@ -173,7 +170,6 @@ class Nights(RuleBasedStateMachine):
                 if verdict == "approved":
                     topics = {topic for change in covered for topic in list_topics(hold.kind, change)}
                     self.approved |= topics
-                    self.unseen |= {person for person, name in topics if name in VALUES}
                     self.blocked = {fact: value for fact, value in self.blocked.items() if fact[:2] not in topics}
                 elif hold.kind == "esr-withdrawals":
                     kept = {entry.person_id for entry in covered} - {entry.person_id for entry in self._show(hold.kind)}
@@ -213,11 +209,7 @@ class Nights(RuleBasedStateMachine):
             self.run_night()
         except OutageError:
             COUNTS["outages"] += 1
-            self.unseen |= {entry.drift.person_id for entry in self.bridge.differences.values() if entry.is_approved}
-            for person, operation in self.lms.calls[-1:]:
-                self.unseen.add(person)
-                if loses_reply and operation == "suspend":
-                    self.untracked.add((person, "account"))
+            self.unverified |= {person for person, _ in self.lms.calls[-1:]}
         self.lms.calls_left = None
 
     @rule(nights=st.integers(1, 2))
@@ -250,14 +242,10 @@ class Nights(RuleBasedStateMachine):
         before, self.bridge.is_planning = self._facts(), True
         self.bridge.sync()
         self.bridge.is_planning, written = False, self._facts()
-        rehired = {person for person, item in self.bridge.people.items() if item.row.closed_on}
         self.bridge.roll_back()
-        self.untracked |= {(person, "account") for person in rehired if not self.bridge.people[person].row.closed_on}
         after = self._facts()
         COUNTS["rollbacks"] += written != before
-        for fact in (fact for fact in before | after if not self._is_unseen(fact) and fact[1] != OWN):
-            if self.has_excuses and fact[1] != "account" and fact[:2] in self.listed | self.untracked:
-                continue
+        for fact in (fact for fact in before | after if fact[0] not in self.unverified and fact[1] != OWN):
             if (fact[0], "account", "") not in before and fact[1] in ("account", *VALUES):
                 assert after[fact[0], "account", ""] == "suspended", f"rollback left a new account open: {fact}"
             elif not (fact[2] and fact in before):  # ESR's corrections to training are never taken back
@@ -271,7 +259,6 @@ class Nights(RuleBasedStateMachine):
         for drift in (drift for drift in values[-1:] if drift.code in UNDOABLE_CODES):
             before = self._facts()
             self.bridge.undo(drift)
-            self.unseen.add(drift.person_id)
             self._unblock(drift.person_id)
             self.run_night()
             for value in drift.values:
@@ -292,13 +279,16 @@ class Nights(RuleBasedStateMachine):
         self.lms.calls.clear()
         self.bridge.sync()
         facts = self._facts()
-        waiting = [(entry.person_id, "", "") for entry in self._show(HoldKind.SUSPENSIONS)]
-        for entry in self._show(HoldKind.LMS_WITHDRAWALS):
-            copies = self.bridge.people[entry.person_id].deliveries[entry.own_key].delivery.withdrawals
-            waiting += [(entry.person_id, copy.certification, copy.completed_on) for copy in copies]
-        predicted = apply_plan(before, planned, waiting if self.has_excuses else ())
+        waiting = []
+        for person, _, kind, key, _ in (item for item in planned if item[1] == "over-limit"):
+            if kind == "suspensions":
+                waiting.append((person, "", ""))
+            else:
+                copies = self.bridge.people[person].deliveries[key].delivery.withdrawals
+                waiting += [(person, copy.certification, copy.completed_on) for copy in copies]
+        predicted = apply_plan(before, planned, waiting)
         for fact in predicted | facts:
-            if not self._is_unseen(fact) and fact[0] in self.lms.accounts:
+            if fact[0] in self.lms.accounts.keys() - self.unverified:
                 actual, wanted = (fact in side if fact[2] else side.get(fact) for side in (facts, predicted))
                 assert actual == wanted, f"the night did not follow the plan for {fact}: {planned}"
         closed = [call for call in self.lms.calls if call[1] == "suspend" and (call[0], "account") not in self.approved]
@@ -321,7 +311,6 @@ class Nights(RuleBasedStateMachine):
         holds = [hold for hold in map(self.bridge.show, KINDS) if hold.changes]
         self.shown += holds
         held = {topic for hold in holds for change in hold.changes for topic in list_topics(hold.kind, change)}
-        self.unseen |= {person for person, topic in self.listed if topic in VALUES}  # until it is compared below
         facts, expected, self.listed = self._facts(), self._expected(), held | set(self.bridge.list_attention())
         self.blocked |= {topic: select(topic, facts, expected) for topic in held}
         closed = [person for person in self.esr.people if person not in self.lms.accounts]
@@ -329,29 +318,18 @@ class Nights(RuleBasedStateMachine):
         self._unblock(closed, CONTENTS)  # a leaver's account needs no repair
         for fact in (fact for fact in facts | expected if facts.get(fact) != expected.get(fact)):
             assert fact[:2] in self.listed or not self._matters(fact, facts, expected), f"{fact} needs no attention"
-        compared = (person for person in self.lms.accounts if (person, "account") not in self.listed)
-        self.unseen -= {person for person in compared if self._is_open(person, facts, expected)}
+        compared = {person for person in self.lms.accounts if self._is_open(person, facts, expected)}
+        self.unverified -= compared - {person for person, topic in self.listed if topic not in VALUES}
 
     def _matters(self, fact, facts, expected):
         """Administrators may suspend anyone. Only an open account's contents count, and a leaver needs none."""
         person, topic, _ = fact
-        if self.has_excuses and self._is_known_gap(fact, facts, expected):
-            return False
         if topic == "account":
             is_locked = facts.get(fact) == "suspended" and person in self.closed_by_hand
             return not (is_locked or (fact not in facts and expected[fact] == "suspended"))
         if topic.startswith("999-") and any(record.last_day for record in self._list_records(person)):
             return False
         return topic == "sent" or self._is_open(person, facts, expected)
-
-    def _is_known_gap(self, fact, facts, expected):
-        if fact[:2] in self.untracked:
-            return fact[1] == "account" or fact not in expected
-        record = self.lms.training.get(fact)
-        return bool(record) and record.origin == "bridge" and (*fact[:2], record.replaces) in facts
-
-    def _is_unseen(self, fact):
-        return self.has_excuses and fact[0] in self.unseen
 
     def _unblock(self, people, prefix=""):
         self.blocked = {
@@ -378,14 +356,8 @@ class Nights(RuleBasedStateMachine):
     def _known(self, people):
         return [person for person in people if person in self.esr.people]
 
-    def _touch(self, people):
-        self.unseen |= set(people)
-        return [person for person in people if person in self.lms.accounts]
-
     def _publish(self, person, record):
         self.esr.people[person] = record
-        if self.has_excuses:
-            self._unblock(next((pair for pair in PAIRS if person in pair), person), "999-")
         job = Job(record.assignment, primary=True, position_name=record.title)
         values = {name: getattr(record, name) for name in ("last_name", "email", "same_as")}
         values |= {"employee_number": f"2900000{person}", "first_name": "Fern", "termination_date": record.last_day}
@@ -407,7 +379,7 @@ def list_topics(kind, change):
 
 
 def apply_plan(facts, planned, waiting):
-    """Return the facts that a plan predicts. ``waiting`` has what the night then put on hold."""
+    """Return the facts that a plan predicts. ``waiting`` has what it says is over a limit."""
     facts = dict(facts)
     for person, kind, subject, before, after in planned:
         if kind == "new-account":

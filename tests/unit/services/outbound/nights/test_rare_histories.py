@@ -1,22 +1,22 @@
-"""Histories that random ones seldom reach, and the shortest for each limit that the manual states."""
+"""Histories that random ones seldom reach."""
 
 import pytest
 
 from tests.unit.services.outbound.nights.test_nights import Nights
 
-KNOWN_GAPS = {
-    "a plan does not apply the daily limit": [("leave", "12", -1)],
-    "an update overwrites an edit that no reconciliation has seen, unannounced": [
+RARE_HISTORIES = {
+    "a plan applies the daily limit": [("leave", "12", -1)],
+    "a plan shows an edit that no reconciliation has seen and that an update overwrites": [
         ("edit_account", "1", "last_name", "a"),
         ("correct_details", "1", "email", "a"),
     ],
-    "a rollback restores the bridge's value, not the edit whose repair is on hold": [
+    "a rollback restores an edit whose repair is on hold": [
         ("edit_account", "12", "email", "a"),
         ("run_night",),
         ("correct_details", "1", "email", "b"),
         ("roll_back_a_night",),
     ],
-    "after a rollback, a rehire whom a restore suspends is not noticed": [
+    "after a rollback, a rehire whom a restore suspends is noticed": [
         ("leave", "1", -1),
         ("run_night",),
         ("back_up",),
@@ -26,18 +26,15 @@ KNOWN_GAPS = {
         ("roll_back_a_night",),
         ("restore",),
     ],
-    "an account whose suspension was not confirmed stays closed when the person returns": [
+    "a rehire whose suspension was not confirmed is noticed": [
         ("leave", "1", -1),
         ("run_night_with_outage", 1, True),
         ("hire", "1"),
     ],
-    "a redated copy is not noticed once the original is written again": [
+    "a redated copy is noticed once the original is written again": [
         ("edit_copies", "1", "redate"),
         ("train_in_esr", "1", "FIRE", "2026-01-05", "b"),
     ],
-}
-
-RARE_HISTORIES = {
     "a rejected repair outlasts a suspension by hand": [
         ("edit_account", "12", "email", "a"),
         ("run_night",),
@@ -73,8 +70,8 @@ RARE_HISTORIES = {
 }
 
 
-def play(steps, **options):
-    machine = Nights(**options)
+def play(steps):
+    machine = Nights()
     for name, *arguments in (("go_live", "12"), *steps, ("run_night",)):
         getattr(machine, name)(*arguments)
     return machine
@@ -82,7 +79,7 @@ def play(steps, **options):
 
 @pytest.mark.parametrize("name", RARE_HISTORIES)
 def test_rare_history_keeps_the_promises(name):
-    play(RARE_HISTORIES[name], has_excuses=False)
+    play(RARE_HISTORIES[name])
 
 
 def test_news_about_a_job_keeps_an_edit_whose_repair_is_on_hold():
@@ -90,14 +87,3 @@ def test_news_about_a_job_keeps_an_edit_whose_repair_is_on_hold():
     assert [(job.full_name, bool(job.end)) for job in machine.lms.jobs.values() if job.account == "999-1"] == [
         ("edited-a", True)
     ]
-
-
-@pytest.mark.parametrize("name", KNOWN_GAPS)
-def test_random_histories_get_past_the_gap(name):
-    play(KNOWN_GAPS[name])
-
-
-@pytest.mark.xfail(raises=AssertionError, reason="known gap")
-@pytest.mark.parametrize("name", KNOWN_GAPS)
-def test_promise_is_kept(name):
-    play(KNOWN_GAPS[name], has_excuses=False)
