@@ -48,8 +48,9 @@ class GoLive:
         """Make a plan and print it."""
 
         async def work(session: Session) -> int:
-            if (await self._get_status(session)).mode == "plan":
-                await session.wait_until_idle()  # files that are waiting belong in the plan
+            if (await session.call(contract.GET_PLAN_STATUS)).mode == "plan":
+                await session.wait_until_idle()  # files that are waiting belong in the plan, and may bring the ward
+            await self._get_status(session)  # a mistyped ward should not replace the latest plan
             why = "requested on the command line"
             requested = await session.call(contract.REQUEST_PLAN, who=self.target.who, why=why)
             plan = await self._wait_for_plan(session, requested.number)

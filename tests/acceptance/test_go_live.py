@@ -224,3 +224,19 @@ def test_rollback_restores_what_an_administrator_had_done_unnoticed(trust):
     assert trust.lms.account(account(edited)).last_name == "Married"
     trust.run("rollback", "--stage", "accounts", *WHY)
     assert [trust.lms.account(account(person)) for person in (edited, leaver)] == before
+
+
+def test_rollback_leaves_a_linked_leaver_whom_an_administrator_suspended_first(trust):
+    trust.settings |= {"mode": "plan", "accounts": LINK_BY_NUMBER}
+    people = [trust.employ() for _ in range(2)]
+    by_hand, _ = users = [add_old_account(trust, person) for person in people]
+    trust.run_nights()
+    trust.run("plan", "--json")
+    apply(trust, "accounts")
+    trust.lms.edit_account(by_hand, suspended=True)
+    for person in people:
+        trust.esr.terminate(person, trust.clock.today())
+    trust.run_nights()
+
+    trust.run("rollback", "--stage", "accounts", *WHY)
+    assert [trust.lms.account(user).suspended for user in users] == [True, False]

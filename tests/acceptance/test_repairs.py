@@ -111,6 +111,32 @@ def test_edit_that_news_from_esr_overwrites_before_any_check_can_be_put_back(tru
     assert (restored.first_name, restored.last_name, list_issues(trust)) == ("Known-As", "Married", {})
 
 
+@pytest.mark.parametrize("together", [True, False])
+def test_edits_of_several_nights_are_put_back_and_stay_accepted(trust, together):
+    person, days = trust.employ(), []
+    trust.run_nights()
+    for edit, news in (({"firstname": "Known-As"}, "Married"), ({"lastname": "Edited"}, "Remarried")):
+        trust.lms.edit_account(account(person), **edit)
+        trust.esr.edit_person(person, last_name=news)
+        trust.run_nights()
+        days.append(trust.clock.today().isoformat())
+    trust.esr.edit_person(person, last_name="Divorced")
+    trust.run_nights()
+
+    for selection in [(person, "--expected", 2)] if together else [("--day", day) for day in days]:
+        trust.run("reconciliation undo", *selection, *WHY)
+    trust.run_nights()
+    restored = trust.lms.account(account(person))
+    assert (restored.first_name, restored.last_name, list_issues(trust)) == ("Known-As", "Edited", {})
+    assert trust.run("reconciliation overwritten") == []
+    assert [entry["advice"] for entry in trust.run("reconciliation list", "--view", "accepted")] == [""]
+
+    trust.esr.edit_person(person, last_name="Widowed")
+    trust.run_nights(2)
+    updated = trust.lms.account(account(person))
+    assert (updated.first_name, updated.last_name, list_issues(trust)) == ("Known-As", "Widowed", {})
+
+
 def test_edited_job_that_a_leaving_date_overwrites_is_kept(trust):
     trust.settings["accounts"] = {"jobs": True}
     person = trust.employ()

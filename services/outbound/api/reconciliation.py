@@ -109,7 +109,7 @@ def _add_decisions(router: APIRouter, work: UnitOfWorkFactory, reader: TrustRead
             if len(drifts) != body.expected:
                 raise DecisionError(
                     f"the number of such repairs that can be undone is {len(drifts)}, not {body.expected}. "
-                    "Check them with 'esrbridge reconciliation overwritten'"
+                    "Check the person ID or key with 'esrbridge reconciliation overwritten', and set --expected"
                 )
             newest = {drift.id: Difference(drift, "undoing", now) for drift in drifts}
             await difference_store.save(connection, vpd, list(newest.values()))

@@ -66,7 +66,7 @@ class AccountRow:
     file_no: int = 0
     """With ``stream``, the file that the person's latest event came from."""
     taken: Mapping[str, str] = field(default_factory=dict)
-    """See ``taken_values``."""
+    """See ``unique_values``."""
     has_shared_address: bool = False
     """Whether several people have the person's e-mail address."""
     has_been_grouped: bool = False

@@ -18,8 +18,8 @@ from services.outbound.rules.account_values import build_linked_account, list_ow
 from services.outbound.rules.accounts import AccountDecision, decide_account, decide_takeover, decide_with_taken_values
 from services.outbound.rules.admission import compute_suspension_limit
 from services.outbound.rules.jobs import decide_carry_over, decide_hierarchy, list_desired_jobs
-from services.outbound.rules.swaps import has_unique_values, list_claims, list_releases, list_unique_values
 from services.outbound.rules.training import EXPIRED_CODES, TrainingChange, decide_withdrawals, decide_write, is_due
+from services.outbound.rules.unique_values import has_unique_values, list_claims, list_releases, list_unique_values
 from services.outbound.store import (
     delivery_store,
     handover_store,

@@ -20,6 +20,7 @@ from services.outbound.rules.reversal import (
     decide_idnumber_reversal,
     decide_job_reversal,
     decide_reversal,
+    find_earlier_account,
     merge_observed,
 )
 from services.outbound.rules.training import build_withdrawal
@@ -118,7 +119,7 @@ class Reverter(SyncWorker):
 
     def _find_original(self, row: AccountRow, match: StoredMatch, earlier: EarlierByPerson) -> Account | None:
         """Return the account as it was before the link, or None if the bridge created it."""
-        if (value := _get_account_value(earlier[row.person_id])) is not None:
+        if (value := find_earlier_account(earlier[row.person_id])) is not None:
             return value.account
         candidate = match.candidate(match.lms_id)  # all that an earlier release stored
         return build_linked_account(self._trust, row, candidate, self._work.clock.today()) if candidate else None
@@ -160,7 +161,7 @@ class Reverter(SyncWorker):
     async def _roll_back_accounts(self, earlier: EarlierByPerson) -> None:
         async with self._work.reading() as connection:
             rows = await people_store.load_accounts(connection, self._vpd, earlier)
-        values = {person_id: _get_account_value(values) for person_id, values in earlier.items()}
+        values = {person_id: find_earlier_account(values) for person_id, values in earlier.items()}
         reversals = [
             AccountReversal(row, row.seen, value.account, is_unlink=False)
             for row in rows
@@ -263,10 +264,6 @@ class Reverter(SyncWorker):
 def _get_failure(result: OperationResult) -> str:
     """Return the code of a failure. An account that is gone has nothing to revert."""
     return "" if result.is_successful or result.code in NOT_FOUND_CODES else result.code or result.status
-
-
-def _get_account_value(values: Sequence[EarlierValue]) -> EarlierValue | None:
-    return next((value for value in values if value.kind == "account"), None)
 
 
 async def cancel_impossible_relinks(context: SyncContext, matches: Sequence[StoredMatch]) -> int:

@@ -3,21 +3,28 @@
 A login, which is a user name and its authentication method, is kept until the next one would work.
 """
 
+import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import date
-from typing import Any
+from typing import Any, Final
 
 from services.outbound.model.accounts import AccountRow, Suspension, list_values, set_values
 from services.outbound.model.changes import AccountChange
 from services.outbound.model.keys import TEMPORARY_NAME_PREFIX, is_retired, is_stand_in_address, make_stand_in_address
 from services.outbound.rules.desired_state import desired_account
 from services.outbound.rules.ownership import Part, keep_lms_values, list_lms_owned
-from services.outbound.rules.substitutes import substitute_refused_values
 from shared.codes import AccountCode
 from shared.config import TrustConfig
+from shared.formats.parsing.transliteration import transliterate
+from shared.lms.account_limits import MAX_FIELD_LENGTHS, PROTECTED_USERNAMES, is_email
 from shared.lms.product import Capability
 from shared.lms.writer_port import Account, Candidate
+
+NO_NAME: Final = "-"
+
+_NOT_IN_USERNAME: Final = re.compile(r"[^-._@a-z0-9]")
+_NOT_IN_NAME: Final = re.compile(r"[\x00-\x1f\x7f<>]")
 
 
 def list_owned_by_lms(trust: TrustConfig, row: AccountRow) -> frozenset[Part]:
@@ -32,7 +39,7 @@ def build_desired_account(trust: TrustConfig, row: AccountRow, day: date) -> tup
         trust.vpd, row.person, trust.accounts, day, directory_name, manager_account=row.manager_account
     )
     capabilities = trust.lms.accounts_capabilities
-    source, warnings = substitute_refused_values(source, row.seen, row.person.preferred_name, capabilities)
+    source, warnings = _substitute_refused_values(source, row.seen, row.person.preferred_name, capabilities)
     desired = _replace_taken_values(source, _list_unusable_values(trust, row, source))
     is_name_unusable = desired.username != source.username
     if row.seen is not None:
@@ -174,3 +181,53 @@ def _choose_interim_auth(trust: TrustConfig, current: Account | None) -> str:
     if current is not None and current.auth not in ("", policy.auth):
         return current.auth
     return policy.applicant_auth or policy.auth
+
+
+def _substitute_refused_values(
+    desired: Account, current: Account | None, preferred_name: str, capabilities: Capability
+) -> tuple[Account, list[AccountCode]]:
+    """Replace values that the LMS would reject, and return the account with a warning for each kind.
+
+    Totara and Moodle share these rules, so a new channel changes no account. Values that ``current`` has are kept,
+    because this LMS accepts them and the user may sign in with them.
+    """
+    warnings = set()
+    if not desired.first_name.strip():
+        desired = replace(desired, first_name=preferred_name.strip() or NO_NAME)
+        warnings.add(AccountCode.A101)
+    if Capability.VALIDATES_ACCOUNTS not in capabilities:
+        return desired, sorted(warnings)
+    changes = {}
+    for field, code, substitute in (
+        ("username", AccountCode.A102, _clean_username(desired)),
+        ("first_name", AccountCode.A103, _clean_name(desired.first_name, MAX_FIELD_LENGTHS["first_name"])),
+        ("middle_names", AccountCode.A103, _clean_name(desired.middle_names, MAX_FIELD_LENGTHS["middle_names"])),
+        ("last_name", AccountCode.A103, _clean_name(desired.last_name, MAX_FIELD_LENGTHS["last_name"])),
+        ("email", AccountCode.A104, _clean_email(desired)),
+    ):
+        value = getattr(desired, field)
+        if substitute != value and (current is None or getattr(current, field) != value):
+            changes[field] = substitute
+            if substitute != value.lower():  # lower-casing alone needs no warning
+                warnings.add(code)
+    return replace(desired, **changes) if changes else desired, sorted(warnings)  # type: ignore[arg-type]
+
+
+def _clean_username(account: Account) -> str:
+    username = _NOT_IN_USERNAME.sub("", transliterate(account.username, "ascii").lower())
+    if username and len(username) <= MAX_FIELD_LENGTHS["username"] and username not in PROTECTED_USERNAMES:
+        return username
+    return account.idnumber.lower()
+
+
+def _clean_name(name: str, max_length: int) -> str:
+    if len(name) <= max_length and not _NOT_IN_NAME.search(name):
+        return name
+    return " ".join(_NOT_IN_NAME.sub(" ", name).split())[:max_length].rstrip() or NO_NAME
+
+
+def _clean_email(account: Account) -> str:
+    address = account.email.strip()
+    if is_email(address) and len(address) <= MAX_FIELD_LENGTHS["email"]:
+        return account.email
+    return make_stand_in_address(account.idnumber)

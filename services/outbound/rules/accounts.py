@@ -37,8 +37,7 @@ from services.outbound.rules.ownership import (
     list_lms_owned,
     plan_idnumber_change,
 )
-from services.outbound.rules.swaps import TEMPORARY_VALUE_REFUSED, list_claims
-from services.outbound.rules.taken_values import FIELD_BY_REFUSAL
+from services.outbound.rules.unique_values import FIELD_BY_REFUSAL, TEMPORARY_VALUE_REFUSED, list_claims
 from shared.codes import AccountCode
 from shared.config import TrustConfig
 from shared.lms.linking_port import AccountLink, IdnumberChange

@@ -5,12 +5,12 @@ and copies of training. Everything else belongs to the LMS's administrators and 
 """
 
 import re
-import unicodedata
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import date
 from functools import cached_property
 from typing import Final
+from unicodedata import normalize
 
 from services.outbound.model.accounts import AccountRow
 from services.outbound.model.changes import SiteAbilities
@@ -181,11 +181,7 @@ def find_job_edits(person_id: str, job: JobAssignment, item: ExistingJob) -> Dri
 
 def _differs(written: str, observed: str) -> bool:
     """Whether two texts differ by more than the trimming and Unicode normalisation that an LMS applies."""
-    return written != observed and _normalise(written) != _normalise(observed)
-
-
-def _normalise(value: str) -> str:
-    return unicodedata.normalize("NFC", value).strip()
+    return written != observed and normalize("NFC", written).strip() != normalize("NFC", observed).strip()
 
 
 class _TrainingComparison:

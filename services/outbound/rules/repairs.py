@@ -70,18 +70,19 @@ def decide_repair(drift: Drift, written: Account, observed: Candidate | None, na
 
 
 def decide_undo(
-    drift: Drift, written: Account, observed: Candidate | None, name: str = ""
+    drift: Drift, written: Account, current: Account | None, name: str = ""
 ) -> tuple[Drift, Change[Any]] | None:
     """Return the change that puts back what a repair overwrote, with the difference that it leaves.
 
-    A value that has changed since is left alone. None if nothing remains to put back.
+    A value that someone else has changed since is left alone. None if nothing remains to put back.
     """
-    current = merge_observed(written, observed)
     if drift.code is DifferenceCode.ACCOUNT_CHANGED:
-        values = tuple(item for item in drift.values if list_values(current).get(item.name) == item.written)
+        ours = dict(list_values(current).items() & list_values(written).items())
+        values = tuple(it._replace(written=ours[it.name]) for it in drift.values if ours.get(it.name, it[1]) != it[1])
         drift = replace(drift, values=values, reference=join_names(values))
-    if not drift.values or (observed is None and drift.kind == "account"):
+    if not drift.values or (current is None and drift.kind == "account"):
         return None
+    current = current or written
     if drift.job:
         return drift, Change(drift.person_id, "restore_jobs", drift.job, cause="reversal")
     if drift.code is DifferenceCode.IDNUMBER_CHANGED:

@@ -5,6 +5,8 @@ from dataclasses import dataclass, replace
 from datetime import date
 from typing import Any
 
+from msgspec import structs
+
 from services.outbound.model.accounts import AccountRow
 from services.outbound.model.changes import AccountChange, Change, EarlierValue, Operation, ReplacedBy, SiteAbilities
 from services.outbound.model.drift import Drift
@@ -158,10 +160,20 @@ def list_replaced_values(
         return
     if isinstance(change, AccountChange) or operation == "set_idnumbers":
         yield "accounts", EarlierValue(person_id, "account", account=before)
+        if operation == "suspend" and before.suspended:
+            yield "accounts", EarlierValue(person_id, "account", "suspended", before)
     elif operation in ("put_job_assignment", "remove_job_assignment"):
         yield "accounts", EarlierValue(person_id, "job", change.key, job=before)
     elif operation in ("record_completion", "add_evidence"):
         yield "training", EarlierValue(person_id, "training", change.key, record_id=person_id, copies=tuple(before))
+
+
+def find_earlier_account(values: Sequence[EarlierValue]) -> EarlierValue | None:
+    """Return the record of an account. It stays suspended if someone else suspended it before the bridge did."""
+    first = next((value for value in values if value.kind == "account"), None)
+    if first and first.account and any((value.kind, value.key) == ("account", "suspended") for value in values):
+        return structs.replace(first, account=replace(first.account, suspended=True))
+    return first
 
 
 def build_overwritten_value(drift: Drift, today: date) -> EarlierValue:

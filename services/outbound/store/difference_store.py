@@ -23,8 +23,10 @@ async def replace_all(
     connection: AsyncConnection, vpd: str, previous: Mapping[str, Difference], current: Mapping[str, Difference]
 ) -> None:
     """Replace ``previous`` with ``current``, writing only what has changed."""
-    await delete(connection, vpd, [difference for key, difference in previous.items() if key not in current])
     await save(connection, vpd, [difference for key, difference in current.items() if previous.get(key) != difference])
+    if renamed := [key for key, item in current.items() if key not in previous and item.state == "returned"]:
+        await connection.execute(_KEEP_ACCEPTED, {"vpd": vpd, "ids": renamed})
+    await delete(connection, vpd, [difference for key, difference in previous.items() if key not in current])
 
 
 async def save(connection: AsyncConnection, vpd: str, differences: Sequence[Difference]) -> None:
@@ -160,6 +162,14 @@ _ORDER_REPAIRS: Final = text(f"""
 WITH unaccepted AS (DELETE FROM outbound.accepted_differences WHERE {_THESE})
 UPDATE outbound.differences SET state = 'found', is_approved = true, refusal = '' WHERE {_THESE}
 """)
+_KEEP_ACCEPTED: Final = text(f"""
+INSERT INTO outbound.accepted_differences (vpd, person_id, id, facts)
+SELECT vpd, person_id, id, facts FROM outbound.differences n WHERE {_THESE} AND NOT EXISTS (
+    SELECT v->0, v->1 FROM jsonb_array_elements(n.change->'values') v
+    EXCEPT SELECT v->0, v->1 FROM outbound.differences d, jsonb_array_elements(d.change->'values') v
+    WHERE (d.vpd, d.person_id, d.code) = (n.vpd, n.person_id, n.code) AND NOT {_IS_UNACCEPTED}) ON CONFLICT DO NOTHING
+""")
+"""The ID of an account's edits names their fields. Edits that were each accepted are accepted in any combination."""
 _HOLD_REPAIRS: Final = text(f"UPDATE outbound.differences SET state = 'held' WHERE {_THESE} AND state = 'found'")
 _ACCEPT: Final = build_bulk_insert(
     ACCEPTED_DIFFERENCES, ("person_id", "id", "facts"), scalars=("vpd",), on_conflict="update"

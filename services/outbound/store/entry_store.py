@@ -132,7 +132,7 @@ def _describe(row: EntryRow) -> Json:
     return {name: getattr(row, name) for name in names} | {
         "name": row.name or "",
         "meaning": meaning,
-        "advice": advice,
+        "advice": "" if row.view == "accepted" else advice,
         "can_repair": _can_repair(row),
         "cursor": f"{row.person_id}/{row.id}",
     }

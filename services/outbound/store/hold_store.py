@@ -43,10 +43,8 @@ async def list_kinds(connection: AsyncConnection, vpd: str) -> list[HoldKind]:
 
 async def list_waiting_keys(connection: AsyncConnection, vpd: str) -> set[str]:
     """Return the keys of the suspensions and withdrawals that are on hold."""
-    kinds = (HoldKind.SUSPENSIONS, HoldKind.LMS_WITHDRAWALS, HoldKind.ESR_WITHDRAWALS)
-    query = select(HELD_CHANGES.c.key).where(
-        HELD_CHANGES.c.vpd == vpd, HELD_CHANGES.c.kind.in_(kinds), text(IS_WAITING)
-    )
+    held, kinds = HELD_CHANGES.c, (HoldKind.SUSPENSIONS, HoldKind.LMS_WITHDRAWALS, HoldKind.ESR_WITHDRAWALS)
+    query = select(held.key).where(held.vpd == vpd, held.kind.in_(kinds), text(IS_WAITING))
     return set(await connection.scalars(query))
 
 

@@ -22,15 +22,15 @@ from services.outbound.rules.accounts import (
     record_no_change,
     record_refused,
 )
-from services.outbound.rules.swaps import (
+from services.outbound.rules.uncleared import compare_values, keeps_old_values, list_account_values
+from services.outbound.rules.unique_values import (
+    can_replace,
     has_unique_values,
     list_claims,
     list_releases,
     list_unique_values,
     move_holders_first,
 )
-from services.outbound.rules.taken_values import can_replace
-from services.outbound.rules.uncleared import compare_values, keeps_old_values, list_account_values
 from services.outbound.store import account_store, delivery_store, handover_store, people_store, retry_store
 from services.outbound.store.account_store import Transition
 from services.outbound.store.people_store import AccountSelection

@@ -145,9 +145,10 @@ class AccountLinker(SyncWorker):
             similar = [candidate for candidate in candidates if is_similar(seen, candidate)]
             is_first_attempt = row.refused != IDNUMBER_RESTORED  # only once, to avoid an endless loop
             exists = is_first_attempt and any(candidate.lms_id == seen.lms_id != "" for candidate in similar)
+            reattachment = decide_reattachment(row.person_id, seen, seen.lms_id)
             if any(drift.code is DifferenceCode.IDNUMBER_CHANGED for drift in row.drift):  # that repair is on hold
                 results.append(AccountResult(row.person_id, row.revision, refused="unknown-account"))
-            elif exists and await self._reattach(row.person_id, seen):
+            elif exists and (await execute(self._context, [reattachment]))[0].is_successful:
                 results.append(AccountResult(row.person_id, row.revision, refused=IDNUMBER_RESTORED, done=False))
                 log.warning("account idnumber was changed in LMS, restored", vpd=self._vpd)
             elif similar or step.operation != "suspend":
@@ -227,9 +228,6 @@ class AccountLinker(SyncWorker):
                 refused[link.person_id] = _reopen(link, "link-refused")
                 log.warning("LMS refused a link", vpd=vpd, code=result.code)
         return refused
-
-    async def _reattach(self, person_id: str, seen: Account) -> bool:
-        return (await execute(self._context, [decide_reattachment(person_id, seen, seen.lms_id)]))[0].is_successful
 
     def _hide_other_trusts(self, match: StoredMatch) -> StoredMatch:
         """Leave out the accounts of other trusts on the site. They cannot be linked, and their details are private."""

@@ -20,7 +20,7 @@ from services.outbound.rules.repairs import (
     decide_repair,
     decide_undo,
 )
-from services.outbound.rules.reversal import build_overwritten_value
+from services.outbound.rules.reversal import build_overwritten_value, merge_observed
 from services.outbound.rules.training import EXPIRED_CODES
 from services.outbound.store import (
     account_store,
@@ -101,9 +101,9 @@ class Repairer(SyncWorker):
 
     async def _repair_page(self, page: Sequence[Difference]) -> int:
         decided = await self._decide(page)
-        changes = [change for _, change in decided if change]
-        results = iter(await execute(self._context, changes))
-        outcomes = [(item, next(results) if change else _APPLIED) for item, change in decided]
+        changes = {_get_target(item): change for item, change, _ in decided if change}
+        results = dict(zip(changes, await execute(self._context, list(changes.values())), strict=True))
+        outcomes = [(item, results[_get_target(item)] if change else _APPLIED) for item, change, _ in decided]
         known = [(item, result) for item, result in outcomes if result.status != "unknown"]
         done = [item for item, result in known if result.is_successful]
         async with self._work.engine.begin() as connection:
@@ -111,13 +111,17 @@ class Repairer(SyncWorker):
             await difference_store.save(connection, self._vpd, [self._apply_result(*pair) for pair in known])
             undone = [item.drift for item in done if item.state == "undoing"]
             await difference_store.accept(connection, self._vpd, [(it.person_id, it.id, it.facts) for it in undone])
-            values = [build_overwritten_value(drift, self._work.clock.today()) for drift in undone]
+            whole = (old for item, _, old in decided if item.drift in undone and old.id == item.drift.id)
+            values = [build_overwritten_value(drift, self._work.clock.today()) for drift in whole]
             await earlier_store.delete_overwritten(connection, self._vpd, values)
         require_known(result for _, result in outcomes)
         return len(done)
 
-    async def _decide(self, page: Sequence[Difference]) -> list[tuple[Difference, Change[Any] | None]]:
-        """An account that is being created again gets its copies then. The rest waits for the next round."""
+    async def _decide(self, page: Sequence[Difference]) -> list[tuple[Difference, Change[Any] | None, Drift]]:
+        """Return each difference as it will be, its change, and as it was. Undoing builds on a person's other undos.
+
+        An account that is being created again gets its copies then. The rest waits for the next round.
+        """
         people = sorted({item.drift.person_id for item in page})
         async with self._work.engine.begin() as connection:
             rows = await people_store.load_accounts(connection, self._vpd, people)
@@ -126,16 +130,19 @@ class Repairer(SyncWorker):
             owners = {item.drift.person_id for item in page if item.drift.kind == "evidence" and item.drift.values}
             deliveries = await delivery_store.load_written_deliveries(connection, self._vpd, owners)
             names = {(row.person_id, row.key): row.content["competence_name"] for row in deliveries}
-            decided: list[tuple[Difference, Change[Any] | None]] = []
+            decided: list[tuple[Difference, Change[Any] | None, Drift]] = []
+            current = {key: merge_observed(it, observed[key]) for key, it in accounts.items() if it and key in observed}
             for item in page:
-                drift, account = item.drift, accounts.get(item.drift.person_id)
-                inputs = (observed.get(drift.person_id), names.get((drift.person_id, drift.source_key), ""))
+                drift, key = item.drift, item.drift.person_id
+                account, name = accounts.get(key), names.get((key, drift.source_key), "")
                 if item.state != "undoing":
                     if account or drift.code in COPY_CODES:
-                        decided.append((item, decide_repair(drift, account, *inputs) if account else None))
+                        change = decide_repair(drift, account, observed.get(key), name) if account else None
+                        decided.append((item, change, drift))
                     continue
-                undo = account and decide_undo(drift, account, *inputs)
-                decided += [(replace(item, drift=undo[0]), undo[1])] if undo else []
+                if undo := account and decide_undo(drift, account, current.get(key), name):
+                    decided.append((replace(item, drift=undo[0]), undo[1], drift))
+                    current |= {key: undo[1].after} if drift.code is DifferenceCode.ACCOUNT_CHANGED else {}
                 if not undo or undo[0].id != drift.id:
                     await difference_store.delete(connection, self._vpd, [item])
         return decided
@@ -181,6 +188,12 @@ class Repairer(SyncWorker):
         is_harmless = difference.drift.code in WRITE_BACK_CODES and result.code in _HARMLESS_REFUSALS
         code = result.code or "refused"
         return replace(difference, state="ignored" if is_harmless else "refused", run=self._run, refusal=code)
+
+
+def _get_target(item: Difference) -> str:
+    """An update sends the whole account, so only the last of a person's undos is sent."""
+    is_update = (item.state, item.drift.code) == ("undoing", DifferenceCode.ACCOUNT_CHANGED)
+    return item.drift.person_id if is_update else item.drift.id
 
 
 def _may_be_from_restore(drift: Drift) -> bool:

@@ -46,6 +46,11 @@ def folder(tmp_path):
         yield tmp_path
 
 
+def test_first_plan_can_name_a_ward_of_the_file_that_waits(folder):
+    assert "2  New accounts" in run("plan", folder, "--organisation", "10", *NOW)
+    assert "no organisation with this ID" in run("plan", folder, "--organisation", "12", *NOW, code=2)
+
+
 def test_stage_is_applied_for_one_organisation_shown_again_when_stale_widened_and_rolled_back(folder):
     def apply(stage, *options, code=0):
         return run("apply", folder, "--stage", stage, *options, *WHY, code=code)

@@ -13,7 +13,7 @@ from shared.lms.linking_port import AccountLink, ExistingJob
 from shared.lms.writer_port import Account, Candidate, Certification, Evidence, JobAssignment
 
 DAY = "2026-01-05"
-WRITTEN = Account("999-1", "fern", "Fern", "Sampleton", "fern@trust.example", "PERM")
+WRITTEN = Account("999-1", "fern", "Fern", "Sampleton", "fern@trust.example", "PERM", lms_id="17")
 IN_LMS = Candidate("17", "999-1", "fern", "Fern", "Sampleton", "fern@trust.example")
 NAMES = (EditedValue("first_name", "Fee", "Fern"), EditedValue("last_name", "Edited", "Sampleton"))
 EDIT = Drift("1", Code.ACCOUNT_CHANGED, reference="first_name, last_name", values=NAMES)
@@ -83,15 +83,21 @@ def test_sync_passes_write_accounts_jobs_and_copies_again(drift):
     ],
 )
 def test_undo_puts_back_what_was_overwritten(drift, operation, value):
-    left, change = decide_undo(drift, WRITTEN, IN_LMS)
+    left, change = decide_undo(drift, WRITTEN, WRITTEN)
     assert (left, change.operation, change.after) == (drift, operation, value)
 
 
-def test_undo_leaves_a_value_that_has_changed_since():
-    left, change = decide_undo(EDIT, WRITTEN, replace(IN_LMS, last_name="Married"))
+def test_undo_replaces_later_news_from_esr():
+    married = replace(WRITTEN, last_name="Married")
+    left, change = decide_undo(EDIT, married, married)
+    assert (change.after.last_name, left.values[-1]) == ("Edited", ("last_name", "Edited", "Married"))
+
+
+def test_undo_leaves_a_value_that_someone_else_has_changed_since():
+    left, change = decide_undo(EDIT, WRITTEN, replace(WRITTEN, last_name="Married"))
     assert (change.after.first_name, change.after.last_name, left.reference) == ("Fee", "Married", "first_name")
 
 
-@pytest.mark.parametrize("observed", [None, replace(IN_LMS, first_name="Fay", last_name="Married")])
+@pytest.mark.parametrize("observed", [None, replace(WRITTEN, first_name="Fay", last_name="Married")])
 def test_nothing_is_undone_if_the_account_is_gone_or_every_value_has_changed(observed):
     assert decide_undo(EDIT, WRITTEN, observed) is None

@@ -195,7 +195,8 @@ class Bridge:
             changes = reversal.decide_job_reversal(person, written, list(values.values()))
             item.jobs |= {key: value.job for key, value in values.items() if value.job}
             item.are_jobs_dirty |= bool(values)
-            if (value := earlier.get((person, "account", ""))) and (seen := item.row.seen):
+            value = reversal.find_earlier_account([value for key, value in earlier.items() if key[0] == person])
+            if value and (seen := item.row.seen):
                 target = reversal.AccountReversal(item.row, seen, value.account, is_unlink=False)
                 current = reversal.merge_observed(seen, self.lms.accounts.get(person))
                 changes += reversal.decide_reversal(TRUST, target, current)
@@ -424,7 +425,8 @@ class Bridge:
                 stored.change(matched=MatchState.ASKED)
             elif item.state == "undoing":
                 del found[key]
-                if undo := stored.row.seen and repairs.decide_undo(drift, *inputs):
+                current = reversal.merge_observed(*inputs) if all(inputs) else None
+                if undo := stored.row.seen and repairs.decide_undo(drift, stored.row.seen, current):
                     started += self._execute(undo[1]).is_successful
                     found[undo[0].id] = replace(item, drift=undo[0], state="returned", run=self.run)
             elif stored.row.seen and ((item.state, item.is_approved) == ("found", True) or item.state == "refused"):

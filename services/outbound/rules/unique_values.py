@@ -1,15 +1,17 @@
-"""Orders changes in which one account takes the user name or e-mail address that another gives up.
+"""Deals with a user name or e-mail address that another account holds.
 
-An LMS checks each account against the others as they are now, so the holder has to move first. If the holder's own new
-value is taken too, as in a swap or a longer cycle, it gets a temporary one. Any rearrangement takes two rounds.
+If the holder is giving it up, it has to move first, to a temporary value if its own new one is taken too. Any
+rearrangement takes two rounds. If an operator has said that the holder is someone else, the value counts as taken for a
+day, and is then checked again: by looking for its holder, or by sending it if the LMS hides who has it.
 """
 
 from collections.abc import Collection, Iterable, Sequence
+from datetime import date
 from typing import Final
 
 import msgspec
 
-from services.outbound.model.accounts import list_values, set_values
+from services.outbound.model.accounts import AccountRow, list_values, set_values
 from services.outbound.model.changes import AccountChange
 from services.outbound.model.keys import NO_MAIL_DOMAIN, TEMPORARY_NAME_PREFIX
 from shared.config import TrustConfig
@@ -20,16 +22,18 @@ UniqueValue = tuple[str, str]
 """The name of a field that is unique in the LMS, and a value in lower case."""
 
 TEMPORARY_VALUE_REFUSED: Final = "temporary-value-refused"
+FIELD_BY_REFUSAL: Final = {"username-taken": "username", "email-taken": "email"}
+_CHECKED_ON: Final = "checked_on"
 
 
 def list_claims(steps: Iterable[AccountChange]) -> set[UniqueValue]:
     """Return the values that the steps give to accounts which do not have them yet."""
-    return {value for step in steps for value in list_unique_values(step.written) - list_unique_values(step.before)}
+    return {value for step in steps for value in list_unique_values(step.after) - list_unique_values(step.before)}
 
 
 def list_releases(steps: Iterable[AccountChange]) -> set[UniqueValue]:
     """Return the values that the steps take away from accounts."""
-    return {value for step in steps for value in list_unique_values(step.before) - list_unique_values(step.written)}
+    return {value for step in steps for value in list_unique_values(step.before) - list_unique_values(step.after)}
 
 
 def move_holders_first(
@@ -73,3 +77,21 @@ def list_unique_values(account: Account | Candidate | None) -> set[UniqueValue]:
 def has_unique_values(trust: TrustConfig) -> bool:
     """Whether the LMS refuses a user name or address that another account has. A reader of plain files may not."""
     return bool(trust.lms.accounts_capabilities & (Capability.NEEDS_URL | Capability.VALIDATES_ACCOUNTS))
+
+
+def can_replace(row: AccountRow, code: str) -> bool:
+    """Whether a refusal is resolved by replacing a value that has not been replaced yet."""
+    return row.matched == "own" and code in FIELD_BY_REFUSAL and FIELD_BY_REFUSAL[code] not in row.taken
+
+
+def list_taken(row: AccountRow, account: Account, candidates: Sequence[Candidate], day: date) -> dict[str, str]:
+    """Return the values of ``account`` that are taken, given the accounts that a search for them found."""
+    known = row.taken if row.taken.get(_CHECKED_ON) == day.isoformat() else {}
+    others = [candidate for candidate in candidates if candidate.idnumber != account.idnumber]
+    taken = {}
+    for code, field in FIELD_BY_REFUSAL.items():
+        value = getattr(account, field)
+        is_held = any(getattr(other, field).casefold() == value.casefold() != "" for other in others)
+        if is_held or row.refused == code or known.get(field) == value:
+            taken[field] = value
+    return taken | {_CHECKED_ON: day.isoformat()} if taken else {}
