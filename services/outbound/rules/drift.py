@@ -95,7 +95,7 @@ def add_edits(trust: TrustConfig, decision: AccountDecision, current: Candidate)
     row = decision.row
     if row.seen and row.seen.suspended and decision.desired.suspended and not current.suspended:
         return replace(row, admission="held")  # closing it again is a repair
-    edits = _list_edits(trust, decision, row.seen, current) if row.seen else ()
+    edits = _list_edits(trust, row, row.seen, current) if row.seen else ()
     drift = Drift(row.person_id, Code.ACCOUNT_CHANGED, values=edits)
     return replace(row, edits=drift, is_found_suspended=current.suspended)
 
@@ -103,7 +103,10 @@ def add_edits(trust: TrustConfig, decision: AccountDecision, current: Candidate)
 def _compare_account(trust: TrustConfig, decision: AccountDecision, last: Account, current: Candidate) -> list[Drift]:
     row, is_leaver = decision.row, decision.desired.suspended
     if not (last.suspended or current.suspended):
-        edits = () if decision.steps or is_leaver else _list_edits(trust, decision, last, current)
+        edits = () if decision.steps or is_leaver else _list_edits(trust, row, last, current)
+        # Whatever an administrator enters may be better than a stand-in or a home address.
+        if not last.email == row.person.email != "" or row.person.has_home_email or is_stand_in_address(last.email):
+            edits = tuple(edit for edit in edits if edit.name != "email")
         return [Drift(row.person_id, Code.ACCOUNT_CHANGED, reference=join_names(edits), values=edits)] if edits else []
     if last.suspended == current.suspended or "suspended" in list_owned_by_lms(trust, row):
         return []
@@ -129,11 +132,9 @@ def _explain_absence(person_id: str, last: Account, observed: ObservedState, *, 
         yield Drift(person_id, Code.ACCOUNT_UNNEEDED)
 
 
-def _list_edits(
-    trust: TrustConfig, decision: AccountDecision, last: Account, current: Candidate
-) -> tuple[EditedValue, ...]:
+def _list_edits(trust: TrustConfig, row: AccountRow, last: Account, current: Candidate) -> tuple[EditedValue, ...]:
     """Return the bridge's values that differ, apart from those that the LMS hides or changes by itself."""
-    row, lms_owned, values = decision.row, list_owned_by_lms(trust, decision.row), []
+    lms_owned, values = list_owned_by_lms(trust, row), []
     if "username" not in lms_owned and _differs(last.username.lower(), current.username.lower()):
         values.append(EditedValue("username", current.username, last.username))
     if "names" not in lms_owned:
@@ -142,10 +143,7 @@ def _list_edits(
         if last.middle_names and current.middle_names is not None:
             values.append(EditedValue("middle_names", current.middle_names, last.middle_names))
     if "email" not in lms_owned and current.email and _differs(last.email.lower(), current.email.lower()):
-        # Whatever an administrator enters may be better than a stand-in or a home address.
-        is_from_work = decision.desired.email == row.person.email != "" and not row.person.has_home_email
-        if is_from_work and not is_stand_in_address(last.email):
-            values.append(EditedValue("email", current.email, last.email))
+        values.append(EditedValue("email", current.email, last.email))
     sets_auth = not row.is_linked and Capability.KEEPS_AUTH not in trust.lms.accounts_capabilities
     if sets_auth and "username" not in lms_owned and last.auth and current.auth:
         values.append(EditedValue("auth", current.auth, last.auth))

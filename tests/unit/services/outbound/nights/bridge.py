@@ -310,7 +310,11 @@ class Bridge:
         """As ``AccountReader``."""
         decision = accounts.decide_account(TRUST, self._load(item), ABILITIES, self.day)
         current = self.lms.accounts.get(item.row.person_id)
-        if current and any(step.operation == "update_account" or self.is_planning for step in decision.steps):
+        if (
+            current
+            and item.row.seen
+            and any(step.operation == "update_account" or self.is_planning for step in decision.steps)
+        ):
             return accounts.decide_account(TRUST, add_edits(TRUST, decision, current), ABILITIES, self.day)
         return decision
 

@@ -329,6 +329,8 @@ class Nights(RuleBasedStateMachine):
             return not (is_locked or (fact not in facts and expected[fact] == "suspended"))
         if topic.startswith("999-") and any(record.last_day for record in self._list_records(person)):
             return False
+        if topic.startswith("999-") and fact not in expected and facts[fact][1]:
+            return False  # an ended job is history
         return topic == "sent" or self._is_open(person, facts, expected)
 
     def _unblock(self, people, prefix=""):
@@ -396,7 +398,7 @@ def apply_plan(facts, planned, waiting):
             )
         elif kind == "certification":
             facts[person, subject, after] = ""
-        elif kind == "withdrawal" and (person, subject, before) in waiting:
+        elif kind == "withdrawal" and not after and (person, subject, before) in waiting:
             waiting.remove((person, subject, before))  # ESR may have had two records of that day
         elif kind == "withdrawal" and not after:
             facts.pop((person, subject, before), None)

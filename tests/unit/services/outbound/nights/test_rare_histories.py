@@ -35,6 +35,13 @@ RARE_HISTORIES = {
         ("edit_copies", "1", "redate"),
         ("train_in_esr", "1", "FIRE", "2026-01-05", "b"),
     ],
+    "a rollback restores an address that was entered in place of a stand-in": [
+        ("merge_or_undo", "12"),
+        ("run_night",),
+        ("merge_or_undo", "12"),
+        ("edit_account", "1", "email", "a"),
+        ("roll_back_a_night",),
+    ],
     "a rejected repair outlasts a suspension by hand": [
         ("edit_account", "12", "email", "a"),
         ("run_night",),
