@@ -59,11 +59,12 @@ class Transition(Enum):
         "true",
     )
     LOSE = (
-        """seen = NULL, dirty = true, refused = '', closed_on = NULL, warnings = '', jobs = '{}', jobs_dirty = true,
-    jobs_refused = '', suspended_by = '', matched = CASE WHEN matched = 'own' THEN matched ELSE '' END""",
+        """seen = NULL, dirty = true, refused = '', warnings = '', jobs = '{}', jobs_dirty = true, jobs_refused = '',
+    closed_on = CASE WHEN CAST(seen->>'suspended' AS boolean) THEN closed_on END, suspended_by = '',
+    matched = CASE WHEN matched = 'own' THEN matched ELSE '' END""",
         "true",
     )
-    """The person is matched again, because the site may now hold an account from before the link."""
+    """The person is matched again, because the site may now hold an account from before the link, or a closed one."""
     REVERT = (
         """seen = NULLIF(t.value, 'null'), dirty = true, refused = '', released = false, login_messages = '',
     training_read_for = NULL, closed_on = CASE WHEN t.value <> 'null' THEN closed_on END""",

@@ -132,6 +132,19 @@ async def test_rehire_that_a_restore_suspended_is_listed_and_can_be_repaired(sta
     assert await outbound.issues() == set()
 
 
+async def test_rehire_whose_deleted_account_a_restore_brought_back_is_listed(start) -> None:
+    outbound = await start()
+    await outbound.receive(outbound.person())
+    await outbound.receive(outbound.person(**LEFT))
+    backup = outbound.site.back_up()
+    outbound.site.delete_account(IDNUMBER)
+    await outbound.reconcile()
+    outbound.site.restore(backup)
+    await outbound.receive(outbound.person())
+    await outbound.next_night()
+    assert await outbound.issues() == {("differences", 1, "rehire-suspended")}
+
+
 async def test_rehire_whose_suspension_was_not_confirmed_is_listed(start, monkeypatch) -> None:
     async def lose_replies(context, changes):
         return [OperationResult("unknown", "outcome-unknown") for _ in await execute(context, changes)]

@@ -239,7 +239,8 @@ class Bridge:
     def forget(self, person):
         """As ``retry_store.forget_accounts``."""
         item = self.people[person]
-        item.change(seen=None, is_pending=True, refused="", closed_on=None, matched=MatchState.NEW)
+        closed_on = item.row.closed_on if item.row.seen and item.row.seen.suspended else None
+        item.change(seen=None, is_pending=True, refused="", closed_on=closed_on, matched=MatchState.NEW)
         item.jobs, item.are_jobs_dirty, item.jobs_refused = {}, True, ""
         for key, row in item.deliveries.items():
             state = row.delivery.state
