@@ -105,7 +105,8 @@ def _compare_account(trust: TrustConfig, decision: AccountDecision, last: Accoun
     if not (last.suspended or current.suspended):
         edits = () if decision.steps or is_leaver else _list_edits(trust, row, last, current)
         # Whatever an administrator enters may be better than a stand-in or a home address.
-        if not last.email == row.person.email != "" or row.person.has_home_email or is_stand_in_address(last.email):
+        is_from_esr = bool(last.email) and last.email == row.person.email and not is_stand_in_address(last.email)
+        if not is_from_esr or row.person.has_home_email:
             edits = tuple(edit for edit in edits if edit.name != "email")
         return [Drift(row.person_id, Code.ACCOUNT_CHANGED, reference=join_names(edits), values=edits)] if edits else []
     if last.suspended == current.suspended or "suspended" in list_owned_by_lms(trust, row):

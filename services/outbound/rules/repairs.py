@@ -78,7 +78,8 @@ def decide_undo(
     """
     if drift.code is DifferenceCode.ACCOUNT_CHANGED:
         ours = dict(list_values(current).items() & list_values(written).items())
-        values = tuple(it._replace(written=ours[it.name]) for it in drift.values if ours.get(it.name, it[1]) != it[1])
+        restorable = (edit for edit in drift.values if edit.name in ours and ours[edit.name] != edit.in_lms)
+        values = tuple(edit._replace(written=ours[edit.name]) for edit in restorable)
         drift = replace(drift, values=values, reference=join_names(values))
     if not drift.values or (current is None and drift.kind == "account"):
         return None
