@@ -7,6 +7,7 @@ from esrbridge.documents.markdown import format_codes, render_page, render_table
 from services.console.web.access import rights
 from services.ingest.main import SENDER_ROUTES
 from shared.common.json_types import Json
+from shared.contracts.catalogue import list_operations
 
 _CALLERS: Final = (
     ("anyone", "No token is needed."),
@@ -43,7 +44,11 @@ def render_http(documents: Mapping[str, Json]) -> str:
 def _describe_callers(service: str, method: str, path: str) -> str:
     if service == "ingest" and (method, path) in SENDER_ROUTES:
         return "shared token, sender token"
-    right = rights.API.get((method, path)) if service == "console" else None
+    declared = (operation for operation in list_operations() if operation.service in (service, ""))
+    right = next(
+        (operation.right for operation in declared if (operation.method, operation.path) == (method, path)), None
+    )
+    right = right if service == "console" else None
     if right is None or "{vpd}" not in path:
         return "shared token"
     roles = [role for role, granted in rights.ROLES.items() if right in granted]

@@ -22,6 +22,7 @@ from shared.contracts.base import (
 )
 from shared.contracts.choices import MAX_ROWS
 from shared.contracts.operation import Audit, Operation
+from shared.contracts.rights import Right
 
 MAX_DECISIONS: Final = 2_000
 
@@ -282,6 +283,8 @@ LIST_MATCHES: Final = Operation(
     RevealQuery,
     list[OpenMatch],
     Audit("revealed matches", "matches", only_if="reveal"),
+    right=Right.SEE,
+    reveal_right=Right.REVEAL,
 )
 DECIDE_MATCH: Final = Operation(
     "outbound",
@@ -290,6 +293,7 @@ DECIDE_MATCH: Final = Operation(
     MatchDecision,
     MatchResult,
     Audit("matches: {decision}", people=("person_id",)),
+    right=Right.MATCH,
 )
 DECIDE_MATCHES: Final = Operation(
     "outbound",
@@ -298,6 +302,7 @@ DECIDE_MATCHES: Final = Operation(
     MatchDecisions,
     list[MatchResult],
     Audit("matches: decide", "matches"),
+    right=Right.MATCH,
 )
 LIST_UNMATCHED_ACCOUNTS: Final = Operation(
     "outbound",
@@ -306,10 +311,16 @@ LIST_UNMATCHED_ACCOUNTS: Final = Operation(
     UnmatchedQuery,
     list[UnmatchedAccount],
     Audit("revealed unmatched accounts", "matches", only_if="reveal"),
+    right=Right.SEE,
+    reveal_right=Right.MATCH,
 )
-LIST_DECISIONS: Final = Operation("outbound", "GET", f"{TRUST}/decisions", DecisionQuery, list[StoredDecision])
-LIST_GUARD_DAYS: Final = Operation("outbound", "GET", f"{TRUST}/guards", NoParameters, list[GuardDay])
-GET_SUSPENSIONS: Final = Operation("outbound", "GET", _SUSPENSIONS, SuspensionQuery, PendingSuspensions)
+LIST_DECISIONS: Final = Operation(
+    "outbound", "GET", f"{TRUST}/decisions", DecisionQuery, list[StoredDecision], right=Right.SEE
+)
+LIST_GUARD_DAYS: Final = Operation("outbound", "GET", f"{TRUST}/guards", NoParameters, list[GuardDay], right=Right.SEE)
+GET_SUSPENSIONS: Final = Operation(
+    "outbound", "GET", _SUSPENSIONS, SuspensionQuery, PendingSuspensions, right=Right.SEE
+)
 RELEASE_SUSPENSIONS: Final = Operation(
     "outbound",
     "POST",
@@ -317,6 +328,7 @@ RELEASE_SUSPENSIONS: Final = Operation(
     SuspensionDecision,
     ReleasedSuspensions,
     Audit("guards: release", "suspensions"),
+    right=Right.RELEASE,
 )
 REFUSE_SUSPENSIONS: Final = Operation(
     "outbound",
@@ -325,10 +337,20 @@ REFUSE_SUSPENSIONS: Final = Operation(
     SuspensionDecision,
     RefusedSuspensions,
     Audit("guards: refuse", "suspensions"),
+    right=Right.RELEASE,
 )
-LIST_ACCOUNTS: Final = Operation("outbound", "GET", f"{TRUST}/accounts", AccountQuery, list[Account])
-GET_ACCOUNT: Final = Operation("outbound", "GET", f"{TRUST}/accounts/{{person_id}}", NoParameters, Account)
-GET_LMS_STATUS: Final = Operation("outbound", "GET", f"{TRUST}/site", NoParameters, LmsStatus)
+LIST_ACCOUNTS: Final = Operation("outbound", "GET", f"{TRUST}/accounts", AccountQuery, list[Account], right=Right.SEE)
+GET_ACCOUNT: Final = Operation(
+    "outbound", "GET", f"{TRUST}/accounts/{{person_id}}", NoParameters, Account, right=Right.SEE
+)
+GET_LMS_STATUS: Final = Operation("outbound", "GET", f"{TRUST}/site", NoParameters, LmsStatus, right=Right.SEE)
 RETRY_LMS: Final = Operation(
-    "outbound", "POST", f"{TRUST}/site/try", StrictReason, LmsRetry, Audit("lms: try again", "lms")
+    "outbound",
+    "POST",
+    f"{TRUST}/site/try",
+    StrictReason,
+    LmsRetry,
+    Audit("lms: try again", "lms"),
+    right=Right.RESOLVE,
+    is_routine=True,
 )

@@ -17,6 +17,7 @@ from shared.contracts.base import (
 )
 from shared.contracts.choices import MAX_ROWS
 from shared.contracts.operation import Audit, Operation
+from shared.contracts.rights import Right
 
 MAX_CHANGES: Final = 50_000
 """Each page brings the whole hold up to date, so a large hold is best read in few pages."""
@@ -103,7 +104,7 @@ class AdmittedErasures(ResponseModel):
 
 _HOLDS: Final = f"{TRUST}/approvals"
 
-LIST_HOLDS: Final = Operation("outbound", "GET", _HOLDS, NoParameters, Holds, slow=True)
+LIST_HOLDS: Final = Operation("outbound", "GET", _HOLDS, NoParameters, Holds, slow=True, right=Right.SEE)
 GET_HOLD: Final = Operation(
     "outbound",
     "GET",
@@ -112,11 +113,25 @@ GET_HOLD: Final = Operation(
     HoldDetails,
     Audit("approvals: reveal", "{hold}", only_if="reveal"),
     slow=True,
+    right=Right.SEE,
+    reveal_right=Right.REVEAL,
 )
 APPROVE_HOLD: Final = Operation(
-    "outbound", "POST", f"{_HOLDS}/{{hold}}/approve", HoldDecision, DecidedHold, Audit("approvals: approve", "{hold}")
+    "outbound",
+    "POST",
+    f"{_HOLDS}/{{hold}}/approve",
+    HoldDecision,
+    DecidedHold,
+    Audit("approvals: approve", "{hold}"),
+    right=Right.RELEASE,
 )
 REJECT_HOLD: Final = Operation(
-    "outbound", "POST", f"{_HOLDS}/{{hold}}/reject", HoldDecision, DecidedHold, Audit("approvals: reject", "{hold}")
+    "outbound",
+    "POST",
+    f"{_HOLDS}/{{hold}}/reject",
+    HoldDecision,
+    DecidedHold,
+    Audit("approvals: reject", "{hold}"),
+    right=Right.RELEASE,
 )
 ADMIT_ERASURES: Final = Operation("outbound", "POST", f"{TRUST}/retention/admission", DueErasures, AdmittedErasures)

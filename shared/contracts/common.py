@@ -14,6 +14,7 @@ from shared.contracts.base import (
     Timestamp,
 )
 from shared.contracts.operation import Audit, Operation
+from shared.contracts.rights import Right
 
 PIPELINE_SERVICES: Final = ("ingest", "people", "competency", "outbound", "confirmations")
 """The services that expose these routes. The console exposes only the health routes."""
@@ -124,14 +125,28 @@ GET_SERVING: Final = Operation("", "GET", "/health/serving", NoParameters, Readi
 LIST_ALL_ISSUES: Final = Operation("", "GET", "/v1/attention", NoParameters, list[Issue])
 LIST_ISSUES: Final = Operation("", "GET", f"{TRUST}/attention", NoParameters, list[Issue])
 
-GET_NIGHT: Final = Operation("", "GET", f"{TRUST}/nights", NightQuery, Night)
+GET_NIGHT: Final = Operation("", "GET", f"{TRUST}/nights", NightQuery, Night, right=Right.SEE)
 RUN_STEP: Final = Operation(
-    "", "POST", f"{TRUST}/nights/{{step}}/{{day}}", Reason, StepResult, Audit("nights: run", "{step} {day}")
+    "",
+    "POST",
+    f"{TRUST}/nights/{{step}}/{{day}}",
+    Reason,
+    StepResult,
+    Audit("nights: run", "{step} {day}"),
+    right=Right.RESOLVE,
+    is_routine=True,
 )
 
-GET_RESYNC: Final = Operation("", "GET", f"{TRUST}/retelling", NoParameters, list[PendingResync])
+GET_RESYNC: Final = Operation("", "GET", f"{TRUST}/retelling", NoParameters, list[PendingResync], right=Right.SEE)
 START_RESYNC: Final = Operation(
-    "", "POST", f"{TRUST}/retelling", Reason, list[PendingResync], Audit("tell again", "{service}")
+    "",
+    "POST",
+    f"{TRUST}/retelling",
+    Reason,
+    list[PendingResync],
+    Audit("tell again", "{service}"),
+    right=Right.RESOLVE,
+    is_routine=True,
 )
 
 GET_PERSONAL_DATA: Final = Operation(

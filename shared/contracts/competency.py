@@ -6,6 +6,7 @@ from pydantic import Field
 
 from shared.contracts.base import TRUST, Counts, DayOrEmpty, NoParameters, RequestModel, ResponseModel, SampleLimit
 from shared.contracts.operation import Operation
+from shared.contracts.rights import Right
 
 
 class SampleQuery(RequestModel):
@@ -75,9 +76,18 @@ class ParkedRecord(ResponseModel):
     waits_for: str
 
 
-COUNT_DECISIONS: Final = Operation("competency", "GET", f"{TRUST}/decisions/summary", NoParameters, Counts)
-LIST_DECISIONS: Final = Operation(
-    "competency", "GET", f"{TRUST}/people/{{person_id}}/decisions", NoParameters, list[TrainingDecision]
+COUNT_DECISIONS: Final = Operation(
+    "competency", "GET", f"{TRUST}/decisions/summary", NoParameters, Counts, right=Right.SEE
 )
-GET_COMPARISON: Final = Operation("competency", "GET", f"{TRUST}/comparison", SampleQuery, Comparison)
-LIST_PARKED: Final = Operation("competency", "GET", f"{TRUST}/parked", NoParameters, list[ParkedRecord])
+LIST_DECISIONS: Final = Operation(
+    "competency",
+    "GET",
+    f"{TRUST}/people/{{person_id}}/decisions",
+    NoParameters,
+    list[TrainingDecision],
+    right=Right.PERSON,
+)
+GET_COMPARISON: Final = Operation("competency", "GET", f"{TRUST}/comparison", SampleQuery, Comparison, right=Right.SEE)
+LIST_PARKED: Final = Operation(
+    "competency", "GET", f"{TRUST}/parked", NoParameters, list[ParkedRecord], right=Right.SEE
+)

@@ -8,6 +8,7 @@ from pydantic import Field
 from shared.contracts.base import STORABLE, TRUST, RequestModel, ResponseModel
 from shared.contracts.choices import MAX_COMPLIANCE_ROWS, ComplianceGrouping, ComplianceStatus, MatrixGrouping
 from shared.contracts.operation import Audit, Operation
+from shared.contracts.rights import Right
 
 
 class ComplianceFilter(RequestModel):
@@ -239,8 +240,12 @@ class PeopleMatrix(ComplianceReport):
 
 _PATH: Final = f"{TRUST}/compliance"
 
-GET_STATISTICS: Final = Operation("competency", "GET", _PATH, StatisticsQuery, ComplianceStatistics, slow=True)
-GET_TREND: Final = Operation("competency", "GET", f"{_PATH}/trend", TrendQuery, ComplianceTrend, slow=True)
+GET_STATISTICS: Final = Operation(
+    "competency", "GET", _PATH, StatisticsQuery, ComplianceStatistics, slow=True, right=Right.REPORTS
+)
+GET_TREND: Final = Operation(
+    "competency", "GET", f"{_PATH}/trend", TrendQuery, ComplianceTrend, slow=True, right=Right.REPORTS
+)
 LIST_PEOPLE: Final = Operation(
     "competency",
     "GET",
@@ -249,8 +254,12 @@ LIST_PEOPLE: Final = Operation(
     CompliancePeople,
     Audit("revealed names of compliance", "{status}", only_if="reveal"),
     slow=True,
+    right=Right.REPORTS,
+    reveal_right=Right.NAMED_LISTS,
 )
-GET_MATRIX: Final = Operation("competency", "GET", f"{_PATH}/matrix", MatrixQuery, ComplianceMatrix, slow=True)
+GET_MATRIX: Final = Operation(
+    "competency", "GET", f"{_PATH}/matrix", MatrixQuery, ComplianceMatrix, slow=True, right=Right.REPORTS
+)
 GET_PEOPLE_MATRIX: Final = Operation(
     "competency",
     "GET",
@@ -259,4 +268,6 @@ GET_PEOPLE_MATRIX: Final = Operation(
     PeopleMatrix,
     Audit("revealed names of compliance", default="matrix", only_if="reveal"),
     slow=True,
+    right=Right.NAMED_LISTS,
+    reveal_right=Right.NAMED_LISTS,
 )

@@ -19,6 +19,7 @@ from shared.contracts.base import (
 )
 from shared.contracts.choices import MAX_COMPLETION_HISTORIES, MAX_ROWS
 from shared.contracts.operation import Operation
+from shared.contracts.rights import Right
 
 
 class CompletionFilter(RequestModel):
@@ -269,10 +270,14 @@ class AnomalyPage(ResponseModel):
 
 _PATH: Final = f"{TRUST}/completions"
 
-COUNT_ITEMS: Final = Operation("confirmations", "GET", f"{_PATH}/summary", NoParameters, Counts)
-LIST_ITEMS: Final = Operation("confirmations", "GET", _PATH, ItemQuery, list[Item])
-GET_LEDGER: Final = Operation("confirmations", "GET", f"{_PATH}/ledger", LedgerQuery, LedgerPage)
-LIST_SENT_FILES: Final = Operation("confirmations", "GET", f"{_PATH}/files", SentFileQuery, SentFilePage)
-LIST_NIGHTS: Final = Operation("confirmations", "GET", f"{_PATH}/nights", DayRange, list[NightTotals])
-LIST_REFUSALS: Final = Operation("confirmations", "GET", f"{_PATH}/refused", NoParameters, list[RefusalGroup])
-LIST_ANOMALIES: Final = Operation("confirmations", "GET", f"{_PATH}/unmatched", PageQuery, AnomalyPage)
+COUNT_ITEMS: Final = Operation("confirmations", "GET", f"{_PATH}/summary", NoParameters, Counts, right=Right.SEE)
+LIST_ITEMS: Final = Operation("confirmations", "GET", _PATH, ItemQuery, list[Item], right=Right.SEE)
+GET_LEDGER: Final = Operation("confirmations", "GET", f"{_PATH}/ledger", LedgerQuery, LedgerPage, right=Right.SEE)
+LIST_SENT_FILES: Final = Operation(
+    "confirmations", "GET", f"{_PATH}/files", SentFileQuery, SentFilePage, right=Right.SEE
+)
+LIST_NIGHTS: Final = Operation("confirmations", "GET", f"{_PATH}/nights", DayRange, list[NightTotals], right=Right.SEE)
+LIST_REFUSALS: Final = Operation(
+    "confirmations", "GET", f"{_PATH}/refused", NoParameters, list[RefusalGroup], right=Right.SEE
+)
+LIST_ANOMALIES: Final = Operation("confirmations", "GET", f"{_PATH}/unmatched", PageQuery, AnomalyPage, right=Right.SEE)

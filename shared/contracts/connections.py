@@ -4,6 +4,7 @@ from typing import Final, Literal
 
 from shared.contracts.base import TRUST, NoParameters, ResponseModel
 from shared.contracts.operation import Operation
+from shared.contracts.rights import Right
 
 CONNECTED_SERVICES: Final = ("ingest", "outbound")
 """The services, besides the console, that hold the secrets of connections."""
@@ -21,5 +22,5 @@ class ConnectionCheck(ResponseModel):
 
 CHECK_CONNECTIONS: Final = Operation("", "GET", f"{TRUST}/connections", NoParameters, list[ConnectionCheck], slow=True)
 CHECK_ALL_CONNECTIONS: Final = Operation(
-    "console", "GET", f"{TRUST}/connections", NoParameters, list[ConnectionCheck], slow=True
+    "console", "GET", f"{TRUST}/connections", NoParameters, list[ConnectionCheck], slow=True, right=Right.RESOLVE
 )

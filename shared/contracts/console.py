@@ -21,6 +21,7 @@ from shared.contracts.choices import DEFAULT_PAGE_SIZE
 from shared.contracts.common import PendingResync, PersonalData
 from shared.contracts.issues import IssueKind
 from shared.contracts.operation import Audit, Operation
+from shared.contracts.rights import Right
 
 
 class IssueDecision(Reason):
@@ -141,8 +142,12 @@ class SubjectAccessExport(ResponseModel):
 ResyncStatus = dict[str, list[PendingResync]]
 """The republishing still pending in each service."""
 
-GET_ALL_ATTENTION: Final = Operation("console", "GET", "/v1/needs", NoParameters, dict[str, TrustAttention], slow=True)
-GET_ATTENTION: Final = Operation("console", "GET", f"{TRUST}/needs", NoParameters, TrustAttention, slow=True)
+GET_ALL_ATTENTION: Final = Operation(
+    "console", "GET", "/v1/needs", NoParameters, dict[str, TrustAttention], slow=True, right=Right.SEE
+)
+GET_ATTENTION: Final = Operation(
+    "console", "GET", f"{TRUST}/needs", NoParameters, TrustAttention, slow=True, right=Right.SEE
+)
 ACKNOWLEDGE_ISSUE: Final = Operation(
     "console",
     "POST",
@@ -150,6 +155,7 @@ ACKNOWLEDGE_ISSUE: Final = Operation(
     IssueDecision,
     Acknowledged,
     Audit("acknowledge", "{what}", stored_by_handler=True),
+    right=Right.RESOLVE,
 )
 UNACKNOWLEDGE_ISSUE: Final = Operation(
     "console",
@@ -158,12 +164,27 @@ UNACKNOWLEDGE_ISSUE: Final = Operation(
     IssueDecision,
     Unacknowledged,
     Audit("unacknowledge", "{what}", stored_by_handler=True),
+    right=Right.RESOLVE,
 )
 TEST_NOTIFICATIONS: Final = Operation(
-    "console", "POST", f"{TRUST}/notices/test", Reason, list[ChannelTest], Audit("notify: test", "notifications")
+    "console",
+    "POST",
+    f"{TRUST}/notices/test",
+    Reason,
+    list[ChannelTest],
+    Audit("notify: test", "notifications"),
+    right=Right.RESOLVE,
+    is_routine=True,
 )
 TEST_HOSTING_NOTIFICATIONS: Final = Operation(
-    "console", "POST", "/v1/notices/test", Reason, list[ChannelTest], Audit("notify: test", "hosting")
+    "console",
+    "POST",
+    "/v1/notices/test",
+    Reason,
+    list[ChannelTest],
+    Audit("notify: test", "hosting"),
+    right=Right.RESOLVE,
+    is_routine=True,
 )
 EXPORT_PERSON: Final = Operation(
     "console",
@@ -172,7 +193,20 @@ EXPORT_PERSON: Final = Operation(
     ExportRequest,
     SubjectAccessExport,
     Audit("downloaded a person's file (json)", people=("person_id",), stored_by_handler=True),
+    right=Right.PERSON,
+    is_routine=True,
 )
-LIST_AUDIT_ENTRIES: Final = Operation("console", "GET", f"{TRUST}/audit", AuditQuery, AuditPage)
-GET_FULL_RESYNC: Final = Operation("console", "GET", f"{TRUST}/retelling", NoParameters, ResyncStatus, slow=True)
-START_FULL_RESYNC: Final = Operation("console", "POST", f"{TRUST}/retelling", Reason, ResyncStatus, Audit("tell again"))
+LIST_AUDIT_ENTRIES: Final = Operation("console", "GET", f"{TRUST}/audit", AuditQuery, AuditPage, right=Right.AUDIT)
+GET_FULL_RESYNC: Final = Operation(
+    "console", "GET", f"{TRUST}/retelling", NoParameters, ResyncStatus, slow=True, right=Right.SEE
+)
+START_FULL_RESYNC: Final = Operation(
+    "console",
+    "POST",
+    f"{TRUST}/retelling",
+    Reason,
+    ResyncStatus,
+    Audit("tell again"),
+    right=Right.RESOLVE,
+    is_routine=True,
+)

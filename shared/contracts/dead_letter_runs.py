@@ -8,6 +8,7 @@ from shared.contracts.base import TRUST, Counts, Limit, NoParameters, Reason, Re
 from shared.contracts.choices import DEFAULT_PAGE_SIZE
 from shared.contracts.dead_letters import LetterSelection, SearchTerm
 from shared.contracts.operation import Audit, Operation
+from shared.contracts.rights import Right
 
 
 class PlanRequest(LetterSelection):
@@ -95,15 +96,30 @@ def _audit(action: str) -> Audit:
 _PATH: Final = f"{TRUST}/dead-letter-runs"
 _RUN: Final = f"{_PATH}/{{number}}"
 
-LIST_RUNS: Final = Operation("console", "GET", _PATH, RunQuery, list[RunSummary])
+LIST_RUNS: Final = Operation("console", "GET", _PATH, RunQuery, list[RunSummary], right=Right.SEE)
 PLAN_RUN: Final = Operation(
-    "console", "POST", _PATH, PlanRequest, RunDetail, Audit("plan {kind}", stored_by_handler=True), 201
+    "console",
+    "POST",
+    _PATH,
+    PlanRequest,
+    RunDetail,
+    Audit("plan {kind}", stored_by_handler=True),
+    201,
+    right=Right.RESOLVE,
 )
-GET_RUN: Final = Operation("console", "GET", _RUN, NoParameters, RunDetail)
-LIST_RUN_ITEMS: Final = Operation("console", "GET", f"{_RUN}/letters", RunItemQuery, list[RunItem])
-APPROVE_RUN: Final = Operation("console", "POST", f"{_RUN}/approve", Reason, RunDetail, _audit("approve"))
-START_RUN: Final = Operation("console", "POST", f"{_RUN}/start", Reason, RunDetail, _audit("start"), 202)
-PAUSE_RUN: Final = Operation("console", "POST", f"{_RUN}/pause", Reason, RunDetail, _audit("pause"))
-RESUME_RUN: Final = Operation("console", "POST", f"{_RUN}/resume", Reason, RunDetail, _audit("resume"), 202)
-STOP_RUN: Final = Operation("console", "POST", f"{_RUN}/stop", Reason, RunDetail, _audit("stop"))
-UNDO_RUN: Final = Operation("console", "POST", f"{_RUN}/undo", Reason, RunDetail, _audit("undo"))
+GET_RUN: Final = Operation("console", "GET", _RUN, NoParameters, RunDetail, right=Right.SEE)
+LIST_RUN_ITEMS: Final = Operation("console", "GET", f"{_RUN}/letters", RunItemQuery, list[RunItem], right=Right.SEE)
+APPROVE_RUN: Final = Operation(
+    "console", "POST", f"{_RUN}/approve", Reason, RunDetail, _audit("approve"), right=Right.APPROVE
+)
+START_RUN: Final = Operation(
+    "console", "POST", f"{_RUN}/start", Reason, RunDetail, _audit("start"), 202, right=Right.RESOLVE
+)
+PAUSE_RUN: Final = Operation(
+    "console", "POST", f"{_RUN}/pause", Reason, RunDetail, _audit("pause"), right=Right.RESOLVE
+)
+RESUME_RUN: Final = Operation(
+    "console", "POST", f"{_RUN}/resume", Reason, RunDetail, _audit("resume"), 202, right=Right.RESOLVE
+)
+STOP_RUN: Final = Operation("console", "POST", f"{_RUN}/stop", Reason, RunDetail, _audit("stop"), right=Right.RESOLVE)
+UNDO_RUN: Final = Operation("console", "POST", f"{_RUN}/undo", Reason, RunDetail, _audit("undo"), right=Right.DISCARD)

@@ -7,6 +7,7 @@ from pydantic import AwareDatetime, Field
 from shared.contracts.base import TRUST, Attributed, Limit, NoParameters, Reason, RequestModel, ResponseModel, Timestamp
 from shared.contracts.choices import DEFAULT_PAGE_SIZE, DeadLetterState
 from shared.contracts.operation import Audit, Operation
+from shared.contracts.rights import Right
 
 SearchTerm = Annotated[str, Field(max_length=200)]
 LineNumber = Annotated[int, Field(ge=0, le=2**31 - 1)]
@@ -235,28 +236,60 @@ def _audit(action: str) -> Audit:
 _PATH: Final = f"{TRUST}/dead-letters"
 _LETTER: Final = f"{_PATH}/{{letter}}"
 
-LIST_LETTERS: Final = Operation("console", "GET", _PATH, LetterQuery, list[LetterSummary])
-LIST_GROUPS: Final = Operation("console", "GET", f"{_PATH}/groups", GroupQuery, list[LetterGroup])
-GET_ALARM: Final = Operation("console", "GET", f"{_PATH}/alarm", NoParameters, AgeAlarm)
-LIST_ACTIONS: Final = Operation("console", "GET", f"{_PATH}/audit", ActionQuery, list[LetterAction])
+LIST_LETTERS: Final = Operation("console", "GET", _PATH, LetterQuery, list[LetterSummary], right=Right.SEE)
+LIST_GROUPS: Final = Operation("console", "GET", f"{_PATH}/groups", GroupQuery, list[LetterGroup], right=Right.SEE)
+GET_ALARM: Final = Operation("console", "GET", f"{_PATH}/alarm", NoParameters, AgeAlarm, right=Right.SEE)
+LIST_ACTIONS: Final = Operation("console", "GET", f"{_PATH}/audit", ActionQuery, list[LetterAction], right=Right.AUDIT)
 ASSIGN_LETTERS: Final = Operation(
-    "console", "POST", f"{_PATH}/assign", AssignRequest, LetterCount, Audit("assign", stored_by_handler=True)
+    "console",
+    "POST",
+    f"{_PATH}/assign",
+    AssignRequest,
+    LetterCount,
+    Audit("assign", stored_by_handler=True),
+    right=Right.RESOLVE,
 )
 HOLD_LETTERS: Final = Operation(
-    "console", "POST", f"{_PATH}/hold", HoldRequest, LetterCount, Audit("hold", stored_by_handler=True)
+    "console",
+    "POST",
+    f"{_PATH}/hold",
+    HoldRequest,
+    LetterCount,
+    Audit("hold", stored_by_handler=True),
+    right=Right.RESOLVE,
 )
 ADD_NOTE: Final = Operation(
-    "console", "POST", f"{_PATH}/note", LetterSelection, LetterCount, Audit("note", stored_by_handler=True)
+    "console",
+    "POST",
+    f"{_PATH}/note",
+    LetterSelection,
+    LetterCount,
+    Audit("note", stored_by_handler=True),
+    right=Right.RESOLVE,
 )
 LINK_TICKET: Final = Operation(
-    "console", "POST", f"{_PATH}/link", LinkRequest, LetterCount, Audit("link", stored_by_handler=True)
+    "console",
+    "POST",
+    f"{_PATH}/link",
+    LinkRequest,
+    LetterCount,
+    Audit("link", stored_by_handler=True),
+    right=Right.RESOLVE,
 )
-GET_LETTER: Final = Operation("console", "GET", _LETTER, NoParameters, LetterDetail)
-LIST_EDITS: Final = Operation("console", "GET", f"{_LETTER}/edits", NoParameters, list[LetterEdit])
-REPLAY_LETTER: Final = Operation("console", "POST", f"{_LETTER}/replay", Reason, LetterResult, _audit("replay"), 202)
-DISCARD_LETTER: Final = Operation("console", "POST", f"{_LETTER}/discard", Reason, LetterResult, _audit("discard"))
-REOPEN_LETTER: Final = Operation("console", "POST", f"{_LETTER}/undo", Reason, LetterResult, _audit("undo"))
-EDIT_LETTER: Final = Operation("console", "POST", f"{_LETTER}/edit", EditRequest, EditResult, _audit("edit"))
+GET_LETTER: Final = Operation("console", "GET", _LETTER, NoParameters, LetterDetail, right=Right.SEE)
+LIST_EDITS: Final = Operation("console", "GET", f"{_LETTER}/edits", NoParameters, list[LetterEdit], right=Right.SEE)
+REPLAY_LETTER: Final = Operation(
+    "console", "POST", f"{_LETTER}/replay", Reason, LetterResult, _audit("replay"), 202, right=Right.RESOLVE
+)
+DISCARD_LETTER: Final = Operation(
+    "console", "POST", f"{_LETTER}/discard", Reason, LetterResult, _audit("discard"), right=Right.DISCARD
+)
+REOPEN_LETTER: Final = Operation(
+    "console", "POST", f"{_LETTER}/undo", Reason, LetterResult, _audit("undo"), right=Right.DISCARD
+)
+EDIT_LETTER: Final = Operation(
+    "console", "POST", f"{_LETTER}/edit", EditRequest, EditResult, _audit("edit"), right=Right.RESOLVE
+)
 EDIT_AND_REPLAY_LETTER: Final = Operation(
-    "console", "POST", f"{_LETTER}/edit-and-replay", EditRequest, EditResult, _audit("edit"), 202
+    "console", "POST", f"{_LETTER}/edit-and-replay", EditRequest, EditResult, _audit("edit"), 202, right=Right.RESOLVE
 )

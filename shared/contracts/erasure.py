@@ -7,6 +7,7 @@ from pydantic import Field
 
 from shared.contracts.base import TRUST, Counts, Identifier, Reason, RequestModel, ResponseModel, SampleLimit
 from shared.contracts.operation import Audit, Operation
+from shared.contracts.rights import Right
 
 MAX_PEOPLE: Final = 200
 """People in one request to a service."""
@@ -167,6 +168,8 @@ PREVIEW_ERASURE: Final = Operation(
     PreviewRequest,
     ErasureReport,
     Audit("people: preview erasure", people=("person_id",)),
+    right=Right.PERSON,
+    is_routine=True,
 )
 ERASE_PERSON: Final = Operation(
     "console",
@@ -175,6 +178,7 @@ ERASE_PERSON: Final = Operation(
     EraseRequest,
     ErasureReport,
     Audit(ERASE_ACTION, people=("person_id",), stored_by_handler=True),
+    right=Right.ERASE,
 )
 READMIT_PERSON: Final = Operation(
     "console",
@@ -183,6 +187,9 @@ READMIT_PERSON: Final = Operation(
     ReadmitRequest,
     ErasureProgress,
     Audit("people: readmit", people=("person_id",)),
+    right=Right.ERASE,
 )
-GET_PROGRESS: Final = Operation("console", "GET", f"{TRUST}/erasure", PersonQuery, ErasureProgress)
-PREVIEW_RETENTION: Final = Operation("console", "GET", f"{TRUST}/retention", RetentionQuery, RetentionReport, slow=True)
+GET_PROGRESS: Final = Operation("console", "GET", f"{TRUST}/erasure", PersonQuery, ErasureProgress, right=Right.PERSON)
+PREVIEW_RETENTION: Final = Operation(
+    "console", "GET", f"{TRUST}/retention", RetentionQuery, RetentionReport, slow=True, right=Right.PERSON
+)

@@ -19,6 +19,7 @@ from shared.contracts.base import (
 )
 from shared.contracts.choices import DEFAULT_PAGE_SIZE, FileStatus
 from shared.contracts.operation import Audit, Operation
+from shared.contracts.rights import Right
 
 MAX_FEED_DAYS: Final = 60
 MAX_BATCH_RECORDS: Final = 5000
@@ -257,32 +258,69 @@ class Receipt(ResponseModel):
 
 _FILE: Final = f"{TRUST}/files/{{name}}"
 
-LIST_FILES: Final = Operation("ingest", "GET", f"{TRUST}/files", FileQuery, list[FileSummary])
-GET_FILE: Final = Operation("ingest", "GET", _FILE, NoParameters, list[FileDetail])
-GET_LINE: Final = Operation("ingest", "GET", f"{_FILE}/lines/{{line}}", NoParameters, LineOutcome)
+LIST_FILES: Final = Operation("ingest", "GET", f"{TRUST}/files", FileQuery, list[FileSummary], right=Right.SEE)
+GET_FILE: Final = Operation("ingest", "GET", _FILE, NoParameters, list[FileDetail], right=Right.SEE)
+GET_LINE: Final = Operation("ingest", "GET", f"{_FILE}/lines/{{line}}", NoParameters, LineOutcome, right=Right.SEE)
 RELEASE_FILE: Final = Operation(
-    "ingest", "POST", f"{_FILE}/release", FileDecision, FileActionResult, Audit("files: release", "{name}")
+    "ingest",
+    "POST",
+    f"{_FILE}/release",
+    FileDecision,
+    FileActionResult,
+    Audit("files: release", "{name}"),
+    right=Right.RELEASE,
 )
 DISCARD_FILE: Final = Operation(
-    "ingest", "POST", f"{_FILE}/discard", FileDecision, FileActionResult, Audit("files: discard", "{name}")
+    "ingest",
+    "POST",
+    f"{_FILE}/discard",
+    FileDecision,
+    FileActionResult,
+    Audit("files: discard", "{name}"),
+    right=Right.RELEASE,
 )
 RECHECK_FILE: Final = Operation(
-    "ingest", "POST", f"{_FILE}/recheck", FileDecision, FileActionResult, Audit("files: recheck", "{name}")
+    "ingest",
+    "POST",
+    f"{_FILE}/recheck",
+    FileDecision,
+    FileActionResult,
+    Audit("files: recheck", "{name}"),
+    right=Right.RELEASE,
+    is_routine=True,
 )
 FILE_ACTIONS: Final = {"release": RELEASE_FILE, "discard": DISCARD_FILE, "recheck": RECHECK_FILE}
 UPLOAD_FILE: Final = Operation(
-    "ingest", "POST", f"{TRUST}/files", UploadQuery, UploadedFile, Audit("files: hand in", "{name}"), 202
+    "ingest",
+    "POST",
+    f"{TRUST}/files",
+    UploadQuery,
+    UploadedFile,
+    Audit("files: hand in", "{name}"),
+    202,
+    right=Right.RESOLVE,
+    is_routine=True,
 )
 
-LIST_ABSENT_PEOPLE: Final = Operation("ingest", "GET", f"{TRUST}/absent", NoParameters, list[AbsentPerson])
-LIST_ALARMS: Final = Operation("ingest", "GET", f"{TRUST}/alarms", NoParameters, list[CalendarAlarm])
+LIST_ABSENT_PEOPLE: Final = Operation(
+    "ingest", "GET", f"{TRUST}/absent", NoParameters, list[AbsentPerson], right=Right.SEE
+)
+LIST_ALARMS: Final = Operation("ingest", "GET", f"{TRUST}/alarms", NoParameters, list[CalendarAlarm], right=Right.SEE)
 LIST_ALL_FEED_DAYS: Final = Operation("ingest", "GET", "/v1/feed-days", FeedDayQuery, list[FeedDay])
-LIST_FEED_DAYS: Final = Operation("ingest", "GET", f"{TRUST}/feed-days", FeedDayQuery, list[FeedDay])
+LIST_FEED_DAYS: Final = Operation("ingest", "GET", f"{TRUST}/feed-days", FeedDayQuery, list[FeedDay], right=Right.SEE)
 LIST_FULL_FILE_REQUESTS: Final = Operation(
-    "ingest", "GET", f"{TRUST}/snapshot-requests", NoParameters, list[FullFileRequest]
+    "ingest", "GET", f"{TRUST}/snapshot-requests", NoParameters, list[FullFileRequest], right=Right.SEE
 )
 REQUEST_FULL_FILE: Final = Operation(
-    "ingest", "POST", f"{TRUST}/snapshot-requests", Reason, RequestedFullFile, Audit("files: request", "full file"), 202
+    "ingest",
+    "POST",
+    f"{TRUST}/snapshot-requests",
+    Reason,
+    RequestedFullFile,
+    Audit("files: request", "full file"),
+    202,
+    right=Right.RESOLVE,
+    is_routine=True,
 )
 
 # A batch is a data feed rather than an operator action, so its sender is stored with the file instead of in the audit

@@ -18,6 +18,7 @@ from shared.contracts.base import (
 )
 from shared.contracts.competency import SampleQuery, TrainingDecision
 from shared.contracts.operation import Audit, Operation
+from shared.contracts.rights import Right
 
 MappingDocument = dict[str, Any]
 """A set of mappings. ``shared.config.mappings`` defines and validates the format; see docs/mapping.md."""
@@ -240,29 +241,65 @@ class UndoneVersion(ResponseModel):
 
 _PATH: Final = f"{TRUST}/mappings"
 
-GET_MAPPINGS: Final = Operation("competency", "GET", _PATH, NoParameters, Mappings)
-GET_VERSION: Final = Operation("competency", "GET", f"{_PATH}/versions/{{number}}", NoParameters, MappingDocument)
-LIST_HISTORY: Final = Operation("competency", "GET", f"{_PATH}/history", NoParameters, list[MappingAction])
-LIST_UNMAPPED: Final = Operation("competency", "GET", f"{_PATH}/missing", NoParameters, list[UnmappedTraining])
-LIST_WARNINGS: Final = Operation("competency", "GET", f"{_PATH}/warnings", SampleQuery, RenewalWarnings)
+GET_MAPPINGS: Final = Operation("competency", "GET", _PATH, NoParameters, Mappings, right=Right.SEE)
+GET_VERSION: Final = Operation(
+    "competency", "GET", f"{_PATH}/versions/{{number}}", NoParameters, MappingDocument, right=Right.SEE
+)
+LIST_HISTORY: Final = Operation(
+    "competency", "GET", f"{_PATH}/history", NoParameters, list[MappingAction], right=Right.SEE
+)
+LIST_UNMAPPED: Final = Operation(
+    "competency", "GET", f"{_PATH}/missing", NoParameters, list[UnmappedTraining], right=Right.SEE
+)
+LIST_WARNINGS: Final = Operation(
+    "competency", "GET", f"{_PATH}/warnings", SampleQuery, RenewalWarnings, right=Right.SEE
+)
 LIST_CERTIFICATIONS: Final = Operation(
-    "competency", "GET", f"{_PATH}/certifications", NoParameters, list[Certification]
+    "competency", "GET", f"{_PATH}/certifications", NoParameters, list[Certification], right=Right.SEE
 )
-GET_PROPOSAL: Final = Operation("competency", "GET", f"{_PATH}/proposal", NoParameters, Proposal)
+GET_PROPOSAL: Final = Operation("competency", "GET", f"{_PATH}/proposal", NoParameters, Proposal, right=Right.DRAFT)
 LIST_DEFINITIONS: Final = Operation(
-    "competency", "GET", f"{_PATH}/definitions", NoParameters, list[CompetenceDefinition]
+    "competency", "GET", f"{_PATH}/definitions", NoParameters, list[CompetenceDefinition], right=Right.SEE
 )
-CHECK_DRAFT: Final = Operation("competency", "GET", f"{_PATH}/check", NoParameters, MappingCheck)
-PREVIEW_DRAFT: Final = Operation("competency", "GET", f"{_PATH}/preview", PreviewQuery, Preview, slow=True)
+CHECK_DRAFT: Final = Operation("competency", "GET", f"{_PATH}/check", NoParameters, MappingCheck, right=Right.SEE)
+PREVIEW_DRAFT: Final = Operation(
+    "competency", "GET", f"{_PATH}/preview", PreviewQuery, Preview, slow=True, right=Right.SEE
+)
 SAVE_DRAFT: Final = Operation(
-    "competency", "POST", f"{_PATH}/draft", DraftRequest, SavedDraft, Audit("mappings: draft", "draft")
+    "competency",
+    "POST",
+    f"{_PATH}/draft",
+    DraftRequest,
+    SavedDraft,
+    Audit("mappings: draft", "draft"),
+    right=Right.DRAFT,
 )
 DISCARD_DRAFT: Final = Operation(
-    "competency", "POST", f"{_PATH}/discard", Reason, DiscardedDraft, Audit("mappings: discard", "draft")
+    "competency",
+    "POST",
+    f"{_PATH}/discard",
+    Reason,
+    DiscardedDraft,
+    Audit("mappings: discard", "draft"),
+    right=Right.DRAFT,
 )
 APPLY_DRAFT: Final = Operation(
-    "competency", "POST", f"{_PATH}/apply", ApplyRequest, AppliedVersion, Audit("mappings: apply", "draft"), 202
+    "competency",
+    "POST",
+    f"{_PATH}/apply",
+    ApplyRequest,
+    AppliedVersion,
+    Audit("mappings: apply", "draft"),
+    202,
+    right=Right.APPLY,
 )
 UNDO_VERSION: Final = Operation(
-    "competency", "POST", f"{_PATH}/undo", Reason, UndoneVersion, Audit("mappings: undo", "mappings"), 202
+    "competency",
+    "POST",
+    f"{_PATH}/undo",
+    Reason,
+    UndoneVersion,
+    Audit("mappings: undo", "mappings"),
+    202,
+    right=Right.APPLY,
 )

@@ -9,6 +9,7 @@ from pydantic import ConfigDict, Field
 from shared.contracts.base import TRUST, Confirmed, Identifier, NoParameters, RequestModel, ResponseModel, StrictReason
 from shared.contracts.choices import MAX_ROWS
 from shared.contracts.operation import Audit, Operation
+from shared.contracts.rights import Right
 from shared.errors import DecisionError
 
 MAX_PAIRS: Final = 5_000
@@ -73,7 +74,13 @@ def build_refusal(problems: Sequence[str]) -> DecisionError:
     return DecisionError(f"nothing was linked: {'; '.join(shown)}")
 
 
-GET_MERGER: Final = Operation("outbound", "GET", f"{TRUST}/merger", NoParameters, MergerStatus)
+GET_MERGER: Final = Operation("outbound", "GET", f"{TRUST}/merger", NoParameters, MergerStatus, right=Right.SEE)
 IMPORT_NUMBERS: Final = Operation(
-    "outbound", "POST", f"{TRUST}/merger/numbers", NumberTable, ImportedNumbers, Audit("merger: import", "matches")
+    "outbound",
+    "POST",
+    f"{TRUST}/merger/numbers",
+    NumberTable,
+    ImportedNumbers,
+    Audit("merger: import", "matches"),
+    right=Right.MATCH,
 )

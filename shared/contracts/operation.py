@@ -10,6 +10,7 @@ from urllib.parse import quote
 from pydantic import TypeAdapter
 
 from shared.contracts.base import RequestModel
+from shared.contracts.rights import Right
 
 Fields = ParamSpec("Fields")
 Result_co = TypeVar("Result_co", covariant=True)
@@ -56,7 +57,18 @@ class Operation(Generic[Fields, Result_co]):
     audit: Audit | None = None
     status: int = 200
     slow: bool = False
+    right: Right = Right.INTERNAL
+    """What a person needs to call it, by a page, a command or HTTP."""
+    reveal_right: Right = Right.INTERNAL
+    """What they need as well if the request sets ``reveal``."""
+    is_routine: bool = False
+    """Whether a POST only reads, or starts work that is safe to repeat. Any other POST is a decision."""
     path_values: tuple[str, ...] = ()
+
+    @property
+    def is_decision(self) -> bool:
+        """Whether someone has to answer for it, so that an installation may refuse it to the shared token."""
+        return self.method == "POST" and self.right is not Right.INTERNAL and not self.is_routine
 
     @property
     def timeout_seconds(self) -> float:

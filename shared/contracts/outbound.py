@@ -7,6 +7,7 @@ from pydantic import ConfigDict, Field, NaiveDatetime, model_validator
 
 from shared.contracts.base import STORABLE, TRUST, Counts, Identifier, Limit, NoParameters, RequestModel, ResponseModel
 from shared.contracts.operation import Audit, Operation
+from shared.contracts.rights import Right
 
 
 class CompletionReason(RequestModel):
@@ -120,7 +121,9 @@ class CompletionResult(ResponseModel):
     state: str = ""
 
 
-GET_SUMMARY: Final = Operation("outbound", "GET", f"{TRUST}/outbound/summary", NoParameters, OutboundSummary)
+GET_SUMMARY: Final = Operation(
+    "outbound", "GET", f"{TRUST}/outbound/summary", NoParameters, OutboundSummary, right=Right.SEE
+)
 WRITE_COMPLETION_FILE: Final = Operation(
     "outbound",
     "POST",
@@ -129,8 +132,12 @@ WRITE_COMPLETION_FILE: Final = Operation(
     WrittenFile,
     Audit("completions: write", "{day}", default="now"),
     201,
+    right=Right.RESOLVE,
+    is_routine=True,
 )
-LIST_CASES: Final = Operation("outbound", "GET", f"{TRUST}/completion-cases", CaseQuery, list[CompletionCase])
+LIST_CASES: Final = Operation(
+    "outbound", "GET", f"{TRUST}/completion-cases", CaseQuery, list[CompletionCase], right=Right.SEE
+)
 SET_LAST_FILE: Final = Operation(
     "outbound",
     "POST",
@@ -138,6 +145,7 @@ SET_LAST_FILE: Final = Operation(
     LastFile,
     FileNumbering,
     Audit("completions: number", "{last_file}"),
+    right=Right.RESOLVE,
 )
 DECIDE_COMPLETION: Final = Operation(
     "outbound",
@@ -146,4 +154,5 @@ DECIDE_COMPLETION: Final = Operation(
     CompletionDecision,
     CompletionResult,
     Audit("completions: {decision}", "{reference}{file}{code}", people=("person_id",)),
+    right=Right.RESOLVE,
 )

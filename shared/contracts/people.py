@@ -21,6 +21,7 @@ from shared.contracts.base import (
     Timestamp,
 )
 from shared.contracts.operation import Audit, Operation
+from shared.contracts.rights import Right
 
 MAX_SEARCH_LENGTH: Final = 200
 
@@ -346,11 +347,20 @@ class RestrictionResult(ResponseModel):
 
 _PAIR: Final = f"{TRUST}/duplicates/{{one}}/{{other}}"
 
-COUNT_PEOPLE: Final = Operation("people", "GET", f"{TRUST}/people/summary", NoParameters, Counts)
-LIST_DUE_PEOPLE: Final = Operation("people", "GET", f"{TRUST}/people/due", LimitQuery, list[DuePerson])
-SEARCH_PEOPLE: Final = Operation("people", "GET", f"{TRUST}/people", PersonSearch, list[PersonSummary])
+COUNT_PEOPLE: Final = Operation("people", "GET", f"{TRUST}/people/summary", NoParameters, Counts, right=Right.SEE)
+LIST_DUE_PEOPLE: Final = Operation("people", "GET", f"{TRUST}/people/due", LimitQuery, list[DuePerson], right=Right.SEE)
+SEARCH_PEOPLE: Final = Operation(
+    "people", "GET", f"{TRUST}/people", PersonSearch, list[PersonSummary], right=Right.PERSON
+)
 FIND_PEOPLE: Final = Operation(
-    "people", "POST", f"{TRUST}/people/search", PersonFinder, PersonMatches, Audit("searched for people", "people")
+    "people",
+    "POST",
+    f"{TRUST}/people/search",
+    PersonFinder,
+    PersonMatches,
+    Audit("searched for people", "people"),
+    right=Right.TRAINING,
+    is_routine=True,
 )
 LIST_PERSON_IDS: Final = Operation("people", "GET", f"{TRUST}/person-ids", NoParameters, list[str])
 GET_PROFILE: Final = Operation(
@@ -360,6 +370,7 @@ GET_PROFILE: Final = Operation(
     ScopeQuery,
     PersonProfile,
     Audit("viewed a person's training", people=("person_id",)),
+    right=Right.TRAINING,
 )
 GET_PERSON: Final = Operation(
     "people",
@@ -368,6 +379,8 @@ GET_PERSON: Final = Operation(
     RevealQuery,
     PersonDetail,
     Audit("revealed a person", people=("person_id",), only_if="reveal"),
+    right=Right.PERSON,
+    reveal_right=Right.PERSON,
 )
 LIST_DUPLICATES: Final = Operation(
     "people",
@@ -376,6 +389,8 @@ LIST_DUPLICATES: Final = Operation(
     DuplicateQuery,
     list[DuplicatePair],
     Audit("revealed duplicates", "{state}", default="all", only_if="reveal"),
+    right=Right.RESOLVE,
+    reveal_right=Right.RESOLVE,
 )
 GET_DUPLICATE: Final = Operation(
     "people",
@@ -384,12 +399,29 @@ GET_DUPLICATE: Final = Operation(
     PairQuery,
     DuplicatePair,
     Audit("revealed duplicates", people=("one", "other"), only_if="reveal"),
+    right=Right.RESOLVE,
+    reveal_right=Right.RESOLVE,
 )
 DECIDE_DUPLICATE: Final = Operation(
-    "people", "POST", _PAIR, PairDecision, PairState, Audit("duplicates: {decision}", people=("one", "other"))
+    "people",
+    "POST",
+    _PAIR,
+    PairDecision,
+    PairState,
+    Audit("duplicates: {decision}", people=("one", "other")),
+    right=Right.RESOLVE,
 )
-LIST_LINKS: Final = Operation("people", "GET", f"{TRUST}/links", LinkQuery, list[TrustLink])
-GET_RESTRICTION: Final = Operation("people", "GET", f"{TRUST}/restriction", LimitQuery, Restriction, slow=True)
+LIST_LINKS: Final = Operation("people", "GET", f"{TRUST}/links", LinkQuery, list[TrustLink], right=Right.SEE)
+GET_RESTRICTION: Final = Operation(
+    "people", "GET", f"{TRUST}/restriction", LimitQuery, Restriction, slow=True, right=Right.SEE
+)
 APPLY_RESTRICTION: Final = Operation(
-    "people", "POST", f"{TRUST}/restriction", Reason, RestrictionResult, Audit("people: restrict", "restriction"), 202
+    "people",
+    "POST",
+    f"{TRUST}/restriction",
+    Reason,
+    RestrictionResult,
+    Audit("people: restrict", "restriction"),
+    202,
+    right=Right.RELEASE,
 )

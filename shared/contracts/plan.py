@@ -19,6 +19,7 @@ from shared.contracts.base import (
 )
 from shared.contracts.choices import MAX_ROWS, PlanStage
 from shared.contracts.operation import Audit, Operation
+from shared.contracts.rights import Right
 
 MAX_POSITION: Final = 2**31 - 1
 
@@ -162,9 +163,21 @@ class ApprovalResult(ResponseModel):
 
 _PLANS: Final = f"{TRUST}/plans"
 
-GET_PLAN_STATUS: Final = Operation("outbound", "GET", f"{TRUST}/plan", PlanQuery, PlanStatus, slow=True)
-REQUEST_PLAN: Final = Operation("outbound", "POST", _PLANS, StrictReason, Plan, Audit("plan: make", "plan"), status=202)
-GET_PLAN: Final = Operation("outbound", "GET", f"{_PLANS}/{{number}}", PlanQuery, Plan)
+GET_PLAN_STATUS: Final = Operation(
+    "outbound", "GET", f"{TRUST}/plan", PlanQuery, PlanStatus, slow=True, right=Right.SEE
+)
+REQUEST_PLAN: Final = Operation(
+    "outbound",
+    "POST",
+    _PLANS,
+    StrictReason,
+    Plan,
+    Audit("plan: make", "plan"),
+    status=202,
+    right=Right.MATCH,
+    is_routine=True,
+)
+GET_PLAN: Final = Operation("outbound", "GET", f"{_PLANS}/{{number}}", PlanQuery, Plan, right=Right.SEE)
 LIST_PLAN_ITEMS: Final = Operation(
     "outbound",
     "GET",
@@ -172,6 +185,8 @@ LIST_PLAN_ITEMS: Final = Operation(
     PlanItemQuery,
     list[PlanItem],
     Audit("plan: reveal", "{number}", only_if="reveal"),
+    right=Right.SEE,
+    reveal_right=Right.PERSON,
 )
 APPROVE_STAGE: Final = Operation(
     "outbound",
@@ -181,6 +196,7 @@ APPROVE_STAGE: Final = Operation(
     ApprovalResult,
     Audit("plan: apply", "{stage}"),
     status=202,
+    right=Right.RELEASE,
 )
 ROLL_BACK_STAGE: Final = Operation(
     "outbound",
@@ -190,4 +206,5 @@ ROLL_BACK_STAGE: Final = Operation(
     PlanStatus,
     Audit("plan: roll back", "{stage}"),
     status=202,
+    right=Right.RELEASE,
 )

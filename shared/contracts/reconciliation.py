@@ -23,6 +23,7 @@ from shared.contracts.base import (
 )
 from shared.contracts.choices import MAX_ROWS
 from shared.contracts.operation import Audit, Operation
+from shared.contracts.rights import Right
 
 RunNumber = Annotated[int, Field(ge=1, le=MAX_BIGINT)]
 
@@ -198,11 +199,21 @@ class DecidedDifferences(ResponseModel):
 
 _BASE: Final = f"{TRUST}/reconciliation"
 
-GET_RECONCILIATION: Final = Operation("outbound", "GET", _BASE, NoParameters, ReconciliationStatus)
+GET_RECONCILIATION: Final = Operation("outbound", "GET", _BASE, NoParameters, ReconciliationStatus, right=Right.SEE)
 START_RUN: Final = Operation(
-    "outbound", "POST", f"{_BASE}/runs", RunOrder, ReconciliationRun, Audit("reconciliation: run", "lms"), status=202
+    "outbound",
+    "POST",
+    f"{_BASE}/runs",
+    RunOrder,
+    ReconciliationRun,
+    Audit("reconciliation: run", "lms"),
+    status=202,
+    right=Right.RESOLVE,
+    is_routine=True,
 )
-GET_RUN: Final = Operation("outbound", "GET", f"{_BASE}/runs/{{number}}", NoParameters, ReconciliationRun)
+GET_RUN: Final = Operation(
+    "outbound", "GET", f"{_BASE}/runs/{{number}}", NoParameters, ReconciliationRun, right=Right.SEE
+)
 APPROVE_REPAIRS: Final = Operation(
     "outbound",
     "POST",
@@ -210,6 +221,7 @@ APPROVE_REPAIRS: Final = Operation(
     RepairDecision,
     ApprovedRepairs,
     Audit("reconciliation: approve", "repairs"),
+    right=Right.RELEASE,
 )
 REJECT_REPAIRS: Final = Operation(
     "outbound",
@@ -218,8 +230,11 @@ REJECT_REPAIRS: Final = Operation(
     RepairDecision,
     RejectedRepairs,
     Audit("reconciliation: reject", "repairs"),
+    right=Right.RELEASE,
 )
-LIST_DIFFERENCES: Final = Operation("outbound", "GET", f"{_BASE}/differences", DifferenceQuery, list[DifferenceEntry])
+LIST_DIFFERENCES: Final = Operation(
+    "outbound", "GET", f"{_BASE}/differences", DifferenceQuery, list[DifferenceEntry], right=Right.SEE
+)
 DECIDE_DIFFERENCES: Final = Operation(
     "outbound",
     "POST",
@@ -227,6 +242,7 @@ DECIDE_DIFFERENCES: Final = Operation(
     DifferenceDecision,
     DecidedDifferences,
     Audit("reconciliation: {decision}", "{id}{code}"),
+    right=Right.RESOLVE,
 )
 LIST_OVERWRITTEN: Final = Operation(
     "outbound",
@@ -235,6 +251,8 @@ LIST_OVERWRITTEN: Final = Operation(
     OverwriteQuery,
     list[OverwrittenValue],
     Audit("reconciliation: reveal", people=("only",), default="repairs", only_if="reveal"),
+    right=Right.SEE,
+    reveal_right=Right.REVEAL,
 )
 UNDO_REPAIRS: Final = Operation(
     "outbound",
@@ -243,4 +261,5 @@ UNDO_REPAIRS: Final = Operation(
     RepairUndo,
     UndoneRepairs,
     Audit("reconciliation: undo", people=("only",), default="repairs"),
+    right=Right.RESOLVE,
 )

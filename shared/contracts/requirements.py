@@ -15,6 +15,7 @@ from shared.contracts.mappings import (
     UndoneVersion,
 )
 from shared.contracts.operation import Audit, Operation
+from shared.contracts.rights import Right
 
 _Document = Annotated[dict[str, Any], Field(description="Requirements, as described in docs/requirements.md.")]
 
@@ -147,12 +148,20 @@ class RequirementPreview(ResponseModel):
 
 _PATH: Final = f"{TRUST}/requirements"
 
-GET_REQUIREMENTS: Final = Operation("competency", "GET", _PATH, NoParameters, RequirementVersions)
-GET_VERSION: Final = Operation("competency", "GET", f"{_PATH}/versions/{{number}}", NoParameters, dict[str, Any])
-LIST_HISTORY: Final = Operation("competency", "GET", f"{_PATH}/history", NoParameters, list[MappingAction])
-CHECK: Final = Operation("competency", "GET", f"{_PATH}/check", CheckQuery, RequirementCheck)
-LIST_CHOICES: Final = Operation("competency", "GET", f"{_PATH}/choices", NoParameters, RequirementChoices)
-PREVIEW_DRAFT: Final = Operation("competency", "GET", f"{_PATH}/preview", NoParameters, RequirementPreview, slow=True)
+GET_REQUIREMENTS: Final = Operation("competency", "GET", _PATH, NoParameters, RequirementVersions, right=Right.SEE)
+GET_VERSION: Final = Operation(
+    "competency", "GET", f"{_PATH}/versions/{{number}}", NoParameters, dict[str, Any], right=Right.SEE
+)
+LIST_HISTORY: Final = Operation(
+    "competency", "GET", f"{_PATH}/history", NoParameters, list[MappingAction], right=Right.SEE
+)
+CHECK: Final = Operation("competency", "GET", f"{_PATH}/check", CheckQuery, RequirementCheck, right=Right.SEE)
+LIST_CHOICES: Final = Operation(
+    "competency", "GET", f"{_PATH}/choices", NoParameters, RequirementChoices, right=Right.SEE
+)
+PREVIEW_DRAFT: Final = Operation(
+    "competency", "GET", f"{_PATH}/preview", NoParameters, RequirementPreview, slow=True, right=Right.SEE
+)
 SAVE_DRAFT: Final = Operation(
     "competency",
     "POST",
@@ -160,13 +169,32 @@ SAVE_DRAFT: Final = Operation(
     RequirementsDraftRequest,
     SavedRequirements,
     Audit("requirements: draft", "draft"),
+    right=Right.DRAFT,
 )
 DISCARD_DRAFT: Final = Operation(
-    "competency", "POST", f"{_PATH}/discard", Reason, DiscardedDraft, Audit("requirements: discard", "draft")
+    "competency",
+    "POST",
+    f"{_PATH}/discard",
+    Reason,
+    DiscardedDraft,
+    Audit("requirements: discard", "draft"),
+    right=Right.DRAFT,
 )
 APPLY_DRAFT: Final = Operation(
-    "competency", "POST", f"{_PATH}/apply", ApplyRequest, AppliedVersion, Audit("requirements: apply", "draft")
+    "competency",
+    "POST",
+    f"{_PATH}/apply",
+    ApplyRequest,
+    AppliedVersion,
+    Audit("requirements: apply", "draft"),
+    right=Right.APPLY,
 )
 UNDO_VERSION: Final = Operation(
-    "competency", "POST", f"{_PATH}/undo", Reason, UndoneVersion, Audit("requirements: undo", "requirements")
+    "competency",
+    "POST",
+    f"{_PATH}/undo",
+    Reason,
+    UndoneVersion,
+    Audit("requirements: undo", "requirements"),
+    right=Right.APPLY,
 )

@@ -12,6 +12,7 @@ from pydantic import Field, model_validator
 from shared.contracts.base import STORABLE, TRUST, Counts, Identifier, RequestModel, ResponseModel
 from shared.contracts.choices import MAX_COMPLIANCE_ROWS
 from shared.contracts.operation import Audit, Operation
+from shared.contracts.rights import Right
 
 EARLIEST_DAY: Final = date(1948, 1, 1)
 LATEST_DAY: Final = date(2199, 12, 31)
@@ -213,7 +214,14 @@ _AUDIT: Final = Audit(_ACTION, "{first} to {last}", only_if="reveal")
 LIST_OTHER_STARTS: Final = Operation("people", "GET", _PATH, OtherStartsQuery, list[OtherStart], _AUDIT, slow=True)
 LIST_ACCOUNTS: Final = Operation("outbound", "GET", f"{_PATH}/accounts", PeriodQuery, dict[str, AccountStatus])
 BUILD_REPORT: Final = Operation("competency", "POST", f"{_PATH}/report", ReportRequest, StartersReport, _AUDIT)
-GET_STARTERS: Final = Operation("console", "GET", _PATH, StartersQuery, StartersReport, slow=True)
+GET_STARTERS: Final = Operation("console", "GET", _PATH, StartersQuery, StartersReport, slow=True, right=Right.SEE)
 GET_NAMED_STARTERS: Final = Operation(
-    "console", "GET", f"{_PATH}/names", StartersQuery, StartersReport, Audit(_ACTION, "{first} to {last}"), slow=True
+    "console",
+    "GET",
+    f"{_PATH}/names",
+    StartersQuery,
+    StartersReport,
+    Audit(_ACTION, "{first} to {last}"),
+    slow=True,
+    right=Right.PERSON,
 )

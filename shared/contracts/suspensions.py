@@ -8,6 +8,7 @@ from pydantic import Field
 from shared.contracts.base import TRUST, DayOrEmpty, Identifier, RequestModel, ResponseModel, SampleLimit, StrictReason
 from shared.contracts.choices import DEFAULT_UPCOMING_DAYS, MAX_UPCOMING_DAYS
 from shared.contracts.operation import Audit, Operation
+from shared.contracts.rights import Right
 
 
 class UpcomingQuery(RequestModel):
@@ -73,7 +74,7 @@ class RevokedSuspensions(ResponseModel):
 
 _UPCOMING: Final = f"{TRUST}/guards/upcoming-suspensions"
 
-LIST_UPCOMING: Final = Operation("outbound", "GET", _UPCOMING, UpcomingQuery, list[UpcomingDay])
+LIST_UPCOMING: Final = Operation("outbound", "GET", _UPCOMING, UpcomingQuery, list[UpcomingDay], right=Right.SEE)
 APPROVE_UPCOMING: Final = Operation(
     "outbound",
     "POST",
@@ -81,6 +82,7 @@ APPROVE_UPCOMING: Final = Operation(
     AdvanceApproval,
     ApprovedSuspensions,
     Audit("guards: approve in advance", "suspensions on {day}"),
+    right=Right.RELEASE,
 )
 REVOKE_UPCOMING: Final = Operation(
     "outbound",
@@ -89,4 +91,5 @@ REVOKE_UPCOMING: Final = Operation(
     ApprovalRevocation,
     RevokedSuspensions,
     Audit("guards: revoke approval", "suspensions on {day}"),
+    right=Right.RELEASE,
 )

@@ -7,6 +7,7 @@ from pydantic import Field
 
 from shared.contracts.base import TRUST, RequestModel, ResponseModel, SampleLimit, StrictReason
 from shared.contracts.operation import Audit, Operation
+from shared.contracts.rights import Right
 
 System = Literal["esr", "lms"]
 """The system that records would be withdrawn from."""
@@ -65,7 +66,7 @@ class RejectedWithdrawals(ResponseModel):
 
 _WITHDRAWALS: Final = f"{TRUST}/guards/withdrawals"
 
-GET_WITHDRAWALS: Final = Operation("outbound", "GET", _WITHDRAWALS, WithdrawalQuery, HeldWithdrawals)
+GET_WITHDRAWALS: Final = Operation("outbound", "GET", _WITHDRAWALS, WithdrawalQuery, HeldWithdrawals, right=Right.SEE)
 APPROVE_WITHDRAWALS: Final = Operation(
     "outbound",
     "POST",
@@ -73,6 +74,7 @@ APPROVE_WITHDRAWALS: Final = Operation(
     WithdrawalDecision,
     ApprovedWithdrawals,
     Audit("guards: approve", "{system}-withdrawals"),
+    right=Right.RELEASE,
 )
 REJECT_WITHDRAWALS: Final = Operation(
     "outbound",
@@ -81,4 +83,5 @@ REJECT_WITHDRAWALS: Final = Operation(
     WithdrawalDecision,
     RejectedWithdrawals,
     Audit("guards: reject", "{system}-withdrawals"),
+    right=Right.RELEASE,
 )

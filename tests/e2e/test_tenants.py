@@ -24,9 +24,11 @@ from esrbridge.console import create_console_app
 from esrbridge.embedded import Bridge
 from services.console.web.access.demo import DemoAccounts
 from services.console.web.access.guard import ApiClient, api_guard
-from services.console.web.access.rights import ALL_ROLES, PAGES, Caller, Right
+from services.console.web.access.rights import ALL_ROLES, Caller
 from services.console.web.access.sessions import SessionStore
+from services.console.web.app import PAGES
 from shared.common.clock import FixedClock
+from shared.contracts.rights import Right
 from shared.formats.cstf import SUBJECTS
 from tests.e2e import story
 from tests.e2e.trusts import (
@@ -175,8 +177,8 @@ async def discover_endpoints(bridge: Bridge, clock: FixedClock) -> TwoTrustBridg
     field_names = tuple(sorted({form_name or query_name for form_name, query_name in names} - {"csrf"}))
     endpoints += [
         Endpoint(browser, method, path, field_names, field_names)
-        for (method, path), right in PAGES.items()
-        if isinstance(right, Right)
+        for (method, path), page in PAGES.items()
+        if isinstance(page.right, Right)
     ]
     [csrf] = {token for text in texts for token in re.findall(r'name="csrf" value="([^"]+)"', text)}
     return TwoTrustBridge(bridge, endpoints, csrf)

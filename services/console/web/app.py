@@ -1,6 +1,6 @@
 """Builds the ASGI application that serves the console's pages, mounted below the API."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from typing import Final
 
 import structlog
@@ -10,38 +10,27 @@ from starlette.applications import Starlette
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import HTMLResponse, Response
-from starlette.routing import Mount, Route
+from starlette.routing import Mount, Route, compile_path
 from starlette.staticfiles import StaticFiles
 
 from services.console.web.access.oidc import IdentityProvider
 from services.console.web.context import WEB_DIR, ConsoleContext, Page, PageRequest, endpoint, error_page
 from services.console.web.headers import SecurityHeaders
-from services.console.web.pages import (
-    audit,
-    dead_letter_pages,
-    duplicates,
-    files,
-    full_file,
-    guards,
-    lms,
-    matches,
-    person,
-    plan,
-    reconciliation,
-    resync,
-    runs,
-    settings,
-    sign_in,
-    starters,
-    upcoming_suspensions,
-    upload,
-)
+from services.console.web.pages.accounts import lms, matches, reconciliation
+from services.console.web.pages.approvals import inbox, upcoming
 from services.console.web.pages.completions import overview as completions
 from services.console.web.pages.compliance import board as compliance
+from services.console.web.pages.dead_letters import letters, runs
+from services.console.web.pages.files import arrivals, full_file, upload
+from services.console.web.pages.frame import sign_in
+from services.console.web.pages.go_live import plan
 from services.console.web.pages.mappings import versions as mappings
-from services.console.web.pages.overview import acknowledge, menu, tonight
-from services.console.web.pages.people import training
+from services.console.web.pages.oversight import audit, settings
+from services.console.web.pages.overview import acknowledge, menu, resync, tonight
+from services.console.web.pages.people import duplicates, training
+from services.console.web.pages.privacy import subject_access
 from services.console.web.pages.requirements import versions as requirements
+from services.console.web.pages.starters import report as starters
 from shared.common.transient_errors import get_error_code, get_sqlstate, is_transient
 from shared.config import BridgeConfig
 from shared.errors import ConfigurationError, TransientError
@@ -50,79 +39,25 @@ from shared.formats.parsing.secrets import read_secret
 log = structlog.get_logger(__name__)
 
 
-async def accessibility(context: PageRequest) -> Response:
-    """Show the accessibility statement."""
-    return context.page("frame/accessibility.html")
-
-
-_TRUST: Final = "/trusts/{vpd}"
-_RUN: Final = f"{_TRUST}/dead-letter-runs/{{number}}"
-_LETTER: Final = f"{_TRUST}/dead-letters/{{letter}}"
-_PAGES: Final[dict[tuple[str, str], Page]] = {
-    ("GET", "/sign-in"): sign_in.sign_in,
-    ("POST", "/sign-in"): sign_in.sign_in_locally,
-    ("GET", "/sign-in/start"): sign_in.start,
-    ("GET", "/sign-in/callback"): sign_in.callback,
-    ("GET", "/signed-out"): sign_in.signed_out,
-    ("GET", "/accessibility"): accessibility,
-    ("POST", "/sign-out"): sign_in.sign_out,
-    ("GET", "/"): tonight.home,
-    ("GET", "/switch"): tonight.switch,
-    ("GET", f"{_TRUST}/menu"): menu.show,
-    ("GET", f"{_TRUST}/tonight"): tonight.tonight,
-    ("GET", f"{_TRUST}/files"): files.list_files,
-    ("GET", f"{_TRUST}/files/{{name}}"): files.show,
-    ("POST", f"{_TRUST}/files/{{name}}"): files.decide,
-    ("GET", f"{_TRUST}/dead-letters"): dead_letter_pages.list_dead_letters,
-    ("POST", f"{_TRUST}/dead-letters"): dead_letter_pages.find_staff,
-    ("GET", _LETTER): dead_letter_pages.show,
-    ("POST", f"{_LETTER}/reveal"): dead_letter_pages.reveal,
-    ("POST", f"{_LETTER}/edit"): dead_letter_pages.edit,
-    ("POST", f"{_LETTER}/replay"): dead_letter_pages.replay,
-    ("POST", f"{_LETTER}/discard"): dead_letter_pages.discard,
-    ("POST", f"{_LETTER}/undo"): dead_letter_pages.undo,
-    ("POST", f"{_LETTER}/look-after"): dead_letter_pages.annotate,
-    ("GET", f"{_TRUST}/dead-letter-runs"): runs.list_plans,
-    ("POST", f"{_TRUST}/dead-letter-runs"): runs.create_plan,
-    ("POST", f"{_TRUST}/dead-letter-runs/new"): runs.prepare,
-    ("GET", _RUN): runs.show,
-    ("POST", f"{_RUN}/approve"): runs.approve,
-    ("POST", f"{_RUN}/start"): runs.start,
-    ("POST", f"{_RUN}/pause"): runs.pause,
-    ("POST", f"{_RUN}/resume"): runs.resume,
-    ("POST", f"{_RUN}/stop"): runs.stop,
-    ("POST", f"{_RUN}/undo"): runs.undo,
-    ("GET", f"{_TRUST}/audit"): audit.list_entries,
-    ("POST", f"{_TRUST}/audit"): audit.find_person,
-    ("GET", f"{_TRUST}/audit/download"): audit.download,
-    ("GET", f"{_TRUST}/person"): person.show_form,
-    ("POST", f"{_TRUST}/person"): person.find,
-    ("POST", f"{_TRUST}/person/file"): person.reveal,
-    ("GET", f"{_TRUST}/settings"): settings.show,
-    **acknowledge.PAGES,
-    **compliance.PAGES,
-    **completions.PAGES,
-    **matches.PAGES,
-    **duplicates.PAGES,
-    **training.PAGES,
-    **guards.PAGES,
-    **starters.PAGES,
-    **upcoming_suspensions.PAGES,
-    **full_file.PAGES,
-    **upload.PAGES,
-    **lms.PAGES,
-    **reconciliation.PAGES,
-    **plan.PAGES,
-    **resync.PAGES,
-    **mappings.PAGES,
-    **requirements.PAGES,
+PAGES: Final[Mapping[tuple[str, str], Page]] = {
+    route: page
+    for module in (
+        *(sign_in, tonight, menu, acknowledge, resync, audit, settings),
+        *(arrivals, full_file, upload, letters, runs, completions),
+        *(inbox, upcoming, plan, matches, reconciliation, lms),
+        *(training, duplicates, subject_access),
+        *(compliance, starters, mappings, requirements),
+    )
+    for route, page in module.PAGES.items()
 }
+"""Every page, by method and path."""
 
 
 def create_pages_app(site: ConsoleContext) -> SecurityHeaders:
-    """Return the application. Raises KeyError if a page is missing from the permissions table."""
+    """Return the application."""
+    rights = [(compile_path(path)[0], page.right) for (method, path), page in PAGES.items() if method == "GET"]
     routes: list[Route | Mount] = [
-        Route(path, endpoint(site, method, path, page), methods=[method]) for (method, path), page in _PAGES.items()
+        Route(path, endpoint(site, page, rights), methods=[method]) for (method, path), page in PAGES.items()
     ]
     routes.append(Mount("/static", StaticFiles(directory=WEB_DIR / "static")))
     pages = Starlette(routes=routes, exception_handlers=_exception_handlers(site))

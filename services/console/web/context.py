@@ -1,5 +1,6 @@
 """Shared page infrastructure: the request context, authorisation, form parsing and rendering."""
 
+import re
 import secrets
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -18,12 +19,13 @@ from services.console.web import formatting, navigation, uploads
 from services.console.web.access.demo import DemoAccounts
 from services.console.web.access.local_link import SignInLinks
 from services.console.web.access.oidc import IdentityProvider
-from services.console.web.access.rights import PAGES, Caller, OpenAccess, Right
+from services.console.web.access.rights import Caller, OpenAccess
 from services.console.web.access.sessions import Session, SessionStore, hash_secret
 from shared.common.clock import Clock
 from shared.common.credentials import SIGN_IN, use_credential
 from shared.common.request_context import use_request
 from shared.config import BridgeConfig, TrustConfig
+from shared.contracts.rights import Right
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.formats.parsing.text import NotTextError
@@ -32,6 +34,9 @@ from shared.network.service_client import ServiceClient
 MAX_FORM_BYTES: Final = 64 * 1024
 MAX_FORM_FIELDS: Final = 1000
 WEB_DIR: Final = Path(__file__).parent
+
+LinkRights = Sequence[tuple[re.Pattern[str], Right | OpenAccess]]
+"""The path and the right of each page that a link can lead to."""
 
 
 class PageError(Exception):
@@ -68,7 +73,7 @@ class ConsoleContext:
 
     def __post_init__(self) -> None:
         """Load the templates. An undefined name in a template raises an error instead of rendering empty."""
-        loader = FileSystemLoader(WEB_DIR / "templates")
+        loader = FileSystemLoader(WEB_DIR / "pages")
         environment = Environment(loader=loader, autoescape=True, undefined=StrictUndefined, trim_blocks=True)
         environment.lstrip_blocks = True
         environment.filters |= formatting.FILTERS
@@ -115,6 +120,7 @@ class PageRequest:
     """A new value for the sign-in form's CSRF cookie, if the browser has none yet."""
     right: Right | OpenAccess = OpenAccess.PUBLIC
     """The right that this page requires."""
+    link_rights: LinkRights = ()
 
     @property
     def caller(self) -> Caller:
@@ -146,6 +152,11 @@ class PageRequest:
         """Whether the user has this right at the trust in the URL."""
         return self.session is not None and self.caller.may(self.vpd, right)
 
+    def require(self, right: Right) -> None:
+        """Raise PageError unless the user has this right at the trust in the URL."""
+        if not self.may(right):
+            raise PageError(403, "You do not have permission to do this at this trust.")
+
     @property
     def organisations(self) -> tuple[str, ...] | None:
         """The organisations, with those beneath them, that this page is limited to; None for the whole trust.
@@ -166,12 +177,16 @@ class PageRequest:
 
     def may_open(self, url: str) -> bool:
         """Whether the user can follow a link to a page of the console."""
-        return self.session is not None and navigation.may_open(self.caller, url)
+        path = urlsplit(url).path
+        for pattern, right in self.link_rights if self.session else ():
+            if match := pattern.match(path):
+                return isinstance(right, OpenAccess) or self.caller.may(match["vpd"], right)
+        return False
 
     @property
     def menu(self) -> list[navigation.MenuEntry]:
         """The entries of the user's menu at the trust in the URL."""
-        return navigation.list_main_entries(self.caller, self.trust)
+        return navigation.list_main_entries(self, self.trust)
 
     def path(self, *parts: str, **params: str) -> str:
         """Return the URL of one of this trust's pages."""
@@ -213,15 +228,19 @@ class PageRequest:
         return [trust for trust in self.site.config.trusts if trust.vpd in allowed_vpds]
 
 
-Page = Callable[[PageRequest], Awaitable[Response]]
+PageHandler = Callable[[PageRequest], Awaitable[Response]]
 
 
-def endpoint(site: ConsoleContext, method: str, path: str, page: Page) -> Callable[[Request], Awaitable[Response]]:
-    """Wrap a page as a route that authenticates and authorises the user first.
+@dataclass(frozen=True, slots=True)
+class Page:
+    """A page's handler and the right that it requires. Each action that it sends needs its own right too."""
 
-    Raises KeyError if the page is missing from the permissions table.
-    """
-    required_right = PAGES[method, path]
+    handler: PageHandler
+    right: Right | OpenAccess
+
+
+def endpoint(site: ConsoleContext, page: Page, link_rights: LinkRights) -> Callable[[Request], Awaitable[Response]]:
+    """Wrap a page as a route that authenticates and authorises the user first."""
 
     async def handle_request(request: Request) -> Response:
         # htmx polls automatically, which does not count as user activity.
@@ -229,17 +248,17 @@ def endpoint(site: ConsoleContext, method: str, path: str, page: Page) -> Callab
         session = await site.sessions.find(
             request.cookies.get(site.cookie_name("session"), ""), by_hand=is_user_activity
         )
-        context = PageRequest(site, request, session, right=required_right)
+        context = PageRequest(site, request, session, right=page.right, link_rights=link_rights)
         try:
-            if session is None and required_right is not OpenAccess.PUBLIC:
+            if session is None and page.right is not OpenAccess.PUBLIC:
                 return _redirect_to_sign_in(request)
-            _check_right(context, required_right)
-            if method == "POST":
+            _check_right(context, page.right)
+            if request.method == "POST":
                 context.form, context.files = await _read_form(request)
                 _check_csrf(context)
             who, display_name = (session.caller.who, session.caller.name) if session else ("", "")
             with use_credential(SIGN_IN), use_request(who, display_name):
-                return await page(context)
+                return await page.handler(context)
         except PageError as error:
             return error_page(context, error.status, error.sentence)
 
@@ -251,8 +270,7 @@ def _check_right(context: PageRequest, required_right: Right | OpenAccess) -> No
         return
     if context.vpd not in context.caller.trusts or context.site.config.trust(context.vpd) is None:
         raise PageError(404, "This page does not exist, or it belongs to a trust where you do not have a role.")
-    if not context.may(required_right):
-        raise PageError(403, "You do not have permission to do this at this trust.")
+    context.require(required_right)
 
 
 def _redirect_to_sign_in(request: Request) -> Response:

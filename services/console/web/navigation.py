@@ -1,12 +1,9 @@
 """The menu: which pages each role has in the header, and where each role starts. No I/O."""
 
 from dataclasses import dataclass
-from typing import Final
-from urllib.parse import urlsplit
+from typing import Final, Protocol
 
-from starlette.routing import compile_path
-
-from services.console.web.access.rights import PAGES, Caller, OpenAccess
+from services.console.web.access.rights import Caller
 from shared.config import TrustConfig
 from shared.config.console import RoleName
 
@@ -16,7 +13,7 @@ MAX_MAIN_ENTRIES: Final = 7
 
 @dataclass(frozen=True, slots=True)
 class MenuEntry:
-    """A page of a trust. It is offered only to users who have the right that ``PAGES`` gives it."""
+    """A page of a trust. It is offered only to users who have its right."""
 
     page: str
     label: str
@@ -66,37 +63,37 @@ MENU: Final = (
 )
 OTHER_PAGES: Final = MenuEntry("menu", "Other pages", "")
 
-_GET_ROUTES: Final = [(compile_path(path)[0], right) for (method, path), right in PAGES.items() if method == "GET"]
+
+class Visitor(Protocol):
+    """A signed-in user's request."""
+
+    @property
+    def caller(self) -> Caller:
+        """The user."""
+
+    def may_open(self, url: str) -> bool:
+        """Whether the user has the right to open a URL of the console."""
 
 
-def may_open(caller: Caller, url: str) -> bool:
-    """Whether the caller has the right to open a URL of the console."""
-    path = urlsplit(url).path
-    for pattern, right in _GET_ROUTES:
-        if match := pattern.match(path):
-            return isinstance(right, OpenAccess) or caller.may(match["vpd"], right)
-    return False
-
-
-def list_entries(caller: Caller, trust: TrustConfig) -> list[MenuEntry]:
-    """Return every entry that the caller may open at a trust."""
+def list_entries(visitor: Visitor, trust: TrustConfig) -> list[MenuEntry]:
+    """Return every entry that the user may open at a trust."""
     return [
         entry
         for entry in MENU
-        if (entry.page != "plan" or trust.is_planning) and may_open(caller, f"/trusts/{trust.vpd}/{entry.page}")
+        if (entry.page != "plan" or trust.is_planning) and visitor.may_open(f"/trusts/{trust.vpd}/{entry.page}")
     ]
 
 
-def list_main_entries(caller: Caller, trust: TrustConfig) -> list[MenuEntry]:
-    """Return the entries of the caller's header."""
-    entries = list_entries(caller, trust)
-    if not may_open(caller, f"/trusts/{trust.vpd}/{OTHER_PAGES.page}"):
+def list_main_entries(visitor: Visitor, trust: TrustConfig) -> list[MenuEntry]:
+    """Return the entries of the user's header."""
+    entries = list_entries(visitor, trust)
+    if not visitor.may_open(f"/trusts/{trust.vpd}/{OTHER_PAGES.page}"):
         return entries
-    main = [entry for entry in entries if caller.roles[trust.vpd].intersection(entry.main_for)]
+    main = [entry for entry in entries if visitor.caller.roles[trust.vpd].intersection(entry.main_for)]
     return [*main[:MAX_MAIN_ENTRIES], OTHER_PAGES]
 
 
-def find_start_page(caller: Caller, trust: TrustConfig) -> str:
-    """Return the URL at which the caller starts at a trust; empty if they may open nothing there."""
-    entries = list_main_entries(caller, trust)
+def find_start_page(visitor: Visitor, trust: TrustConfig) -> str:
+    """Return the URL at which the user starts at a trust; empty if they may open nothing there."""
+    entries = list_main_entries(visitor, trust)
     return f"/trusts/{trust.vpd}/{entries[0].page}" if entries else ""

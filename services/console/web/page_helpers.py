@@ -52,8 +52,10 @@ async def call_action(
 ) -> Result:
     """Call an action and record the audit entry that its operation defines.
 
-    Raises RefusedError if the service rejects the action, or PageError if the outcome is unknown.
+    Raises RefusedError if the service rejects the action, or PageError if the user lacks the action's right or the
+    outcome is unknown.
     """
+    context.require(operation.right)
     try:
         result = await context.site.client.call(operation, *_, **fields)
     except RefusedError:

@@ -11,6 +11,7 @@ from fastapi.security import HTTPAuthorizationCredentials, HTTPBearer
 from shared.common.credentials import RELAY_HEADER, SHARED_TOKEN, VIA_CONSOLE, use_credential
 from shared.config import TrustConfig
 from shared.config.secret_file import read_sender_tokens
+from shared.contracts.operation import AnyOperation
 
 Bearer = Annotated[HTTPAuthorizationCredentials | None, Depends(HTTPBearer(auto_error=False))]
 Guard = Callable[[Request, HTTPAuthorizationCredentials | None], AsyncIterator[None]]
@@ -54,6 +55,11 @@ def create_token_guard(
 def get_route(request: Request) -> tuple[str, str]:
     """Return the method and the path template of the route that a request has matched."""
     return request.method, getattr(request.scope.get("route"), "path", "")
+
+
+def get_operation(request: Request) -> AnyOperation | None:
+    """Return the operation that declares the route that a request has matched."""
+    return getattr(request.scope.get("endpoint"), "operation", None)
 
 
 def is_same_token(presented: str, expected: str) -> bool:

@@ -3,7 +3,7 @@
 import pytest
 import yaml
 
-from services.console.web.access.rights import API, PAGES
+from services.console.web.app import PAGES
 from services.ingest.main import SENDER_ROUTES
 from tests.unit.deploy.chart import EVERYTHING, ROOT, of_kind, pods, selects
 
@@ -50,9 +50,9 @@ def list_ports(values, service, direction, peer=None):
 @KINDS
 def test_only_pages_and_sender_routes_are_published(kind):
     rules = list_published(kind)
-    for _, path in PAGES:
+    for path in ("/static/console.css", *(path for _, path in PAGES)):
         assert route(rules, "bridge.example", path) == {("console", 8001)}
-    for path in ("/metrics", "/health/ready", "/openapi.json", *(path for _, path in API)):
+    for path in ("/metrics", "/health/ready", "/openapi.json", "/v1/needs"):
         assert route(rules, "bridge.example", path) == set()
     for _, path in SENDER_ROUTES:
         assert route(rules, "ingest.example", path) == {("ingest", 8001)}

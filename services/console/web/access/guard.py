@@ -6,12 +6,19 @@ from typing import Final
 
 from fastapi import HTTPException, Request
 
-from services.console.web.access.rights import API, BRIDGE_TOKEN_ROLES, ROLES, Caller, Right, create_caller
+from services.console.web.access.rights import BRIDGE_TOKEN_ROLES, ROLES, Caller, create_caller
 from shared.common.credentials import SHARED_TOKEN, use_credential
 from shared.config.console import ConsoleSettings
+from shared.contracts.rights import Right
 from shared.errors import ConfigurationError
 from shared.formats.parsing.secrets import read_secret
-from shared.platform.service.authentication import Bearer, Guard, create_unauthorized_error, get_route, is_same_token
+from shared.platform.service.authentication import (
+    Bearer,
+    Guard,
+    create_unauthorized_error,
+    get_operation,
+    is_same_token,
+)
 
 _BRIDGE_RIGHTS: Final = frozenset(right for role in BRIDGE_TOKEN_ROLES for right in ROLES[role])
 
@@ -54,7 +61,8 @@ def api_guard(bridge_token: str, clients: Sequence[ApiClient]) -> Guard:
         caller = next((client.caller for client in clients if is_same_token(token, client.token)), None)
         if caller is None and not is_same_token(token, bridge_token):
             raise create_unauthorized_error()
-        right = API.get(get_route(request))
+        operation = get_operation(request)
+        right = operation.right if operation else None
         if not _is_authorised(right, caller, str(request.path_params.get("vpd", ""))):
             raise HTTPException(403, "this token does not have permission for this request")
         if caller is not None and request.method != "GET":

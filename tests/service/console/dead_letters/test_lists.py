@@ -16,7 +16,7 @@ from services.console.dead_letters.search import Search, Selection, list_page
 from services.console.domain import STATES
 from services.console.runs import operations
 from services.console.schema import ITEMS, LETTERS
-from services.console.web.night_summary import summarise_dead_letters as told_tonight
+from services.console.web.pages.overview.night_summary import summarise_dead_letters as told_tonight
 from shared.db.engine import make_engine
 from shared.db.migrate import build_alembic_config
 from tests.service.console.dead_letters.rig import NOON, VPD, DeadLetterRig, running_rig

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from services.console.web.pages.matches import MASK
+from services.console.web.pages.accounts.matches import MASK
 from services.outbound.store import decision_store
 from shared.contracts.accounts import MATCH_REASONS as REASONS
 from shared.identity import describe_contradictions

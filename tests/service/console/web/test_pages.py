@@ -10,7 +10,7 @@ import pytest
 from sqlalchemy import select
 
 from services.console.schema import LETTERS
-from services.console.web.pages.settings import HIDDEN, group_settings
+from services.console.web.pages.oversight.settings import HIDDEN, group_settings
 from shared.config import BridgeConfig
 from tests.integration.faulty_network import FaultyNetwork
 from tests.service.console.web.rig import FIELDS, FILE, ConsoleRig, open_console_rig

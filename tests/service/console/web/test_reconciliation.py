@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from services.console.web.pages.reconciliation import PAGE_SIZE
+from services.console.web.pages.accounts.reconciliation import PAGE_SIZE
 from tests.service.console.web.rig import ConsoleRig, open_console_rig
 from tests.service.console.web.test_completions import get_page
 from tests.service.console.web.test_guards import CHECKSUM, stub_hold

@@ -5,7 +5,7 @@ from collections.abc import AsyncIterator, Mapping
 import httpx2
 import pytest
 
-from services.console.web.pages.lms import secret_file_paths
+from services.console.web.pages.accounts.lms import secret_file_paths
 from shared.config import BridgeConfig
 from shared.config.lms import LmsSettings
 from tests.service.console.web.rig import HEALTHY_RESPONSES, ConsoleRig, open_console_rig

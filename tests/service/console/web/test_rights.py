@@ -11,9 +11,12 @@ from starlette.routing import Mount, Route
 
 from services.console.main import build
 from services.console.web.access.guard import ApiClient, api_guard
-from services.console.web.access.rights import API, PAGES, ROLES, Caller, OpenAccess, Right
+from services.console.web.access.rights import ROLES, Caller, OpenAccess
+from services.console.web.app import PAGES
 from services.console.web.headers import SecurityHeaders
 from shared.config.console import RoleName
+from shared.contracts.catalogue import list_operations
+from shared.contracts.rights import Right
 from shared.messaging.memory import MemoryBroker
 from shared.platform.service.component import Context
 from tests.service.conftest import Serve
@@ -21,7 +24,8 @@ from tests.service.console.web.rig import ConsoleRig, open_console_rig
 from tests.service.harness import bearer
 from tests.service.test_service_apis import api_routes
 
-PUBLIC_PATHS = {"/health/live", "/health/ready", "/health/serving", "/metrics", "/openapi.json"}
+RIGHTS = {route: page.right for route, page in PAGES.items()}
+PUBLIC_PATHS = {"/static/{path:path}", "/health/live", "/health/ready", "/health/serving", "/metrics", "/openapi.json"}
 """Public endpoints that every service has. They return no personal data."""
 
 
@@ -52,8 +56,8 @@ def all_routes(app: FastAPI) -> set[tuple[str, str]]:
 async def test_every_route_requires_a_right(serve: Serve) -> None:
     async with serve("console") as running:
         offered = {(method, path) for method, path in all_routes(running.app) if path not in PUBLIC_PATHS}
-    assert offered - API.keys() - PAGES.keys() == set()
-    assert (API.keys() | PAGES.keys()) - offered == set()
+    declared = {(op.method, op.path) for op in list_operations() if op.right is not Right.INTERNAL}
+    assert offered - declared == PAGES.keys()
 
 
 async def test_docs_pages_that_load_external_scripts_are_disabled(serve: Serve) -> None:
@@ -94,7 +98,7 @@ def fill_path(path: str, vpd: str = "991") -> str:
 
 
 async def test_private_pages_redirect_to_sign_in_without_a_session(site: ConsoleRig) -> None:
-    for (method, path), right in PAGES.items():
+    for (method, path), right in RIGHTS.items():
         response = await site.browser.request(method, fill_path(path))
         if right is not OpenAccess.PUBLIC:
             assert (path, response.status_code) == (path, 303)
@@ -106,7 +110,7 @@ async def test_each_role_opens_the_pages_of_its_rights_and_no_other(site: Consol
     await site.sign_in(role)
     await site.add_dead_letter()
     csrf = await site.csrf("/accessibility")
-    for (method, path), right in PAGES.items():
+    for (method, path), right in RIGHTS.items():
         if isinstance(right, Right):
             data = {"csrf": csrf} if method == "POST" else None
             response = await site.browser.request(method, fill_path(path), data=data)
@@ -120,7 +124,7 @@ async def test_a_trust_without_a_role_looks_as_if_it_did_not_exist(site: Console
     csrf = await site.csrf("/trusts/991/tonight")
     bodies = set()
     for vpd in ("992", "123", "abc"):
-        for (method, path), right in PAGES.items():
+        for (method, path), right in RIGHTS.items():
             if isinstance(right, Right):
                 data = {"csrf": csrf} if method == "POST" else None
                 response = await site.browser.request(method, fill_path(path, vpd), data=data)

@@ -7,8 +7,9 @@ from sqlalchemy import delete, null, select, text, update
 from sqlalchemy.exc import DBAPIError
 
 from services.console.schema import AUDIT_EVENTS, SESSIONS
-from services.console.web.access.rights import PAGES, Caller
-from services.console.web.pages.sign_in import MAX_ATTEMPTS_PER_ACCOUNT, safe_path
+from services.console.web.access.rights import Caller
+from services.console.web.app import PAGES
+from services.console.web.pages.frame.sign_in import MAX_ATTEMPTS_PER_ACCOUNT, safe_path
 from shared.config.console import ConsoleSettings, SessionLimits
 from tests.service.console.web.rig import ADDRESS, ConsoleRig, open_console_rig
 

@@ -5,7 +5,7 @@ from datetime import date
 
 import pytest
 
-from services.console.web.pages.starters import list_periods
+from services.console.web.pages.starters.report import list_periods
 from tests.service.console.web.rig import ConsoleRig, open_console_rig
 
 PAGE = "/trusts/991/starters"

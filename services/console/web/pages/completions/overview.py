@@ -21,6 +21,7 @@ from services.console.web.pages.completions import lists
 from services.console.web.pages.completions.decisions import available_decisions, fetch_decisions
 from shared.contracts import confirmations, outbound
 from shared.contracts.people import SEARCH_PEOPLE
+from shared.contracts.rights import Right
 from shared.network.service_client import RefusedError
 
 HISTORY_PERIOD: Final = timedelta(days=30)
@@ -232,17 +233,17 @@ async def write_file(context: PageRequest) -> Response:
 
 
 _BASE_PATH: Final = "/trusts/{vpd}/completions"
-PAGES: Final[dict[tuple[str, str], Page]] = {
-    ("GET", _BASE_PATH): overview,
-    ("POST", _BASE_PATH): find_person,
-    ("GET", f"{_BASE_PATH}/items"): lists.list_items,
-    ("GET", f"{_BASE_PATH}/refused"): lists.list_rejections,
-    ("GET", f"{_BASE_PATH}/unmatched"): lists.list_unmatched,
-    ("GET", f"{_BASE_PATH}/cases"): lists.list_cases,
-    ("POST", f"{_BASE_PATH}/cases"): lists.more_cases,
-    ("GET", f"{_BASE_PATH}/files"): lists.list_files,
-    ("GET", f"{_BASE_PATH}/files/{{name}}"): lists.file_detail,
-    ("GET", f"{_BASE_PATH}/references/{{reference}}"): show_history,
-    ("POST", f"{_BASE_PATH}/decide"): decide,
-    ("POST", f"{_BASE_PATH}/write"): write_file,
+PAGES: Final = {
+    ("GET", _BASE_PATH): Page(overview, Right.SEE),
+    ("POST", _BASE_PATH): Page(find_person, Right.SEE),
+    ("GET", f"{_BASE_PATH}/items"): Page(lists.list_items, Right.SEE),
+    ("GET", f"{_BASE_PATH}/refused"): Page(lists.list_rejections, Right.SEE),
+    ("GET", f"{_BASE_PATH}/unmatched"): Page(lists.list_unmatched, Right.SEE),
+    ("GET", f"{_BASE_PATH}/cases"): Page(lists.list_cases, Right.SEE),
+    ("POST", f"{_BASE_PATH}/cases"): Page(lists.more_cases, Right.SEE),
+    ("GET", f"{_BASE_PATH}/files"): Page(lists.list_files, Right.SEE),
+    ("GET", f"{_BASE_PATH}/files/{{name}}"): Page(lists.file_detail, Right.SEE),
+    ("GET", f"{_BASE_PATH}/references/{{reference}}"): Page(show_history, Right.SEE),
+    ("POST", f"{_BASE_PATH}/decide"): Page(decide, Right.RESOLVE),
+    ("POST", f"{_BASE_PATH}/write"): Page(write_file, Right.RESOLVE),
 }

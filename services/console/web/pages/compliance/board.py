@@ -25,6 +25,7 @@ from services.console.web.pages.compliance.query import (
     parse_query,
 )
 from shared.contracts import compliance
+from shared.contracts.rights import Right
 from shared.formats.spreadsheets import Sheet
 
 VISIBLE_BARS: Final = 15
@@ -112,14 +113,14 @@ async def _fetch_trend(context: PageRequest, query: ComplianceQuery) -> list[com
 
 
 _BASE_PATH: Final = "/trusts/{vpd}/compliance"
-PAGES: Final[dict[tuple[str, str], Page]] = {
-    ("GET", _BASE_PATH): show,
-    ("GET", f"{_BASE_PATH}/download"): download,
-    ("GET", f"{_BASE_PATH}/people"): people.list_people,
-    ("POST", f"{_BASE_PATH}/people"): people.reveal_names,
-    ("GET", f"{_BASE_PATH}/people/download"): people.download,
-    ("GET", f"{_BASE_PATH}/matrix"): matrices.show_groups,
-    ("GET", f"{_BASE_PATH}/matrix/download"): matrices.download_groups,
-    ("GET", f"{_BASE_PATH}/people-matrix"): matrices.show_people,
-    ("GET", f"{_BASE_PATH}/people-matrix/download"): matrices.download_people,
+PAGES: Final = {
+    ("GET", _BASE_PATH): Page(show, Right.REPORTS),
+    ("GET", f"{_BASE_PATH}/download"): Page(download, Right.REPORTS),
+    ("GET", f"{_BASE_PATH}/people"): Page(people.list_people, Right.REPORTS),
+    ("POST", f"{_BASE_PATH}/people"): Page(people.reveal_names, Right.NAMES),
+    ("GET", f"{_BASE_PATH}/people/download"): Page(people.download, Right.NAMED_LISTS),
+    ("GET", f"{_BASE_PATH}/matrix"): Page(matrices.show_groups, Right.REPORTS),
+    ("GET", f"{_BASE_PATH}/matrix/download"): Page(matrices.download_groups, Right.REPORTS),
+    ("GET", f"{_BASE_PATH}/people-matrix"): Page(matrices.show_people, Right.NAMED_LISTS),
+    ("GET", f"{_BASE_PATH}/people-matrix/download"): Page(matrices.download_people, Right.NAMED_LISTS),
 }

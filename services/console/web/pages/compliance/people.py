@@ -4,7 +4,6 @@ from typing import Final
 
 from starlette.responses import Response
 
-from services.console.web.access.rights import Right
 from services.console.web.context import PageError, PageRequest
 from services.console.web.page_helpers import form_reason, load_person_hasher
 from services.console.web.pages.compliance import exports
@@ -20,6 +19,7 @@ from services.console.web.pages.compliance.query import (
 )
 from shared.contracts import compliance
 from shared.contracts.choices import MAX_COMPLIANCE_ROWS
+from shared.contracts.rights import Right
 from shared.formats.spreadsheets import Sheet
 
 HEADINGS: Final = (*exports.PERSON_HEADINGS, "Training", "Status", "Expires on", *exports.CONTACT_HEADINGS)

@@ -4,7 +4,6 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any, Final, TypeVar
 
-from services.console.web.access.rights import Right
 from services.console.web.context import PageError, PageRequest
 from services.console.web.form_dates import DATE_FORMAT_MESSAGE, parse_form_date
 from services.console.web.page_helpers import (
@@ -14,6 +13,7 @@ from services.console.web.page_helpers import (
 from shared.contracts.choices import MAX_COMPLIANCE_ROWS
 from shared.contracts.compliance import ComplianceReport, ComplianceRow
 from shared.contracts.operation import Operation
+from shared.contracts.rights import Right
 from shared.formats.cstf import shorten_competence_name
 
 Report = TypeVar("Report", bound=ComplianceReport)

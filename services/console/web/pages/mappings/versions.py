@@ -26,6 +26,7 @@ from shared.common.json_types import Json
 from shared.config.mappings import MappingRow, mappings_from_json, mappings_to_yaml
 from shared.contracts import mappings
 from shared.contracts.operation import AnyOperation
+from shared.contracts.rights import Right
 from shared.network.service_client import RefusedError
 
 MAX_UNMAPPED_SHOWN: Final = 20
@@ -267,24 +268,24 @@ async def _render_error(context: PageRequest, page: Any, problem: tuple[str, str
 
 _BASE_PATH: Final = "/trusts/{vpd}/mappings"
 _LINE: Final = f"{_BASE_PATH}/draft/lines/{{line}}"
-PAGES: Final[dict[tuple[str, str], Page]] = {
-    ("GET", _BASE_PATH): overview,
-    ("GET", f"{_BASE_PATH}/draft"): draft,
-    ("POST", f"{_BASE_PATH}/draft"): start_draft,
-    ("GET", _LINE): mapping_edit.show_line,
-    ("POST", _LINE): mapping_edit.save,
-    ("POST", f"{_LINE}/remove"): mapping_edit.remove,
-    ("GET", f"{_BASE_PATH}/proposal"): proposal.show,
-    ("POST", f"{_BASE_PATH}/proposal"): proposal.accept,
-    ("GET", f"{_BASE_PATH}/spreadsheet"): spreadsheet.show,
-    ("POST", f"{_BASE_PATH}/spreadsheet"): spreadsheet.upload,
-    ("GET", f"{_BASE_PATH}/spreadsheet/download"): spreadsheet.download,
-    ("GET", f"{_BASE_PATH}/yaml"): mapping_edit.show_yaml,
-    ("POST", f"{_BASE_PATH}/yaml"): mapping_edit.save_yaml,
-    ("GET", f"{_BASE_PATH}/download"): download,
-    ("GET", f"{_BASE_PATH}/preview"): preview,
-    ("GET", f"{_BASE_PATH}/versions/{{version}}"): show_version,
-    ("POST", f"{_BASE_PATH}/apply"): apply,
-    ("POST", f"{_BASE_PATH}/discard"): discard,
-    ("POST", f"{_BASE_PATH}/undo"): undo,
+PAGES: Final = {
+    ("GET", _BASE_PATH): Page(overview, Right.SEE),
+    ("GET", f"{_BASE_PATH}/draft"): Page(draft, Right.SEE),
+    ("POST", f"{_BASE_PATH}/draft"): Page(start_draft, Right.DRAFT),
+    ("GET", _LINE): Page(mapping_edit.show_line, Right.DRAFT),
+    ("POST", _LINE): Page(mapping_edit.save, Right.DRAFT),
+    ("POST", f"{_LINE}/remove"): Page(mapping_edit.remove, Right.DRAFT),
+    ("GET", f"{_BASE_PATH}/proposal"): Page(proposal.show, Right.DRAFT),
+    ("POST", f"{_BASE_PATH}/proposal"): Page(proposal.accept, Right.DRAFT),
+    ("GET", f"{_BASE_PATH}/spreadsheet"): Page(spreadsheet.show, Right.DRAFT),
+    ("POST", f"{_BASE_PATH}/spreadsheet"): Page(spreadsheet.upload, Right.DRAFT),
+    ("GET", f"{_BASE_PATH}/spreadsheet/download"): Page(spreadsheet.download, Right.DRAFT),
+    ("GET", f"{_BASE_PATH}/yaml"): Page(mapping_edit.show_yaml, Right.DRAFT),
+    ("POST", f"{_BASE_PATH}/yaml"): Page(mapping_edit.save_yaml, Right.DRAFT),
+    ("GET", f"{_BASE_PATH}/download"): Page(download, Right.SEE),
+    ("GET", f"{_BASE_PATH}/preview"): Page(preview, Right.SEE),
+    ("GET", f"{_BASE_PATH}/versions/{{version}}"): Page(show_version, Right.SEE),
+    ("POST", f"{_BASE_PATH}/apply"): Page(apply, Right.APPLY),
+    ("POST", f"{_BASE_PATH}/discard"): Page(discard, Right.DRAFT),
+    ("POST", f"{_BASE_PATH}/undo"): Page(undo, Right.APPLY),
 }

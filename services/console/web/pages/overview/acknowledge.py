@@ -8,6 +8,7 @@ from services.console.issues import acknowledgements
 from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.page_helpers import REASON_REQUIRED_MESSAGE, form_reason, parse_number
 from shared.contracts.issues import IssueKind
+from shared.contracts.rights import Right
 from shared.errors import DecisionError
 
 CONFLICT_MESSAGE: Final = "This issue has got worse since you opened the page. Check it again before you acknowledge it"
@@ -22,7 +23,7 @@ async def show(context: PageRequest, status: int = 200, problem: tuple[str, str]
     if not (issue or acknowledgement):
         raise PageError(404, "This issue no longer needs attention.")
     return context.page(
-        "acknowledge.html",
+        "overview/acknowledge.html",
         status,
         trust=context.trust,
         issue=issue or acknowledgement,
@@ -52,4 +53,4 @@ async def decide(context: PageRequest) -> Response:
 
 
 _BASE_PATH: Final = "/trusts/{vpd}/acknowledge/{what}"
-PAGES: Final[dict[tuple[str, str], Page]] = {("GET", _BASE_PATH): show, ("POST", _BASE_PATH): decide}
+PAGES: Final = {("GET", _BASE_PATH): Page(show, Right.RESOLVE), ("POST", _BASE_PATH): Page(decide, Right.RESOLVE)}

@@ -13,16 +13,23 @@ from services.console.issues import history
 from services.console.issues.collection import PAGES as SEEN_TO
 from services.console.issues.collection import rank_issue
 from services.console.issues.history import Night
-from services.console.web.access.rights import Right
-from services.console.web.context import PageError, PageRequest
+from services.console.web.access.rights import OpenAccess
+from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.navigation import find_start_page
-from services.console.web.night_summary import NightData, file_cursor, received_date, summarise_night, worst_state
 from services.console.web.page_helpers import (
     fetch_optional,
+)
+from services.console.web.pages.overview.night_summary import (
+    NightData,
+    file_cursor,
+    received_date,
+    summarise_night,
+    worst_state,
 )
 from shared.config import TrustConfig
 from shared.contracts import accounts, confirmations, ingest
 from shared.contracts.issues import URGENT_KINDS, Issue
+from shared.contracts.rights import Right
 from shared.network.service_client import ServiceError
 
 PAGE_SIZE: Final = 200
@@ -54,15 +61,13 @@ class TrustRow:
 
 async def home(context: PageRequest) -> Response:
     """List the user's trusts, most severe issues first. Redirect if there is only one."""
-    start_pages = [
-        (trust, page) for trust in context.site.config.trusts if (page := find_start_page(context.caller, trust))
-    ]
+    start_pages = [(trust, page) for trust in context.site.config.trusts if (page := find_start_page(context, trust))]
     if len(start_pages) == 1:
         return RedirectResponse(start_pages[0][1], 303)
     trusts = [trust for trust, _ in start_pages if context.caller.may(trust.vpd, Right.SEE)]
     others = [(trust, page) for trust, page in start_pages if trust not in trusts]
     if not trusts:
-        return context.page("choose_trust.html", others=others)
+        return context.page("overview/choose_trust.html", others=others)
     now = context.site.clock.now()
     needs, nights = await asyncio.gather(context.site.fetch_issues(trusts), _read_nights(context, trusts))
     lines = [
@@ -71,7 +76,7 @@ async def home(context: PageRequest) -> Response:
     ]
     lines.sort(key=lambda line: (not line.issues, rank_issue(line.issues[0]) if line.issues else (), -len(line.issues)))
     return context.page(
-        "home.html",
+        "overview/home.html",
         lines=lines,
         others=others,
         unread=needs.unread,
@@ -83,7 +88,7 @@ async def home(context: PageRequest) -> Response:
 async def switch(context: PageRequest) -> Response:
     """Redirect to another trust's start page."""
     trust = context.site.config.trust(context.query_param("trust"))
-    page = find_start_page(context.caller, trust) if trust else ""
+    page = find_start_page(context, trust) if trust else ""
     if not page:
         raise PageError(404, "This trust does not exist, or you do not have a role there.")
     return RedirectResponse(page, 303)
@@ -94,7 +99,7 @@ async def tonight(context: PageRequest) -> Response:
     data, nights = await asyncio.gather(_fetch_night_data(context), _read_nights(context, [context.trust]))
     parts = summarise_night(data)
     return context.page(
-        "tonight.html",
+        "overview/tonight.html",
         trust=context.trust,
         parts=parts,
         state=worst_state(parts),
@@ -168,3 +173,10 @@ async def _fetch_recent_files(context: PageRequest) -> list[ingest.FileSummary]:
         if len(page) < PAGE_SIZE or received_date(page[-1]) < received_date(files[0]) - RECENT_PERIOD:
             break
     return files
+
+
+PAGES: Final = {
+    ("GET", "/"): Page(home, OpenAccess.SIGNED_IN),
+    ("GET", "/switch"): Page(switch, OpenAccess.SIGNED_IN),
+    ("GET", "/trusts/{vpd}/tonight"): Page(tonight, Right.SEE),
+}

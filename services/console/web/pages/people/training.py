@@ -15,6 +15,7 @@ from services.console.web.pages.people.notes import Note
 from services.console.web.pages.people.reasons import Evidence, build_lines
 from shared.contracts import people, training_record
 from shared.contracts.people import PersonProfile
+from shared.contracts.rights import Right
 
 MAX_ID_LENGTH: Final = 255
 
@@ -98,9 +99,9 @@ async def _resolve_person_id(context: PageRequest) -> str:
 
 
 _PEOPLE: Final = "/trusts/{vpd}/people"
-PAGES: Final[dict[tuple[str, str], Page]] = {
-    ("GET", _PEOPLE): search.show_form,
-    ("POST", _PEOPLE): search.find,
-    ("GET", f"{_PEOPLE}/{{person}}"): show,
-    ("GET", f"{_PEOPLE}/{{person}}/record"): show_printable,
+PAGES: Final = {
+    ("GET", _PEOPLE): Page(search.show_form, Right.TRAINING),
+    ("POST", _PEOPLE): Page(search.find, Right.TRAINING),
+    ("GET", f"{_PEOPLE}/{{person}}"): Page(show, Right.TRAINING),
+    ("GET", f"{_PEOPLE}/{{person}}/record"): Page(show_printable, Right.TRAINING),
 }

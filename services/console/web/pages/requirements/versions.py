@@ -6,7 +6,7 @@ from typing import Final, get_args
 
 from starlette.responses import RedirectResponse, Response
 
-from services.console.web.context import Page, PageError, PageRequest
+from services.console.web.context import Page, PageError, PageHandler, PageRequest
 from services.console.web.form_dates import DATE_FORMAT_MESSAGE, parse_form_date
 from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
@@ -25,6 +25,7 @@ from shared.config.compliance import AUDIENCE_FIELDS, ComplianceRule, EsrRequire
 from shared.config.requirements import requirements_from_json
 from shared.contracts import requirements as contract
 from shared.contracts.operation import AnyOperation
+from shared.contracts.rights import Right
 from shared.network.service_client import RefusedError
 
 SUCCESS_MESSAGES: Final = {
@@ -180,7 +181,7 @@ def _render(context: PageRequest, template: str, error: FormError | None, **vari
     )
 
 
-def _show_errors(action: Page, page: Callable[[PageRequest, FormError], Awaitable[Response]]) -> Page:
+def _show_errors(action: PageHandler, page: Callable[[PageRequest, FormError], Awaitable[Response]]) -> PageHandler:
     """Return a handler that runs the action, and shows the form's page again if the action raises FormError."""
 
     async def run(context: PageRequest) -> Response:
@@ -193,18 +194,18 @@ def _show_errors(action: Page, page: Callable[[PageRequest, FormError], Awaitabl
 
 
 _PATH: Final = "/trusts/{vpd}/requirements"
-PAGES: Final[dict[tuple[str, str], Page]] = {
-    ("GET", _PATH): show_active,
-    ("GET", f"{_PATH}/draft"): show_draft,
-    ("POST", f"{_PATH}/draft"): _show_errors(save_options, show_draft),
-    ("GET", f"{_PATH}/draft/rules/{{number}}"): rules.show,
-    ("POST", f"{_PATH}/draft/rules/{{number}}"): rules.save,
-    ("GET", f"{_PATH}/draft/levels/{{number}}"): levels.show,
-    ("POST", f"{_PATH}/draft/levels/{{number}}"): levels.save,
-    ("GET", f"{_PATH}/preview"): show_preview,
-    ("GET", f"{_PATH}/versions/{{version}}"): show_version,
-    ("POST", f"{_PATH}/versions/{{version}}"): _show_errors(copy_version, show_version),
-    ("POST", f"{_PATH}/apply"): _show_errors(apply, show_preview),
-    ("POST", f"{_PATH}/discard"): _show_errors(discard, show_draft),
-    ("POST", f"{_PATH}/undo"): _show_errors(undo, show_active),
+PAGES: Final = {
+    ("GET", _PATH): Page(show_active, Right.SEE),
+    ("GET", f"{_PATH}/draft"): Page(show_draft, Right.SEE),
+    ("POST", f"{_PATH}/draft"): Page(_show_errors(save_options, show_draft), Right.DRAFT),
+    ("GET", f"{_PATH}/draft/rules/{{number}}"): Page(rules.show, Right.DRAFT),
+    ("POST", f"{_PATH}/draft/rules/{{number}}"): Page(rules.save, Right.DRAFT),
+    ("GET", f"{_PATH}/draft/levels/{{number}}"): Page(levels.show, Right.DRAFT),
+    ("POST", f"{_PATH}/draft/levels/{{number}}"): Page(levels.save, Right.DRAFT),
+    ("GET", f"{_PATH}/preview"): Page(show_preview, Right.SEE),
+    ("GET", f"{_PATH}/versions/{{version}}"): Page(show_version, Right.SEE),
+    ("POST", f"{_PATH}/versions/{{version}}"): Page(_show_errors(copy_version, show_version), Right.DRAFT),
+    ("POST", f"{_PATH}/apply"): Page(_show_errors(apply, show_preview), Right.APPLY),
+    ("POST", f"{_PATH}/discard"): Page(_show_errors(discard, show_draft), Right.DRAFT),
+    ("POST", f"{_PATH}/undo"): Page(_show_errors(undo, show_active), Right.APPLY),
 }

@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 
 from services.console.notifications.messages import PAGES, MessageWriter
 from services.console.notifications.rules import ALERT_DELAY, IssueCause, Notification, TrackedIssue, plan_notifications
-from services.console.web.access.rights import PAGES as ROUTES
+from services.console.web.app import PAGES as ROUTES
 from shared.common.clock import LONDON
 from shared.config import BridgeConfig
 from shared.config.console import ConsoleSettings

@@ -6,7 +6,7 @@ from typing import Any, get_type_hints
 import pytest
 
 from services.console.web import formatting
-from services.console.web.night_summary import (
+from services.console.web.pages.overview.night_summary import (
     NightData,
     SummarySection,
     date_in_file_name,

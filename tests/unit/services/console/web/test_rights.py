@@ -10,18 +10,21 @@ from pydantic import ValidationError
 from services.console.web.access import rights
 from services.console.web.access.demo import ACCOUNTS, DemoAccounts
 from services.console.web.access.rights import (
-    API,
     BRIDGE_TOKEN_ROLES,
-    PAGES,
     ROLES,
     Caller,
     OpenAccess,
-    Right,
     create_caller,
     resolve_grants,
 )
+from services.console.web.app import PAGES
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.console import ConsoleSettings, RoleName, SignIn, TokenGrant
+from shared.contracts.catalogue import list_operations
+from shared.contracts.rights import Right
+
+RIGHTS = {route: page.right for route, page in PAGES.items()}
+API = {(operation.method, operation.path): operation.right for operation in list_operations()}
 
 
 def test_role_table_matches_the_roles_in_the_settings() -> None:
@@ -51,22 +54,21 @@ def test_write_routes_need_more_than_view_rights() -> None:
     # searches and paging use POST to keep staff numbers out of URLs
     searches = ("dead-letters", "completions", "completions/cases", "matches", "reconciliation")
     read_only = {("POST", f"/trusts/{{vpd}}/{path}") for path in searches}
-    for (method, path), right in {**API, **PAGES}.items():
+    for (method, path), right in {**API, **RIGHTS}.items():
         if method != "GET" and (method, path) not in read_only:
             assert right not in (Right.SEE, Right.SETTINGS), path
 
 
 def test_only_sign_in_and_trust_independent_pages_are_public() -> None:
-    public = {path for (_, path), right in PAGES.items() if right is OpenAccess.PUBLIC}
+    public = {path for (_, path), right in RIGHTS.items() if right is OpenAccess.PUBLIC}
     assert public == {
-        "/static/{path:path}",
         "/sign-in",
         "/sign-in/start",
         "/sign-in/callback",
         "/signed-out",
         "/accessibility",
     }
-    assert not any("{vpd}" in path for (_, path), right in PAGES.items() if isinstance(right, OpenAccess))
+    assert not any("{vpd}" in path for (_, path), right in RIGHTS.items() if isinstance(right, OpenAccess))
 
 
 def test_role_at_one_trust_gives_no_rights_at_another() -> None:

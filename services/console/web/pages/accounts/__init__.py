@@ -1,0 +1,1 @@
+"""Pages about accounts in the LMS: matching, differences and the connection."""

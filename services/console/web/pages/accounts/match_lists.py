@@ -1,0 +1,121 @@
+"""Pages for deciding account matches by spreadsheet, and for the accounts that match nobody."""
+
+import asyncio
+from typing import Any, Final
+
+from starlette.responses import RedirectResponse, Response
+
+from services.console.web import uploads
+from services.console.web.context import Page, PageError, PageRequest
+from services.console.web.downloads import table_response
+from services.console.web.page_helpers import (
+    REASON_REQUIRED_MESSAGE,
+    call_action,
+    fetch,
+    form_field,
+    form_reason,
+    read_confirmation,
+)
+from shared.contracts import accounts, match_sheet
+from shared.contracts.rights import Right
+from shared.errors import DecisionError
+from shared.network.service_client import RefusedError
+
+PAGE_SIZE: Final = 200
+
+
+async def show_spreadsheet(context: PageRequest) -> Response:
+    """Show the download and upload page."""
+    return _render_spreadsheet(context)
+
+
+async def download_masked(context: PageRequest) -> Response:
+    """Download the open matches without personal values."""
+    return await _download(context, reveal=False)
+
+
+async def download_revealed(context: PageRequest) -> Response:
+    """Download the open matches with names, after auditing who did so and why."""
+    if not (why := form_reason(context)):
+        return _render_spreadsheet(context, 422, ("reveal-why", "Enter why you need to see the values"))
+    await context.site.sessions.record_audit(context.vpd, context.caller.who, "revealed", subject="matches", why=why)
+    return await _download(context, reveal=True)
+
+
+async def upload(context: PageRequest) -> Response:
+    """Store all the decisions in an uploaded spreadsheet, or none."""
+    content, why = context.files.get("file", uploads.Upload()).content, form_reason(context)
+    if not content.strip():
+        return _render_spreadsheet(context, 422, ("file", "Select a spreadsheet"))
+    if not why:
+        return _render_spreadsheet(context, 422, ("why", REASON_REQUIRED_MESSAGE))
+    try:
+        decisions = await asyncio.to_thread(match_sheet.read_decisions, content)
+        operation = accounts.DECIDE_MATCHES.at(context.vpd)
+        await call_action(context, operation, who=context.caller.who, why=why, decisions=decisions)
+    except DecisionError as error:
+        return _render_spreadsheet(context, 422, ("file", error.sentence))
+    except RefusedError as error:
+        return _render_spreadsheet(context, 409, ("file", error.sentence))
+    return RedirectResponse(context.path("matches", done="several"), 303)
+
+
+async def list_unmatched(context: PageRequest) -> Response:
+    """List a page of the accounts that match nobody."""
+    return await _render_unmatched(context)
+
+
+async def link_any(context: PageRequest) -> Response:
+    """Link any person to any account."""
+    person_id, lms_id, why = form_field(context, "person"), form_field(context, "account"), form_reason(context)
+    for value, problem in (
+        (person_id, ("person", "Enter the person ID")),
+        (lms_id, ("account", "Enter the account's LMS ID")),
+        (why, ("why", REASON_REQUIRED_MESSAGE)),
+    ):
+        if not value:
+            return await _render_unmatched(context, 422, problem)
+    try:
+        operation = accounts.DECIDE_MATCH.at(context.vpd, person_id)
+        confirmation = read_confirmation(context, f"{person_id}:{lms_id}")
+        await call_action(
+            context, operation, who=context.caller.who, why=why, decision="link", lms_id=lms_id, **confirmation
+        )
+    except RefusedError as error:
+        return await _render_unmatched(context, 409, ("person", error.sentence))
+    return RedirectResponse(context.path("matches", done="link"), 303)
+
+
+async def _download(context: PageRequest, *, reveal: bool) -> Response:
+    matches = await fetch(context, accounts.LIST_MATCHES.at(context.vpd), reveal=reveal)
+    return table_response(f"matches-{context.vpd}", "xlsx", match_sheet.build_sheet(matches))
+
+
+def _render_spreadsheet(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
+    return context.page("accounts/match_spreadsheet.html", status, trust=context.trust, problem=problem)
+
+
+async def _render_unmatched(
+    context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None
+) -> Response:
+    after = context.query_param("after")
+    if after and not after.isalnum():
+        raise PageError(404, "This page of the list does not exist.")
+    found = await fetch(context, accounts.LIST_UNMATCHED_ACCOUNTS.at(context.vpd), after=after, limit=PAGE_SIZE + 1)
+    variables: dict[str, Any] = {
+        "accounts": found[:PAGE_SIZE],
+        "after": found[PAGE_SIZE - 1].lms_id if len(found) > PAGE_SIZE else "",
+        "paged": bool(after),
+    }
+    return context.page("accounts/unmatched_accounts.html", status, trust=context.trust, problem=problem, **variables)
+
+
+_BASE_PATH: Final = "/trusts/{vpd}/matches"
+PAGES: Final = {
+    ("GET", f"{_BASE_PATH}/spreadsheet"): Page(show_spreadsheet, Right.MATCH),
+    ("POST", f"{_BASE_PATH}/spreadsheet"): Page(upload, Right.MATCH),
+    ("GET", f"{_BASE_PATH}/spreadsheet/download"): Page(download_masked, Right.MATCH),
+    ("POST", f"{_BASE_PATH}/spreadsheet/download"): Page(download_revealed, Right.REVEAL),
+    ("GET", f"{_BASE_PATH}/unmatched"): Page(list_unmatched, Right.SEE),
+    ("POST", f"{_BASE_PATH}/unmatched"): Page(link_any, Right.MATCH),
+}

@@ -1,0 +1,308 @@
+"""Pages for matching people to LMS accounts when the match is uncertain, and for past decisions."""
+
+from dataclasses import dataclass
+from typing import Any, Final, Literal
+
+from starlette.responses import RedirectResponse, Response
+
+from services.console.web.context import Page, PageError, PageRequest
+from services.console.web.page_helpers import (
+    REASON_REQUIRED_MESSAGE,
+    call_action,
+    fetch,
+    fetch_optional,
+    form_field,
+    form_reason,
+    load_person_hasher,
+    parse_number,
+    read_confirmation,
+)
+from services.console.web.pages.accounts import match_lists
+from shared.contracts import accounts
+from shared.contracts.accounts import MATCH_REASONS, OpenMatch, PersonDecision, StoredDecision
+from shared.contracts.people import SEARCH_PEOPLE
+from shared.contracts.rights import Right
+from shared.network.service_client import RefusedError
+
+MASK: Final = "***"
+SUCCESS_MESSAGES: Final = {
+    "link": "The account has been linked. It will keep its learning records.",
+    "several": "The decisions have been saved.",
+    "new": "None of the accounts were linked. A new account will be created, unless this person has one.",
+    "undo": (
+        "The link has been undone. What it caused will be reversed, and the person will need to be matched again."
+    ),
+}
+PAGE_SIZE: Final = 50
+MAX_PEOPLE: Final = 5
+"""The limit on people per staff number; more than one is rare."""
+MAX_DECISION_NUMBER: Final = 2**63 - 2
+_ALTERNATIVES: Final = {"second-account": "Keep the present account", "doubtful-link": "Undo the link"}
+_DECISION_FIELD: Final = "decision-"
+_VERDICTS: Final[dict[str, Literal["link", "new"]]] = {"link": "link", "new": "new"}
+
+
+@dataclass(frozen=True, slots=True)
+class DecisionView:
+    """A past decision about a person's account."""
+
+    stored: StoredDecision
+    handle: str
+    """The hash that identifies the person in URLs."""
+
+    @property
+    def can_undo(self) -> bool:
+        """Whether the decision is a link that is still active."""
+        return self.stored.stands and self.stored.decision == "link"
+
+
+@dataclass(frozen=True, slots=True)
+class MatchLink:
+    """A link between a person and an account, identified by the number of its decision."""
+
+    person_id: str
+    handle: str
+    number: int
+
+
+async def list_matches(context: PageRequest) -> Response:
+    """List the open matches and one page of past decisions."""
+    after = context.query_param("after")
+    cursor = parse_number(after, MAX_DECISION_NUMBER)
+    if after and not cursor:
+        raise PageError(404, "This page of the list does not exist.")
+    decided = await _fetch_decisions(context, after=cursor, limit=PAGE_SIZE + 1)
+    older = str(decided[PAGE_SIZE - 1].stored.number) if decided and len(decided) > PAGE_SIZE else ""
+    return await _render_list(context, decided=decided and decided[:PAGE_SIZE], older=older, paged=bool(after))
+
+
+async def find(context: PageRequest) -> Response:
+    """Show the decisions about one person. The staff number is posted, so that it appears in no URL."""
+    number = form_field(context, "staff", 60)
+    if not number:
+        decided = await _fetch_decisions(context, limit=PAGE_SIZE)
+        return await _render_list(context, 422, decided=decided, problem=("staff", "Enter a staff number"))
+    people = await fetch_optional(context, SEARCH_PEOPLE.at(context.vpd), q=number)
+    ids = sorted({number, *(person.person_id for person in people or ())})[:MAX_PEOPLE]
+    results = [await _fetch_decisions(context, subject=person_id, limit=PAGE_SIZE) for person_id in ids]
+    hash_person = await load_person_hasher(context)
+    for person_id in ids:
+        await context.site.sessions.record_audit(
+            context.vpd, context.caller.who, "looked up matches", subject=hash_person(person_id)
+        )
+    decided = None if None in results else [decision for decisions in results for decision in decisions or ()]
+    return await _render_list(context, decided=decided, staff=number, people_unavailable=people is None)
+
+
+async def decide_several(context: PageRequest) -> Response:
+    """Store all the decisions that were selected in the list, or none."""
+    decisions = [
+        PersonDecision(person_id=name.removeprefix(_DECISION_FIELD)[:255], decision=verdict, lms_id=lms_id[:255])
+        for name, value in context.form.items()
+        for choice, _, lms_id in (value.partition(":"),)
+        if name.startswith(_DECISION_FIELD) and (verdict := _VERDICTS.get(choice))
+    ]
+    status, why = 422, form_reason(context)
+    if not decisions:
+        problem = ("decisions", "Select a decision for at least one person")
+    elif not why:
+        problem = ("decide-why", REASON_REQUIRED_MESSAGE)
+    else:
+        try:
+            operation = accounts.DECIDE_MATCHES.at(context.vpd)
+            await call_action(context, operation, who=context.caller.who, why=why, decisions=decisions)
+            return RedirectResponse(context.path("matches", done="several"), 303)
+        except RefusedError as error:
+            status, problem = 409, ("decide-why", error.sentence)
+    return await _render_list(
+        context, status, decided=await _fetch_decisions(context, limit=PAGE_SIZE), problem=problem
+    )
+
+
+async def _render_list(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
+    variables = {"older": "", "paged": False, "staff": "", "problem": None, "people_unavailable": False} | extra
+    open_matches, hash_person = (
+        await fetch(context, accounts.LIST_MATCHES.at(context.vpd)),
+        await load_person_hasher(context),
+    )
+    people = [
+        {"handle": hash_person(match.person_id), "person_id": match.person_id, "why": _reason_text(match)}
+        | {"candidates": match.candidates, "alternative": _describe_alternative(match)}
+        for match in open_matches
+    ]
+    return context.page(
+        "accounts/matches.html",
+        status,
+        trust=context.trust,
+        people=people,
+        done=SUCCESS_MESSAGES.get(context.query_param("done"), ""),
+        **variables,
+    )
+
+
+async def show(context: PageRequest) -> Response:
+    """Show a person and the candidate accounts side by side, with values masked."""
+    return await _render_match(context, await _fetch_open_match(context))
+
+
+async def reveal(context: PageRequest) -> Response:
+    """Reveal one field of the person and each account, after auditing who viewed it and why."""
+    match, field, why = await _fetch_open_match(context), form_field(context, "field", 100), form_reason(context)
+    if field not in _field_names(match):
+        return await _render_match(context, match, 422, problem=("reveal-field", "Select the field you need to see"))
+    if not why:
+        problem = ("reveal-why", "Enter why you need to see the values")
+        return await _render_match(context, match, 422, problem=problem, field=field)
+    sessions, subject = context.site.sessions, _person_hash(context)
+    await sessions.record_audit(context.vpd, context.caller.who, "revealed", subject=subject, column=field, why=why)
+    revealed = await fetch(context, accounts.LIST_MATCHES.at(context.vpd), reveal=True)
+    shown = next((item for item in revealed if item.person_id == match.person_id), None)
+    if shown is None:
+        raise PageError(404, "This match has just been decided.")
+    return await _render_match(context, _with_field_revealed(match, shown, field), field=field)
+
+
+async def decide(context: PageRequest) -> Response:
+    """Link the person to an account, or decide that they need a new one."""
+    match, why = await _fetch_open_match(context), form_reason(context)
+    verdict, _, lms_id = form_field(context, "decision").partition(":")
+    if verdict not in ("link", "new"):
+        return await _render_match(
+            context, match, 422, problem=("decision", "Select which account belongs to this person")
+        )
+    if not why:
+        return await _render_match(context, match, 422, problem=("decide-why", REASON_REQUIRED_MESSAGE))
+    return await _submit_decision(context, match.person_id, verdict, why, lms_id, match)
+
+
+async def undo(context: PageRequest) -> Response:
+    """Undo a link."""
+    link, why = await _fetch_link(context), form_reason(context)
+    if not why:
+        return context.page(
+            "accounts/match_undo.html",
+            422,
+            trust=context.trust,
+            link=link,
+            problem=("undo-why", REASON_REQUIRED_MESSAGE),
+        )
+    return await _submit_decision(context, link.person_id, "undo", why, "", None)
+
+
+async def confirm_undo(context: PageRequest) -> Response:
+    """Show the confirmation page for undoing a link."""
+    return context.page("accounts/match_undo.html", trust=context.trust, link=await _fetch_link(context), problem=None)
+
+
+async def _submit_decision(
+    context: PageRequest, person_id: str, verdict: str, why: str, lms_id: str, match: OpenMatch | None
+) -> Response:
+    fields: dict[str, Any] = {"decision": verdict, "lms_id": lms_id} | read_confirmation(context, f"link:{lms_id}")
+    try:
+        operation = accounts.DECIDE_MATCH.at(context.vpd, person_id)
+        await call_action(context, operation, who=context.caller.who, why=why, **fields)
+    except RefusedError as error:
+        if match is None:
+            number = parse_number(form_field(context, "n"), MAX_DECISION_NUMBER)
+            linked = MatchLink(person_id, _person_hash(context), number)
+            problem = ("undo-why", error.sentence)
+            return context.page("accounts/match_undo.html", 409, trust=context.trust, link=linked, problem=problem)
+        return await _render_match(context, match, 409, problem=("decide-why", error.sentence))
+    is_undone = verdict == "new" and match is not None and match.reason == "doubtful-link"
+    return RedirectResponse(context.path("matches", done="undo" if is_undone else verdict), 303)
+
+
+async def _fetch_open_match(context: PageRequest) -> OpenMatch:
+    """Return the open match identified by the URL."""
+    person_hash, hash_person = _person_hash(context), await load_person_hasher(context)
+    for match in await fetch(context, accounts.LIST_MATCHES.at(context.vpd)):
+        if hash_person(match.person_id) == person_hash:
+            return match
+    raise PageError(404, "This match was not found. It may already have been decided.")
+
+
+async def _fetch_link(context: PageRequest) -> MatchLink:
+    """Return the link identified by the URL. It is fetched by number, so its age does not matter."""
+    number = parse_number(form_field(context, "n") or context.query_param("n"), MAX_DECISION_NUMBER)
+    for view in (await _fetch_decisions(context, after=number + 1, limit=1) or ()) if number else ():
+        if (view.stored.number, view.handle) == (number, _person_hash(context)) and view.can_undo:
+            return MatchLink(view.stored.subject, view.handle, number)
+    raise PageError(404, "This person has no link that can be undone.")
+
+
+async def _fetch_decisions(
+    context: PageRequest, subject: str | None = None, after: int | None = None, *, limit: int
+) -> list[DecisionView] | None:
+    """Return account decisions, newest first, or None if unavailable."""
+    filters: dict[str, Any] = {"subject": subject, "after": after}
+    decisions = await fetch_optional(
+        context, accounts.LIST_DECISIONS.at(context.vpd), accounts=True, limit=limit, **filters
+    )
+    if decisions is None:
+        return None
+    hash_person = await load_person_hasher(context)
+    return [DecisionView(decision, hash_person(decision.subject)) for decision in decisions]
+
+
+async def _render_match(context: PageRequest, match: OpenMatch, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
+    variables = {"problem": None, "field": ""} | extra
+    choices = [(f"link:{candidate.lms_id}", f"Link to account {candidate.lms_id}") for candidate in match.candidates]
+    return context.page(
+        "accounts/match.html",
+        status,
+        trust=context.trust,
+        match=match,
+        handle=_person_hash(context),
+        why_asked=_reason_text(match),
+        fields=_field_names(match),
+        mask=MASK,
+        choices=[*choices, ("new", f"None of these: {_describe_alternative(match).lower()}")],
+        **variables,
+    )
+
+
+def _person_hash(context: PageRequest) -> str:
+    return str(context.request.path_params["person"])
+
+
+def _describe_alternative(match: OpenMatch) -> str:
+    return _ALTERNATIVES.get(match.reason, "Create a new account")
+
+
+def _reason_text(match: OpenMatch) -> str:
+    return MATCH_REASONS.get(match.reason, match.reason)
+
+
+def _field_names(match: OpenMatch) -> list[str]:
+    """Return the unique field names of the person, followed by those of the candidate accounts."""
+    names = [*match.person, *(name for candidate in match.candidates for name in candidate.account)]
+    return list(dict.fromkeys(names))
+
+
+def _with_field_revealed(match: OpenMatch, shown: OpenMatch, field: str) -> OpenMatch:
+    """Return the match with one field revealed and the others masked."""
+    revealed = {candidate.lms_id: candidate.account.get(field, "") for candidate in shown.candidates}
+    person = match.person | ({field: shown.person[field]} if field in shown.person else {})
+    candidates = [
+        candidate.model_copy(update={"account": candidate.account | {field: revealed[candidate.lms_id]}})
+        if field in candidate.account
+        else candidate
+        for candidate in match.candidates
+        if candidate.lms_id in revealed
+    ]
+    return match.model_copy(update={"person": person, "candidates": candidates})
+
+
+_BASE_PATH: Final = "/trusts/{vpd}/matches"
+_MATCH_PATH: Final = f"{_BASE_PATH}/{{person}}"
+PAGES: Final = {
+    ("GET", _BASE_PATH): Page(list_matches, Right.SEE),
+    ("POST", _BASE_PATH): Page(find, Right.SEE),
+    ("POST", f"{_BASE_PATH}/decide"): Page(decide_several, Right.MATCH),
+    **match_lists.PAGES,  # before the paths that take any word for a person
+    ("GET", _MATCH_PATH): Page(show, Right.SEE),
+    ("POST", f"{_MATCH_PATH}/reveal"): Page(reveal, Right.REVEAL),
+    ("POST", f"{_MATCH_PATH}/decide"): Page(decide, Right.MATCH),
+    ("GET", f"{_MATCH_PATH}/undo"): Page(confirm_undo, Right.MATCH),
+    ("POST", f"{_MATCH_PATH}/undo"): Page(undo, Right.MATCH),
+}

@@ -1,0 +1,1 @@
+"""Pages on which waiting changes are decided."""

@@ -1,0 +1,1 @@
+"""Pages for failed records, singly and in bulk."""

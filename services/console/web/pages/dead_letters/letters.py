@@ -1,0 +1,283 @@
+"""Pages that list dead letters, show one and act on it."""
+
+from collections.abc import Awaitable, Callable, Mapping
+from datetime import datetime
+from typing import Any, Final, cast
+
+from sqlalchemy import select
+from starlette.responses import RedirectResponse, Response
+
+from services.console import audit, store
+from services.console.dead_letters import grouping, search, views
+from services.console.dead_letters.actions import DeadLetterCommands
+from services.console.dead_letters.search import Search, Selection
+from services.console.dead_letters.validation import RecordValidator
+from services.console.domain import DeadLetterError
+from services.console.schema import AUDIT_EVENTS
+from services.console.web.context import Page, PageError, PageRequest
+from services.console.web.form_dates import DATE_FORMAT_MESSAGE
+from shared.common.clock import LONDON
+from shared.contracts.choices import DeadLetterState
+from shared.contracts.rights import Right
+from shared.formats.parsing.dates import parse_datetime
+
+PAGE_SIZE: Final = 50
+STATES: Final[tuple[DeadLetterState, ...]] = ("open", "replayed", "resolved", "discarded")
+SUCCESS_MESSAGES: Final = {
+    "replay": "The record has been replayed. It will be marked as resolved automatically if it succeeds.",
+    "edit": "The record has been edited and the original kept. Replay the record to send it.",
+    "edit-replay": "The record has been edited and replayed. The original has been kept.",
+    "discard": "The record has been discarded without a replay.",
+    "undo": "The record has been reopened.",
+    "assign": "The assignment has been saved.",
+    "hold": "The hold has been updated.",
+    "link": "The ticket has been saved.",
+    "note": "The note has been added.",
+}
+SEARCH_FIELDS: Final = ("code", "cause", "file", "line", "assignee", "staff_hash")
+"""The search fields passed on when records are selected for a replay plan."""
+_LINE_DIGITS_LIMIT: Final = 10
+
+
+async def list_dead_letters(context: PageRequest) -> Response:
+    """List matching dead letters, paginated, with the causes of all those in the same state."""
+    state = context.query_param("state") or "open"
+    if state not in STATES:
+        raise PageError(404, "This status does not exist.")
+    line = context.query_param("line")
+    problem = ""
+    if line and not (line.isascii() and line.isdecimal() and len(line) < _LINE_DIGITS_LIMIT):
+        problem, line = "Enter a line number, for example 17", ""
+    criteria = Search(
+        state=state,
+        code=context.query_param("code"),
+        cause=context.query_param("cause"),
+        file=context.query_param("file"),
+        line=int(line or 0),
+        assignee=context.query_param("assignee"),
+    )
+    return await _render_list(context, criteria, context.query_param("after"), problem)
+
+
+async def find_staff(context: PageRequest) -> Response:
+    """List dead letters for a staff number. It is posted, so that it appears in no URL or log."""
+    number = context.form.get("staff", "").strip()[:60]
+    if not number:
+        return await _render_list(context, Search(), "", "", "Enter a staff number")
+    return await _render_list(context, Search(state=None, staff=number), "", "")
+
+
+def search_from_form(form: Mapping[str, str]) -> Search:
+    """Build a search for open records from the list's form. A staff number arrives as its keyed hash."""
+    values = {name: form.get(name, "").strip()[:300] for name in SEARCH_FIELDS}
+    line = values["line"]
+    return Search(
+        code=values["code"],
+        cause=values["cause"],
+        file=values["file"],
+        line=int(line) if line.isascii() and line.isdecimal() and len(line) < _LINE_DIGITS_LIMIT else 0,
+        assignee=values["assignee"],
+        staff_hash=values["staff_hash"],
+    )
+
+
+async def show_selection_error(context: PageRequest, problem: str) -> Response:
+    """Show the list again with a validation error about the selection."""
+    return await _render_list(context, search_from_form(context.form), "", "", pick_problem=problem)
+
+
+async def _render_list(
+    context: PageRequest, criteria: Search, after: str, problem: str, staff_problem: str = "", pick_problem: str = ""
+) -> Response:
+    async with context.site.reader.trust(context.vpd) as connection:
+        try:
+            rows = await search.list_page(
+                connection, context.vpd, criteria, context.site.clock.now(), after=after, limit=PAGE_SIZE + 1
+            )
+        except DeadLetterError:
+            raise PageError(404, "This page of the list does not exist.") from None
+        groups = await grouping.list_groups_by_cause(connection, context.vpd, criteria.state or "open")
+        staff_hash = (await search.hash_search(connection, context.vpd, criteria)).staff_hash
+    filters = {"code": criteria.code, "cause": criteria.cause, "file": criteria.file, "assignee": criteria.assignee}
+    return context.page(
+        "dead_letters/letters.html",
+        422 if problem or staff_problem or pick_problem else 200,
+        trust=context.trust,
+        letters=[views.to_summary(row) for row in rows[:PAGE_SIZE]],
+        after=rows[PAGE_SIZE - 1].id if len(rows) > PAGE_SIZE else "",
+        paged=bool(after),
+        state=criteria.state or "",
+        states=STATES,
+        line=str(criteria.line or ""),
+        filters=filters,
+        filtered=any(filters.values()) or bool(criteria.line),
+        by_staff=bool(staff_hash),
+        staff_hash=staff_hash,
+        groups=groups,
+        problem=problem,
+        staff_problem=staff_problem,
+        pick_problem=pick_problem,
+    )
+
+
+async def show(context: PageRequest) -> Response:
+    """Show a dead letter with its values masked."""
+    return await _render_detail(context, done=SUCCESS_MESSAGES.get(context.query_param("done"), ""))
+
+
+async def reveal(context: PageRequest) -> Response:
+    """Reveal one value of a dead letter, after auditing who viewed it and why."""
+    column, why = context.form.get("column", ""), _form_reason(context)
+    row = await _load_dead_letter(context)
+    fields = views.decode_fields(store.decode_current(row))
+    if column not in fields:
+        return await _render_detail(context, 422, problem=("reveal-column", "Select the column you need to see"))
+    if not why:
+        return await _render_detail(
+            context, 422, problem=("reveal-why", "Enter why you need to see the value"), column=column
+        )
+    await context.site.sessions.record_audit(
+        context.vpd, context.caller.who, "revealed", subject=row.id, column=column, why=why
+    )
+    return await _render_detail(context, shown={column: fields[column]}, column=column)
+
+
+async def edit(context: PageRequest) -> Response:
+    """Change one column of the record, and replay it if requested."""
+    column, expected = context.form.get("column", ""), context.form.get("edits", "")
+    if not column:
+        return await _render_detail(context, 422, problem=("edit-column", "Select the column to change"))
+    send = context.form.get("then") == "replay"
+    changes = {column: context.form.get("value", "").strip()}
+    expected_edits = int(expected) if expected.isascii() and expected.isdecimal() and len(expected) < 7 else None
+
+    async def act(operator: DeadLetterCommands, letter_id: str, why: str) -> None:
+        edit_method = operator.edit_and_replay if send else operator.edit
+        await edit_method(context.vpd, letter_id, changes, why, expected_edits)
+
+    return await _run_action(context, "edit", act, "edit-replay" if send else "edit")
+
+
+async def replay(context: PageRequest) -> Response:
+    """Republish the record to its original queue."""
+    return await _run_action(
+        context, "replay", lambda operator, letter_id, why: operator.replay(context.vpd, letter_id, why)
+    )
+
+
+async def discard(context: PageRequest) -> Response:
+    """Close the dead letter without replaying it."""
+    return await _run_action(
+        context, "discard", lambda operator, letter_id, why: operator.discard(context.vpd, letter_id, why)
+    )
+
+
+async def undo(context: PageRequest) -> Response:
+    """Reopen a discarded dead letter."""
+    return await _run_action(
+        context, "undo", lambda operator, letter_id, why: operator.undo(context.vpd, letter_id, why)
+    )
+
+
+async def annotate(context: PageRequest) -> Response:
+    """Assign a dead letter, put it on hold, link a ticket or add a note, as chosen in the form."""
+    kind = context.form.get("kind", "")
+    value = context.form.get("value", "").strip()[:200]
+    until: datetime | None = None
+    if kind == "hold" and value:
+        until = parse_datetime(value)
+        if until is None:
+            return await _render_detail(context, 422, problem=("look-after-value", DATE_FORMAT_MESSAGE))
+        until = until.replace(tzinfo=LONDON)
+    if kind not in ("assign", "hold", "link", "note"):
+        return await _render_detail(context, 422, problem=("look-after-kind", "Select what you want to record"))
+
+    async def act(operator: DeadLetterCommands, letter_id: str, why: str) -> None:
+        selection = Selection(ids=(letter_id,))
+        if kind == "assign":
+            await operator.assign(context.vpd, selection, value, why)
+        elif kind == "hold":
+            await operator.hold(context.vpd, selection, until, why)
+        elif kind == "link":
+            await operator.link(context.vpd, selection, value, why)
+        else:
+            await operator.note(context.vpd, selection, why)
+
+    return await _run_action(context, "look-after", act, kind)
+
+
+_Action = Callable[[DeadLetterCommands, str, str], Awaitable[Any]]
+
+
+async def _run_action(context: PageRequest, form: str, action: _Action, done: str = "") -> Response:
+    letter_id = str(context.request.path_params["letter"])
+    why = _form_reason(context)
+    if not why:
+        return await _render_detail(
+            context, 422, problem=(f"{form}-why", "Enter a reason, so that others can understand this later")
+        )
+    operator = DeadLetterCommands(context.site.work, context.caller.who, RecordValidator(context.site.config))
+    try:
+        await action(operator, letter_id, why)
+    except DeadLetterError as error:
+        return await _render_detail(context, 409, problem=(f"{form}-why", error.sentence))
+    return RedirectResponse(context.path("dead-letters", letter_id, done=done or form), 303)
+
+
+def _form_reason(context: PageRequest) -> str:
+    return context.form.get("why", "").strip()[:1000]
+
+
+async def _load_dead_letter(context: PageRequest) -> store.AnyRow:
+    async with context.site.reader.trust(context.vpd) as connection:
+        row = await store.find_letter(connection, context.vpd, str(context.request.path_params["letter"]))
+    if row is None:
+        raise PageError(404, "This record was not found at this trust.")
+    return row
+
+
+async def _render_detail(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
+    row = await _load_dead_letter(context)
+    schemas = RecordValidator(context.site.config)
+    async with context.site.reader.trust(context.vpd) as connection:
+        edits = views.to_edit_history(row, await store.list_edits(connection, context.vpd, row.id), reveal=False)
+    variables = {"problem": None, "shown": {}, "column": "", "done": ""} | extra
+    return context.page(
+        "dead_letters/letter.html",
+        status,
+        trust=context.trust,
+        letter=views.to_detail(row, reveal=False, schemas=schemas),
+        edits=edits,
+        history=await _load_history(context, row.id),
+        live=row.state == "replayed" and context.query_param("updates") != "off",
+        **variables,
+    )
+
+
+async def _load_history(context: PageRequest, letter_id: str) -> list[dict[str, Any]]:
+    """Return the actions on a dead letter and the reveals of it, newest first, without values."""
+    reveals_query = select(AUDIT_EVENTS.c.at, AUDIT_EVENTS.c.who, AUDIT_EVENTS.c.column, AUDIT_EVENTS.c.why)
+    async with context.site.reader.trust(context.vpd) as connection:
+        done = await audit.list_actions(connection, context.vpd, letter=letter_id, limit=500)
+        reveals = await connection.execute(
+            reveals_query.where(AUDIT_EVENTS.c.vpd == context.vpd, AUDIT_EVENTS.c.subject == letter_id)
+        )
+        entries = [entry | {"at": datetime.fromisoformat(cast("str", entry["at"]))} for entry in done]
+        entries += [
+            {"at": row.at, "who": row.who, "action": "viewed", "why": row.why, "columns": [row.column]}
+            for row in reveals
+        ]
+    return sorted(entries, key=lambda entry: entry["at"], reverse=True)
+
+
+PAGES: Final = {
+    ("GET", "/trusts/{vpd}/dead-letters"): Page(list_dead_letters, Right.SEE),
+    ("POST", "/trusts/{vpd}/dead-letters"): Page(find_staff, Right.SEE),
+    ("GET", "/trusts/{vpd}/dead-letters/{letter}"): Page(show, Right.SEE),
+    ("POST", "/trusts/{vpd}/dead-letters/{letter}/reveal"): Page(reveal, Right.REVEAL),
+    ("POST", "/trusts/{vpd}/dead-letters/{letter}/edit"): Page(edit, Right.RESOLVE),
+    ("POST", "/trusts/{vpd}/dead-letters/{letter}/replay"): Page(replay, Right.RESOLVE),
+    ("POST", "/trusts/{vpd}/dead-letters/{letter}/discard"): Page(discard, Right.DISCARD),
+    ("POST", "/trusts/{vpd}/dead-letters/{letter}/undo"): Page(undo, Right.DISCARD),
+    ("POST", "/trusts/{vpd}/dead-letters/{letter}/look-after"): Page(annotate, Right.RESOLVE),
+}

@@ -1,0 +1,292 @@
+"""Pages for bulk replay and discard plans: create, view, approve, start, stop and undo."""
+
+from collections.abc import Awaitable, Callable, Mapping
+from typing import Any, Final, Literal
+
+from starlette.responses import RedirectResponse, Response
+
+from services.console.dead_letters.search import Selection
+from services.console.dead_letters.validation import RecordValidator
+from services.console.domain import DeadLetterError, is_same_person
+from services.console.limits import DeadLetterLimits
+from services.console.runs.operations import get_operation, list_items, list_operations
+from services.console.runs.planning import BulkPlanner, RunOptions
+from services.console.web.context import Page, PageError, PageHandler, PageRequest
+from services.console.web.pages.dead_letters import letters as dead_letter_pages
+from shared.contracts.rights import Right
+
+PAGE_SIZE: Final = 50
+MAX_PLAN_NUMBER: Final = 2**63 - 1
+LIVE_STATES: Final = ("collecting", "running")
+"""States in which the page refreshes automatically."""
+
+STATES: Final = {
+    "collecting": ("blue", "Selecting records"),
+    "proposed": ("orange", "Awaiting approval"),
+    "planned": ("yellow", "Ready to start"),
+    "running": ("blue", "Running"),
+    "paused": ("grey", "Paused"),
+    "halted": ("red", "Halted automatically"),
+    "stopped": ("grey", "Stopped"),
+    "done": ("green", "Done"),
+}
+"""The colour and label of each plan state."""
+
+PREDICTION_LABELS: Final = {
+    "apply": "Would be applied",
+    "fail_again": "Would fail again",
+    "superseded": "Replaced by newer data",
+    "unchanged": "Already resolved",
+    "unknown": "Unknown until replayed",
+    "left_out": "Skipped",
+    "close": "Would be discarded",
+}
+
+OUTCOME_LABELS: Final = {
+    "waiting": "Not sent yet",
+    "sent": "Sent, awaiting outcome",
+    "applied": "Applied",
+    "unchanged": "Applied with no change",
+    "superseded": "Replaced by newer data",
+    "parked": "Waiting for another record",
+    "ignored": "Ignored by a rule",
+    "quiet": "Sent, no failure reported",
+    "failed": "Failed again",
+    "skipped": "Skipped",
+    "discarded": "Discarded",
+    "undone": "Reopened",
+}
+"""Labels for record outcomes, in display order."""
+
+SKIP_REASONS: Final = {
+    "CHANGED": "it was changed after the plan was created",
+    "HELD": "it is on hold",
+    "EXPECTED_TO_FAIL": "it would fail again",
+    "NO_QUEUE": "its source queue is unknown",
+}
+
+SUCCESS_MESSAGES: Final = {
+    "plan": "The plan has been created. Nothing has been replayed or discarded yet.",
+    "approve": "The plan has been approved and is ready to start.",
+    "start": "The plan has started.",
+    "pause": "The plan has been paused. Nothing more will be sent until you resume it.",
+    "resume": "The plan has resumed.",
+    "stop": "The plan has been stopped and cannot be restarted. Records already sent are not affected.",
+    "undo": "The records that this plan discarded have been reopened.",
+}
+
+_PACE_FIELDS: Final = {
+    "canary": (1, 100, "Enter the number of records to send first, from 1 to 100"),
+    "per_second": (1, 10_000, "Enter the number of records per second, from 1 to 10,000"),
+    "allowed_percent": (0, 100, "Enter the percentage allowed to fail, from 0 to 100"),
+}
+
+
+async def list_plans(context: PageRequest) -> Response:
+    """Show a page of plans and runs, newest first."""
+    before = context.query_param("before")
+    last = int(before) if before.isascii() and before.isdecimal() and len(before) < 19 else 0
+    async with context.site.reader.trust(context.vpd) as connection:
+        rows = await list_operations(connection, context.vpd, before=last, limit=PAGE_SIZE + 1)
+    return context.page(
+        "dead_letters/runs.html",
+        trust=context.trust,
+        runs=rows[:PAGE_SIZE],
+        states=STATES,
+        before=str(rows[PAGE_SIZE - 1]["operation"]) if len(rows) > PAGE_SIZE else "",
+        paged=bool(last),
+    )
+
+
+async def prepare(context: PageRequest) -> Response:
+    """Show the form for choosing the action and rate for the selected records."""
+    picked = tuple(value for name, value in sorted(context.form.items()) if name.startswith("pick-") and value)
+    if context.form.get("which") != "all" and not picked:
+        return await dead_letter_pages.show_selection_error(
+            context, "Select at least 1 record, or create a plan for all matching records"
+        )
+    return _render_form(context, () if context.form.get("which") == "all" else picked)
+
+
+async def create_plan(context: PageRequest) -> Response:
+    """Create a plan and show it. Nothing is replayed or discarded yet."""
+    ids = tuple(letter_id for letter_id in context.form.get("ids", "").split() if letter_id)[:PAGE_SIZE]
+    kind: Literal["replay", "discard"] = "discard" if context.form.get("kind") == "discard" else "replay"
+    if context.form.get("kind") not in ("replay", "discard"):
+        return _render_form(context, ids, ("kind", "Select what to do"))
+    if kind == "discard" and not context.may(Right.DISCARD):
+        raise PageError(403, "You do not have permission to discard records at this trust.")
+    pace, problem = _parse_pace(context.form)
+    why = context.form.get("why", "").strip()[:1000]
+    if not why:
+        problem = problem or ("why", "Enter a reason, so that others can understand this later")
+    if problem:
+        return _render_form(context, ids, problem)
+    selection = Selection(ids=ids) if ids else Selection(search=dead_letter_pages.search_from_form(context.form))
+    try:
+        plan = await _planner(context).plan(context.vpd, kind, selection, context.caller.who, why, pace, at_once=False)
+    except DeadLetterError as error:
+        return _render_form(context, ids, ("why", error.sentence), status=409)
+    return RedirectResponse(context.path("dead-letter-runs", str(plan["operation"]), done="plan"), 303)
+
+
+async def show(context: PageRequest) -> Response:
+    """Show a plan's records with their predicted and actual outcomes."""
+    return await _render_plan(context, done=SUCCESS_MESSAGES.get(context.query_param("done"), ""))
+
+
+def _parse_pace(form: Mapping[str, str]) -> tuple[RunOptions, tuple[str, str] | None]:
+    values: dict[str, int | None] = {}
+    for name, (minimum, maximum, message) in _PACE_FIELDS.items():
+        value = form.get(name, "").strip()
+        if value and not (
+            value.isascii() and value.isdecimal() and len(value) < 5 and minimum <= int(value) <= maximum
+        ):
+            return RunOptions(), (name, message)
+        values[name] = int(value) if value else None
+    return RunOptions(insist=bool(form.get("insist")), **values), None
+
+
+def _render_form(
+    context: PageRequest, ids: tuple[str, ...], problem: tuple[str, str] | None = None, *, status: int = 0
+) -> Response:
+    criteria, limits = dead_letter_pages.search_from_form(context.form), DeadLetterLimits()
+    search_fields = {name: str(getattr(criteria, name) or "") for name in dead_letter_pages.SEARCH_FIELDS}
+    return context.page(
+        "dead_letters/run_new.html",
+        status or (422 if problem else 200),
+        trust=context.trust,
+        ids=ids,
+        search=search_fields,
+        limits=limits,
+        form=context.form,
+        problem=problem,
+    )
+
+
+_Decision = Callable[[BulkPlanner, str, int, str, str], Awaitable[dict[str, Any]]]
+
+
+def _decision_handler(name: str, decide: _Decision) -> PageHandler:
+    async def act(context: PageRequest) -> Response:
+        why = context.form.get("why", "").strip()[:1000]
+        if not why:
+            return await _render_plan(
+                context, 422, problem=(f"{name}-why", "Enter a reason, so that others can understand this later")
+            )
+        number = _plan_number(context)
+        try:
+            if name == "start":
+                await _check_start(context, number)
+            await decide(_planner(context), context.vpd, number, context.caller.who, why)
+        except DeadLetterError as error:
+            return await _render_plan(context, 409, problem=(f"{name}-why", error.sentence))
+        return RedirectResponse(context.path("dead-letter-runs", str(number), done=name), 303)
+
+    return act
+
+
+approve: Final = _decision_handler("approve", BulkPlanner.approve)
+start: Final = _decision_handler("start", BulkPlanner.start)
+pause: Final = _decision_handler("pause", BulkPlanner.pause)
+resume: Final = _decision_handler("resume", BulkPlanner.resume)
+stop: Final = _decision_handler("stop", BulkPlanner.stop)
+undo: Final = _decision_handler("undo", BulkPlanner.undo)
+
+
+async def _check_start(context: PageRequest, number: int) -> None:
+    plan = await _planner(context).show(context.vpd, number)
+    if plan["kind"] == "discard" and not context.may(Right.DISCARD):
+        raise PageError(403, "You do not have permission to discard records at this trust.")
+
+
+def _planner(context: PageRequest) -> BulkPlanner:
+    return BulkPlanner(context.site.work, RecordValidator(context.site.config), DeadLetterLimits())
+
+
+def _plan_number(context: PageRequest) -> int:
+    text = str(context.request.path_params["number"])
+    if not (text.isascii() and text.isdecimal() and len(text) < 20 and 0 < int(text) <= MAX_PLAN_NUMBER):
+        raise PageError(404, "This plan was not found at this trust.")
+    return int(text)
+
+
+async def _render_plan(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
+    number, state, after = _plan_number(context), context.query_param("state"), context.query_param("after")
+    cursor = int(after) if after.isascii() and after.isdecimal() and len(after) < 10 else 0
+    async with context.site.reader.trust(context.vpd) as connection:
+        try:
+            plan = await get_operation(connection, context.vpd, number)
+        except DeadLetterError:
+            raise PageError(404, "This plan was not found at this trust.") from None
+        rows = await list_items(connection, context.vpd, number, state=state, after=cursor, limit=PAGE_SIZE + 1)
+    variables = {"problem": None, "done": ""} | extra
+    return context.page(
+        "dead_letters/run.html",
+        status,
+        trust=context.trust,
+        plan=plan,
+        progress=_progress(plan),
+        offers=_available_actions(context, plan),
+        pointless=_would_all_fail(plan),
+        mine=is_same_person(plan["who"], context.caller.who),
+        letters=rows[:PAGE_SIZE],
+        after=str(rows[PAGE_SIZE - 1]["place"]) if len(rows) > PAGE_SIZE else "",
+        paged=cursor > 0,
+        state=state if state in OUTCOME_LABELS else "",
+        live=plan["state"] in LIVE_STATES and context.query_param("updates") != "off",
+        states=STATES,
+        expected=PREDICTION_LABELS,
+        became=OUTCOME_LABELS,
+        skipped=SKIP_REASONS,
+        now=context.site.clock.now(),
+        **variables,
+    )
+
+
+def _progress(plan: Mapping[str, Any]) -> dict[str, int]:
+    """Return the number of sent records with a known outcome, and the number that failed."""
+    counts = plan["letters"]
+    return {"known": plan["sent"] - counts.get("sent", 0), "failed": counts.get("failed", 0)}
+
+
+def _would_all_fail(plan: Mapping[str, Any]) -> bool:
+    """Whether starting the plan would send nothing, because every record would fail again."""
+    fails = plan["expected"].get("fail_again", 0)
+    return plan["state"] == "planned" and not plan["insist"] and 0 < fails == plan["total"]
+
+
+def _available_actions(context: PageRequest, plan: Mapping[str, Any]) -> list[str]:
+    """Return the actions available to this user in the plan's current state."""
+    closes = plan["kind"] == "discard"
+    by_state = {
+        "collecting": ["stop"],
+        "proposed": ["approve", "stop"],
+        "planned": ["stop"] if _would_all_fail(plan) else ["start", "stop"],
+        "running": ["pause", "stop"],
+        "paused": ["resume", "stop"],
+        "halted": ["resume", "stop"],
+        "done": ["undo"] if closes else [],
+        "stopped": ["undo"] if closes else [],
+    }
+    rights = {"approve": Right.APPROVE, "undo": Right.DISCARD, "start": Right.DISCARD if closes else Right.RESOLVE}
+    offered = [action for action in by_state[plan["state"]] if context.may(rights.get(action, Right.RESOLVE))]
+    if is_same_person(plan["who"], context.caller.who):
+        offered = [action for action in offered if action != "approve"]
+    if not plan["letters"].get("discarded"):
+        offered = [action for action in offered if action != "undo"]
+    return offered
+
+
+PAGES: Final = {
+    ("GET", "/trusts/{vpd}/dead-letter-runs"): Page(list_plans, Right.SEE),
+    ("POST", "/trusts/{vpd}/dead-letter-runs"): Page(create_plan, Right.RESOLVE),
+    ("POST", "/trusts/{vpd}/dead-letter-runs/new"): Page(prepare, Right.RESOLVE),
+    ("GET", "/trusts/{vpd}/dead-letter-runs/{number}"): Page(show, Right.SEE),
+    ("POST", "/trusts/{vpd}/dead-letter-runs/{number}/approve"): Page(approve, Right.APPROVE),
+    ("POST", "/trusts/{vpd}/dead-letter-runs/{number}/start"): Page(start, Right.RESOLVE),
+    ("POST", "/trusts/{vpd}/dead-letter-runs/{number}/pause"): Page(pause, Right.RESOLVE),
+    ("POST", "/trusts/{vpd}/dead-letter-runs/{number}/resume"): Page(resume, Right.RESOLVE),
+    ("POST", "/trusts/{vpd}/dead-letter-runs/{number}/stop"): Page(stop, Right.RESOLVE),
+    ("POST", "/trusts/{vpd}/dead-letter-runs/{number}/undo"): Page(undo, Right.DISCARD),
+}

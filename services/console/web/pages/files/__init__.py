@@ -1,0 +1,1 @@
+"""Pages for the files that a trust receives."""

@@ -1,0 +1,189 @@
+"""Pages that list received files and show the outcome of a file or one of its lines."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from datetime import date
+from typing import Any, Final, TypeVar
+
+from starlette.responses import RedirectResponse, Response
+
+from services.console.web.context import Page, PageError, PageRequest
+from services.console.web.page_helpers import (
+    REASON_REQUIRED_MESSAGE,
+    call_action,
+    form_field,
+    form_reason,
+)
+from services.console.web.pages.files.decisions import DECISION_LABELS, SUCCESS_MESSAGES, available_decisions
+from services.console.web.pages.overview.night_summary import (
+    RUNNING_STATUSES,
+    count_finished_lines,
+    date_in_file_name,
+    file_cursor,
+)
+from shared.contracts import ingest
+from shared.contracts.operation import Operation
+from shared.contracts.rights import Right
+from shared.network.service_client import NotFoundError, RefusedError, ServiceError
+
+Result = TypeVar("Result")
+
+PAGE_SIZE: Final = 50
+MAX_LINE_NUMBER: Final = 2_000_000_000
+STATUS_STYLES: Final = {
+    "complete": ("green", "Complete"),
+    "held": ("orange", "On hold"),
+    "quarantined": ("red", "Quarantined"),
+    "refused": ("grey", "Rejected"),
+    "discarded": ("grey", "Discarded"),
+    "ignored": ("grey", "Ignored"),
+}
+"""The colour and label of each file status; files in progress are blue."""
+STATUSES: Final = (
+    "received", "checked", "held", "ready", "splitting", "split", "complete", "quarantined", "refused", "discarded",
+)  # fmt: skip
+"""The file statuses that ``ingest`` reports."""
+
+
+@dataclass(frozen=True, slots=True)
+class FileView:
+    """A file with the values that its pages derive from it."""
+
+    file: ingest.FileSummary
+    choices: Sequence[tuple[str, str]] = ()
+    """The available decisions, with their labels."""
+
+    @property
+    def style(self) -> tuple[str, str]:
+        """The colour and label of the status tag."""
+        return STATUS_STYLES.get(self.file.status, ("blue", self.file.status.capitalize()))
+
+    @property
+    def finished_lines(self) -> int:
+        """The number of lines that have an outcome."""
+        return count_finished_lines(self.file)
+
+    @property
+    def percent(self) -> int:
+        """The share of lines that have an outcome, rounded down."""
+        return 100 * self.finished_lines // self.file.records if self.file.records else 100
+
+    @property
+    def in_progress(self) -> bool:
+        """Whether the file is being checked or applied."""
+        return self.file.status in RUNNING_STATUSES
+
+    @property
+    def day(self) -> date | None:
+        """The date in the file's name."""
+        return date_in_file_name(self.file.name)
+
+
+async def list_files(context: PageRequest) -> Response:
+    """List files, newest first, with cursors for the older and newer pages."""
+    status, after, before = context.query_param("status"), context.query_param("after"), context.query_param("before")
+    if status not in ("", *STATUSES):
+        raise PageError(404, "This status does not exist.")
+    filters = {"status": status, "after": after, "before": "" if after else before}
+    files = await _fetch_page(context, {name: value for name, value in filters.items() if value})
+    if filters["before"] and len(files) <= PAGE_SIZE:  # back at the first page, which should be full
+        filters["before"] = ""
+        files = await _fetch_page(context, {"status": status} if status else {})
+    more = len(files) > PAGE_SIZE
+    shown = files[-PAGE_SIZE:] if filters["before"] else files[:PAGE_SIZE]
+    newer = more if filters["before"] else bool(after)
+    older = True if filters["before"] else more
+    return context.page(
+        "files/files.html",
+        trust=context.trust,
+        files=[FileView(file) for file in shown],
+        chosen=status,
+        statuses=STATUSES,
+        newer=file_cursor(shown[0]) if newer and shown else "",
+        older=file_cursor(shown[-1]) if older and shown else "",
+        paged=bool(after),
+    )
+
+
+async def _fetch_page(context: PageRequest, filters: dict[str, Any]) -> list[ingest.FileSummary]:
+    try:
+        return await context.site.client.call(ingest.LIST_FILES.at(context.vpd), limit=PAGE_SIZE + 1, **filters)
+    except RefusedError:
+        raise PageError(404, "This page of the list does not exist.") from None
+    except ServiceError:
+        raise _unavailable_error() from None
+
+
+async def decide(context: PageRequest) -> Response:
+    """Release, discard or recheck a received file."""
+    name, decision, why = (
+        str(context.request.path_params["name"]),
+        form_field(context, "decision"),
+        form_reason(context),
+    )
+    form_id = form_field(context, "place", 20) or "file-1"
+    if decision not in DECISION_LABELS:
+        return await show(context, 422, (f"{form_id}-decision", "Select what to do"))
+    if not why:
+        return await show(context, 422, (f"{form_id}-why", REASON_REQUIRED_MESSAGE))
+    operation = ingest.FILE_ACTIONS[decision].at(context.vpd, name)
+    try:
+        await call_action(context, operation, who=context.caller.who, why=why, sha256=form_field(context, "sha256", 64))
+    except RefusedError as error:
+        return await show(context, 409, (f"{form_id}-why", error.sentence))
+    return RedirectResponse(context.path("files", name, done=decision), 303)
+
+
+async def show(context: PageRequest, status: int = 200, trouble: tuple[str, str] | None = None) -> Response:
+    """Show each file received under a name, its line counts, available actions and optionally one line."""
+    name = str(context.request.path_params["name"])
+    arrivals = await _fetch(context, ingest.GET_FILE.at(context.vpd, name))
+    if arrivals is None:
+        raise PageError(404, "No file with this name has been received for this trust.")
+    line, outcome, problem = context.query_param("line"), None, ""
+    if line:
+        if not (line.isascii() and line.isdecimal() and 0 < int(line[:12]) <= MAX_LINE_NUMBER and len(line) < 12):
+            problem = "Enter a line number, for example 17"
+        else:
+            outcome = await _fetch(context, ingest.GET_LINE.at(context.vpd, name, int(line)))
+            problem = (
+                "" if outcome else f"Line {int(line)} has no outcome. It does not exist or is still being processed"
+            )
+    shown = [FileView(file, available_decisions(file)) for file in arrivals]
+    in_progress = any(view.in_progress for view in shown)
+    needs_decision = any(view.choices for view in shown)
+    return context.page(
+        "files/file.html",
+        status,
+        trust=context.trust,
+        name=name,
+        arrivals=shown,
+        in_progress=in_progress and not needs_decision,  # do not refresh while the user may be filling in a form
+        live=in_progress and not needs_decision and context.query_param("updates") != "off",
+        line=line,
+        outcome=outcome,
+        problem=problem,
+        trouble=trouble or (("line", problem) if problem else None),
+        done=SUCCESS_MESSAGES.get(context.query_param("done"), ""),
+    )
+
+
+async def _fetch(context: PageRequest, operation: Operation[[], Result]) -> Result | None:
+    """Return the response, or None if the file or line does not exist."""
+    try:
+        return await context.site.client.call(operation)
+    except NotFoundError:
+        return None
+    except ServiceError:
+        raise _unavailable_error() from None
+
+
+def _unavailable_error() -> PageError:
+    return PageError(503, "The ingest service did not respond. Try again in a moment.")
+
+
+PAGES: Final = {
+    ("GET", "/trusts/{vpd}/files"): Page(list_files, Right.SEE),
+    ("GET", "/trusts/{vpd}/files/{name}"): Page(show, Right.SEE),
+    ("POST", "/trusts/{vpd}/files/{name}"): Page(decide, Right.RELEASE),
+}

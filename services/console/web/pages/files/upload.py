@@ -1,0 +1,63 @@
+"""The page for uploading a file manually, such as one e-mailed by ESR's service desk."""
+
+from typing import Any, Final
+
+from starlette.responses import RedirectResponse, Response
+
+from services.console.web import uploads
+from services.console.web.context import Page, PageError, PageRequest
+from services.console.web.page_helpers import (
+    REASON_REQUIRED_MESSAGE,
+    form_field,
+    form_reason,
+    record_action,
+)
+from shared.contracts import ingest
+from shared.contracts.rights import Right
+from shared.network.service_client import RefusedError, ServiceError
+
+ORIGINS: Final = (
+    ("esr", "From ESR"),
+    ("lms", "From the LMS: completions or certifications"),
+    ("trust", "People who are not in ESR"),
+)
+FORM: Final = "multipart/form-data"
+
+
+async def show(context: PageRequest) -> Response:
+    """Show the form."""
+    return _render(context)
+
+
+async def upload_file(context: PageRequest) -> Response:
+    """Pass the uploaded file to ``ingest`` unchanged."""
+    upload = context.files.get("file", uploads.Upload())
+    name, content = upload.name, upload.content
+    origin, why = form_field(context, "origin"), form_reason(context)
+    if not content:
+        return _render(context, 422, ("file", "Select a file that is not empty"))
+    if origin not in dict(ORIGINS):
+        return _render(context, 422, ("origin", "Select where the file is from"))
+    if not why:
+        return _render(context, 422, ("why", REASON_REQUIRED_MESSAGE))
+    operation = ingest.UPLOAD_FILE.at(context.vpd)
+    query: dict[str, Any] = {"name": name, "origin": origin}
+    entry = {"name": name, "why": why}
+    try:
+        await context.site.client.upload(operation, content, **query)
+    except RefusedError as error:
+        await record_action(context, operation, entry, "refused")
+        return _render(context, 409, ("file", error.sentence))
+    except ServiceError:
+        await record_action(context, operation, entry, "no answer")
+        raise PageError(503, "The ingest service did not respond. Try again in a moment.") from None
+    await record_action(context, operation, entry, "done")
+    return RedirectResponse(context.path("files", name, done="hand-in"), 303)
+
+
+def _render(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
+    return context.page("files/upload.html", status, trust=context.trust, origins=ORIGINS, problem=problem)
+
+
+_BASE_PATH: Final = "/trusts/{vpd}/hand-in"
+PAGES: Final = {("GET", _BASE_PATH): Page(show, Right.RESOLVE), ("POST", _BASE_PATH): Page(upload_file, Right.RESOLVE)}

@@ -1,0 +1,1 @@
+"""The layout and parts that all pages share, and signing in."""

@@ -1,0 +1,1 @@
+"""Pages that take a trust from its first file to live."""

@@ -1,0 +1,56 @@
+"""The page that makes every service republish a trust's state after the broker may have lost messages."""
+
+import asyncio
+from typing import Final
+
+from starlette.responses import RedirectResponse, Response
+
+from services.console.peers import SERVICES
+from services.console.web.context import Page, PageRequest
+from services.console.web.page_helpers import (
+    REASON_REQUIRED_MESSAGE,
+    call_action,
+    fetch_optional,
+    form_reason,
+)
+from shared.contracts import common
+from shared.contracts.rights import Right
+from shared.network.service_client import RefusedError
+
+SUCCESS_MESSAGE: Final = "All services have started to resync. This page shows the remaining work."
+
+
+async def show(context: PageRequest) -> Response:
+    """Show how much remains to be republished."""
+    return await _render(context, done=SUCCESS_MESSAGE if context.query_param("done") else "")
+
+
+async def start_resync(context: PageRequest) -> Response:
+    """Start a resync in every service."""
+    why = form_reason(context)
+    if not why:
+        return await _render(context, 422, problem=("why", REASON_REQUIRED_MESSAGE))
+    try:
+        for service in SERVICES:
+            await call_action(context, common.START_RESYNC.on(service).at(context.vpd), who=context.caller.who, why=why)
+    except RefusedError as error:
+        return await _render(context, 409, problem=("why", error.sentence))
+    return RedirectResponse(context.path("retelling", done="yes"), 303)
+
+
+async def _render(context: PageRequest, status: int = 200, **extra: object) -> Response:
+    progress = await asyncio.gather(
+        *(fetch_optional(context, common.GET_RESYNC.on(service).at(context.vpd)) for service in SERVICES)
+    )
+    variables = {"problem": None, "done": ""} | extra
+    return context.page(
+        "overview/resync.html",
+        status,
+        trust=context.trust,
+        left=dict(zip(SERVICES, progress, strict=True)),
+        **variables,
+    )
+
+
+_BASE_PATH: Final = "/trusts/{vpd}/retelling"
+PAGES: Final = {("GET", _BASE_PATH): Page(show, Right.SEE), ("POST", _BASE_PATH): Page(start_resync, Right.RESOLVE)}

@@ -1,0 +1,1 @@
+"""Pages for a person's rights over their data."""

@@ -1,0 +1,1 @@
+"""The page about people who start soon."""

@@ -1,0 +1,48 @@
+"""The rights that operations and pages require. The console grants them through roles."""
+
+from enum import Enum, auto
+
+
+class Right(Enum):
+    """A permission that a user can have at a trust."""
+
+    SEE = auto()
+    """View nights, files and dead letters, with personal values masked."""
+    SETTINGS = auto()
+    """View a trust's settings. Secrets are never shown."""
+    REVEAL = auto()
+    """Reveal one personal value at a time, with an audited reason."""
+    PERSON = auto()
+    """View and export all data held about one person, or the values in a go-live plan, with an audited reason."""
+    NAMES = auto()
+    """See by name who is not compliant, with an audited reason."""
+    TRAINING = auto()
+    """Find people by name and see their training. It is audited, and no reason is asked."""
+    NAMED_LISTS = auto()
+    """List and download many people by name with their training. This is audited, without a reason."""
+    REPORTS = auto()
+    """View the figures on compliance and starters, without names."""
+    RESOLVE = auto()
+    """Edit, replay, assign, hold and annotate; resend, withdraw or abandon completions.
+
+    Also decide whether two ESR records are the same person, start a resync or a reconciliation, and decide on
+    differences in the LMS.
+    """
+    DISCARD = auto()
+    """Discard a dead letter without replaying it, and undo that."""
+    ERASE = auto()
+    """Erase a person from every service. Deciding on held erasures needs it too."""
+    MATCH = auto()
+    """Match people to LMS accounts, undo a match, and make a go-live plan."""
+    RELEASE = auto()
+    """Approve or reject what is on hold, and apply or roll back a stage of a go-live plan."""
+    DRAFT = auto()
+    """Edit, check, preview and discard a draft of the mappings or requirements."""
+    APPLY = auto()
+    """Activate draft mappings or requirements, and roll back to the previous version."""
+    APPROVE = auto()
+    """Approve another user's proposal."""
+    AUDIT = auto()
+    """View the audit log."""
+    INTERNAL = auto()
+    """Call a route that exists for other services. No role has it."""
