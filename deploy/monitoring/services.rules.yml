@@ -82,17 +82,6 @@ groups:
           summary: "{{ $labels.service }} cannot collect its metrics ({{ $labels.kind }}), so other alerts may not fire"
           description: "Search the service's log for `metrics collection failed`."
           runbook_url: docs/runbook.md#figuresunread
-      - alert: SettingsFaulty
-        expr: >-
-          max by (vpd) (esrbridge_settings_faults) > 0
-          unless on (vpd) esrbridge_attention_acknowledged{what="settings"}
-        for: 5m
-        labels:
-          severity: warning
-        annotations:
-          summary: "Trust {{ $labels.vpd }}: the settings are not valid, so the previous settings are still active"
-          description: "Run `esrbridge check` and fix the errors it lists."
-          runbook_url: docs/runbook.md#settingsfaulty
       - alert: ConnectionWaits
         expr: max by (job, vpd, folder) (esrbridge_connection_waiting) > 0
         for: 1h

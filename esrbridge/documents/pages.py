@@ -1,10 +1,11 @@
-"""Lists and writes every generated file of ``docs/``."""
+"""Lists and writes every generated file: the reference in ``docs/``, and the alert rules."""
 
 import json
 from pathlib import Path
 from typing import Final
 
 from esrbridge.documents import event_pages
+from esrbridge.documents.alerts import render_alert_rules, render_runbook
 from esrbridge.documents.asyncapi import asyncapi
 from esrbridge.documents.cli_page import render_cli
 from esrbridge.documents.codes import as_markdown
@@ -22,7 +23,7 @@ GENERATED_FOLDERS: Final = ("events", "openapi")
 
 
 def render_all() -> dict[str, str]:
-    """Return the content of each generated file, keyed by its path in ``docs/``."""
+    """Return the content of each generated file, keyed by its path relative to ``docs/``."""
     openapi = {service: build_openapi(service) for service in SERVICES}
     return {
         "cli.md": render_cli(),
@@ -32,6 +33,8 @@ def render_all() -> dict[str, str]:
         "queues.md": render_queues(),
         "http.md": render_http(openapi),
         "codes.md": as_markdown(),
+        "runbook.md": render_runbook(),
+        "../deploy/monitoring/attention.rules.yml": render_alert_rules(),
         "file-formats.md": as_document(),
         "asyncapi.json": _to_json(asyncapi()),
         **{f"openapi/{service}.json": _to_json(document) for service, document in openapi.items()},

@@ -1,5 +1,5 @@
 # Test cases for `promtool test rules`. Times cover one night; `_` is a failed scrape.
-rule_files: [attention.rules.yml, services.rules.yml, nights.rules.yml, dead-letters.rules.yml, confirmations.rules.yml]
+rule_files: [attention.rules.yml, services.rules.yml, confirmations.rules.yml]
 evaluation_interval: 1m
 tests:
   - name: a service with no responding process is reported by name after ten minutes
@@ -52,7 +52,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, vpd: "991"}
             exp_annotations:
-              summary: "Trust 991: expected files that have not arrived: 1"
+              summary: "Trust 991: an expected file has not arrived (1 in total)"
               description: Ask the ESR service desk for the file.
               runbook_url: docs/runbook.md#filelate
       - eval_time: 6m
@@ -60,7 +60,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, vpd: "992"}
             exp_annotations:
-              summary: "Trust 992: no files have arrived from ESR for several days"
+              summary: "Trust 992: no files have arrived from ESR for several days (1 in total)"
               description: Check that the bridge can access the ESR files, then contact the ESR service desk.
               runbook_url: docs/runbook.md#feedsilent
 
@@ -76,7 +76,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, vpd: "991", code: LMS_MISCONFIGURED token-refused}
             exp_annotations:
-              summary: "Trust 991: LMS updates are paused: LMS_MISCONFIGURED token-refused"
+              summary: "Trust 991: the LMS is unavailable or is rejecting the bridge's requests (1 in total; LMS_MISCONFIGURED token-refused)"
               description: Fix the problem shown by the error code.
               runbook_url: docs/runbook.md#lmswaits
       - {eval_time: 23h, alertname: LmsShutForADay, exp_alerts: []}
@@ -102,7 +102,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, vpd: "992", code: F018}
             exp_annotations:
-              summary: "Trust 992: files on hold: 1 (F018)"
+              summary: "Trust 992: a file is on hold and has not been applied (1 in total; F018)"
               description: Get the missing file, or release or discard this one.
               runbook_url: docs/runbook.md#fileheld
       - {eval_time: 24h, alertname: FilesHeldForADay, exp_alerts: []}

@@ -1,7 +1,7 @@
 """Collects the issues of all services into one list, for pages and notifications."""
 
 import asyncio
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Final
 
@@ -13,49 +13,8 @@ from services.console.peers import SERVICES
 from services.console.schema import ISSUES
 from shared.config import TrustConfig
 from shared.contracts import common
-from shared.contracts.issues import URGENT_KINDS, Issue, IssueKind
+from shared.contracts.issues import Issue, IssueKind
 from shared.network.service_client import ServiceClient, ServiceError
-
-PAGES: Final[Mapping[IssueKind, str]] = {
-    IssueKind.FILE_LATE: "files",
-    IssueKind.FEED_SILENT: "files",
-    IssueKind.FILE_HELD: "files",
-    IssueKind.FILE_QUARANTINED: "files",
-    IssueKind.FILE_STUCK: "files",
-    IssueKind.FILE_LOST: "files",
-    IssueKind.LMS_WAITS: "lms",
-    IssueKind.ACCOUNTS_MISSING: "lms",
-    IssueKind.CHANGES_OVERDUE: "lms",
-    IssueKind.SUSPENSIONS: "guards",
-    IssueKind.ERASURES_HELD: "guards",
-    IssueKind.UPCOMING_SUSPENSIONS: "guards",
-    IssueKind.ESR_WITHDRAWALS: "guards",
-    IssueKind.LMS_WITHDRAWALS: "guards",
-    IssueKind.MATCHES: "matches",
-    IssueKind.COMPLETIONS: "completions/cases",
-    IssueKind.ANSWERS_OVERDUE: "completions",
-    IssueKind.ANSWERS_ODD: "completions/unmatched",
-    IssueKind.DEAD_LETTERS: "dead-letters",
-    IssueKind.REPLAYS: "dead-letter-runs",
-    IssueKind.DUPLICATES: "duplicates",
-    IssueKind.SETTINGS: "settings",
-    IssueKind.NOTIFICATIONS_FAILING: "settings",
-    IssueKind.FULL_FILE_NEEDED: "full-file",
-    IssueKind.COMPLETIONS_PARKED: "files",
-    IssueKind.MISSING_IN_ESR: "completions",
-    IssueKind.JOBS_REFUSED: "lms",
-    IssueKind.ACCOUNTS_REFUSED: "lms",
-    IssueKind.LEARNING_REFUSED: "lms",
-    IssueKind.MISSING_IN_LMS: "lms",
-    IssueKind.REPAIRS: "reconciliation",
-    IssueKind.LMS_DIFFERS: "reconciliation",
-    IssueKind.DIFFERENCES: "reconciliation",
-    IssueKind.LMS_UNCHECKED: "reconciliation",
-    IssueKind.NOTHING_MAPPED: "mappings",
-    IssueKind.MAPPING_DRAFT: "mappings",
-    IssueKind.REQUIREMENTS_DRAFT: "requirements",
-}
-"""The trust's page for each kind of issue. Other kinds are shown on its first page."""
 
 _CAUSE: Final = (ISSUES.c.vpd, ISSUES.c.what, ISSUES.c.code)
 _SINCE: Final = select(*_CAUSE, func.min(ISSUES.c.found_at).label("since")).group_by(*_CAUSE)
@@ -83,11 +42,7 @@ class AttentionReport:
 
 def rank_issue(issue: Issue) -> tuple[int, int]:
     """Return an issue's sort key, which puts urgent kinds first."""
-    kinds = list(IssueKind)
-    return (
-        URGENT_KINDS.index(issue.what) if issue.what in URGENT_KINDS else len(URGENT_KINDS),
-        kinds.index(issue.what),
-    )
+    return (not issue.what.is_urgent, list(IssueKind).index(issue.what))
 
 
 async def collect_issues(

@@ -12,7 +12,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.console.schema import NIGHT_ISSUES
 from shared.common.clock import LONDON
 from shared.contracts import ingest
-from shared.contracts.issues import URGENT_KINDS, Issue, IssueKind, merge_issues
+from shared.contracts.issues import Issue, IssueKind, merge_issues
 from shared.db.conditions import one_of
 from shared.network.service_client import ServiceClient, ServiceError
 
@@ -46,7 +46,7 @@ class Night:
         was applied, ``idle`` if not, and ``unknown`` if ``ingest`` is unavailable.
         """
         if self.issues:
-            return "act" if any(issue.what in URGENT_KINDS for issue in self.issues) else "see"
+            return "act" if any(issue.what.is_urgent for issue in self.issues) else "see"
         return "unknown" if self.applied is None else "good" if self.applied else "idle"
 
 

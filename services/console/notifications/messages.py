@@ -5,7 +5,6 @@ from dataclasses import astuple, dataclass
 from datetime import date
 from typing import NamedTuple
 
-from services.console.issues.collection import PAGES
 from services.console.notifications.recipients import HOSTING
 from services.console.notifications.rules import Notification
 from shared.config import BridgeConfig
@@ -136,7 +135,7 @@ class MessageWriter:
             return line
         if self._config.trust(issue.vpd) is None:
             return f"{line} {url}/"
-        return f"{line} {url}/trusts/{issue.vpd}/{PAGES.get(issue.what, 'tonight')}"
+        return f"{line} {url}/trusts/{issue.vpd}/{issue.what.page or 'tonight'}"
 
 
 def _state_result(issues: int, unavailable: Sequence[str], night: NightStats) -> str:

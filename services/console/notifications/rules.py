@@ -4,23 +4,16 @@ An alert lists each cause once, however many records it affects, and its resolut
 lists every open issue, or states that there are none.
 """
 
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 from datetime import date, datetime, timedelta
-from typing import Final, Literal
+from typing import Literal
 
 from shared.common.clock import LONDON
 from shared.config.notifications import NotificationChannel
-from shared.contracts.issues import Issue, IssueCause, IssueKind
+from shared.contracts.issues import Issue, IssueCause
 
 NotificationKind = Literal["alert", "over", "summary"]
-
-ALERT_DELAY: Final = timedelta(minutes=10)
-ALERT_DELAYS: Final[Mapping[IssueKind, timedelta]] = {
-    IssueKind.LMS_WAITS: timedelta(hours=1),
-    IssueKind.FILE_HELD: timedelta(hours=1),
-}
-"""The delay before alerting on each kind of issue, since many (such as an LMS upgrade) resolve themselves."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,4 +88,4 @@ def plan_notifications(
 
 
 def _has_lasted(issue: TrackedIssue, now: datetime) -> bool:
-    return now - issue.found_at >= ALERT_DELAYS.get(issue.issue.what, ALERT_DELAY)
+    return now - issue.found_at >= issue.issue.what.declaration.notify_after

@@ -23,14 +23,6 @@ RUNBOOK = dict(
     )
 )
 """The text of each entry, by the alert's name."""
-BY_OTHER_METRICS = {
-    IssueKind.STEP_LATE: "NightlyStepLate",
-    IssueKind.ANSWERS_OVERDUE: "CompletionsOverdue",
-    IssueKind.ANSWERS_ODD: "ConfirmationsUnmatched",
-    IssueKind.DEAD_LETTERS: "DeadLettersWaitTooLong",
-    IssueKind.SETTINGS: "SettingsFaulty",
-}
-"""Issue kinds that had their own metric before the common one was added."""
 
 
 @pytest.mark.parametrize("name", RULES)
@@ -46,16 +38,22 @@ def test_the_runbook_has_an_entry_for_every_alert_and_no_other() -> None:
 
 
 @pytest.mark.parametrize("what", IssueKind)
-def test_every_issue_kind_has_an_alert_with_the_same_advice(what: IssueKind) -> None:
-    (name,) = [name for name in RULES if what.page == f"runbook.md#{name.lower()}"]
-    assert f"(`{what}`{', urgent' if what in URGENT_KINDS else ''})" in " ".join(RUNBOOK[name].split())
-    matching = {other for other, rule in RULES.items() if f'what="{what}"' in rule["expr"].partition("unless")[0]}
-    if what in BY_OTHER_METRICS:
-        assert (name, matching) == (BY_OTHER_METRICS[what], set())
-        assert f'esrbridge_attention_acknowledged{{what="{what}"}}' in RULES[name]["expr"]
-    else:
-        assert name in matching
-        assert {RULES[other]["annotations"]["description"] for other in matching} == {what.advice}
+def test_a_kind_alerts_until_it_is_acknowledged_and_its_entry_names_it(what: IssueKind) -> None:
+    for alert in filter(None, (what.declaration.alert, what.declaration.escalation)):
+        query = RULES[alert.name]["expr"]
+        assert set(re.findall(r'what="(.*?)"', query)) == {what}
+        assert "esrbridge_attention_acknowledged" in query.partition("unless")[2]
+        assert RUNBOOK[alert.name].strip().startswith(f"Kind: `{what}`{', urgent' if what in URGENT_KINDS else ''}.")
+
+
+def test_released_alerts_keep_their_names() -> None:
+    released = Path(__file__).with_name("released_alerts.txt").read_text("utf-8").split()
+    assert set(released) - RULES.keys() == set()
+
+
+def test_no_two_alerts_have_the_same_name() -> None:
+    texts = [path.read_text("utf-8") for path in MONITORING_DIR.glob("*.rules.yml")]
+    assert sum(text.count("- alert: ") for text in texts) == len(RULES)
 
 
 def test_dashboard_and_panel_ids_are_unique() -> None:

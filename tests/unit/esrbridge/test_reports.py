@@ -11,7 +11,7 @@ from typer.main import get_command
 
 from esrbridge.cli import app
 from esrbridge.folder import select_single_vpd, select_trusts
-from esrbridge.reports.next_steps import COMMAND_BY_ISSUE_KIND, next_step
+from esrbridge.reports.next_steps import next_step
 from esrbridge.reports.text import print_report, print_service_report
 from esrbridge.targets.target import Target
 from shared.config import BridgeConfig, TrustConfig
@@ -47,12 +47,13 @@ def with_issue(kind: IssueKind, code: str = "") -> dict[str, Any]:
     }
 
 
-@pytest.mark.parametrize("what", COMMAND_BY_ISSUE_KIND)
+@pytest.mark.parametrize("what", [kind for kind in IssueKind if kind.declaration.command])
 def test_the_next_step_is_a_command_that_takes_a_folder_and_a_trust(what: IssueKind) -> None:
+    assert what.declaration.command
     command: Any = get_command(app)
-    for word in COMMAND_BY_ISSUE_KIND[what][0].split():
+    for word in what.declaration.command.words.split():
         command = command.commands[word]
-    words = next_step(what, "a folder", "951").partition(COMMAND_BY_ISSUE_KIND[what][0])[2]
+    words = next_step(what, "a folder", "951").partition(what.declaration.command.words)[2]
     with command.make_context("esrbridge", shlex.split(words)) as context:
         assert (context.params["target"], context.params["trust"]) == ("a folder", "951")
 

@@ -46,8 +46,8 @@ def test_alerts_and_panels_use_existing_metrics() -> None:
         for family in Metrics().registry.collect()
         if family.name.startswith(("esrbridge_completions_", "esrbridge_confirmations_"))
     }
-    rules_text = (MONITORING / "confirmations.rules.yml").read_text("utf-8")
-    rules: list[dict[str, Any]] = yaml.safe_load(rules_text)["groups"][0]["rules"]
-    assert {name for rule in rules for name in _metrics(rule["expr"].partition("unless")[0])} == exposed
+    files: list[dict[str, Any]] = [yaml.safe_load(path.read_text("utf-8")) for path in MONITORING.glob("*.rules.yml")]
+    used = {name for file in files for rule in file["groups"][0]["rules"] for name in _metrics(rule["expr"])}
+    assert {name for name in used if name.startswith(("esrbridge_completions_", "esrbridge_confirmations_"))} == exposed
     panels = json.loads((MONITORING / "confirmations.dashboard.json").read_text("utf-8"))["panels"]
     assert {name for panel in panels for target in panel["targets"] for name in _metrics(target["expr"])} == exposed

@@ -25,33 +25,6 @@ RUNNING_STATUSES: Final = frozenset({"received", "checked", "ready", "splitting"
 _DATE: Final = re.compile(r"(?<!\d)(20\d{6})(?!\d)")
 _RANK: Final[dict[State, int]] = {"act": 0, "wait": 1, "good": 2}
 
-_ISSUE_KINDS_BY_SECTION: Final[Mapping[str, Sequence[IssueKind]]] = {
-    "files": (
-        IssueKind.FILE_LATE,
-        IssueKind.FEED_SILENT,
-        IssueKind.FILE_HELD,
-        IssueKind.FILE_QUARANTINED,
-        IssueKind.FILE_STUCK,
-        IssueKind.FILE_LOST,
-        IssueKind.FULL_FILE_NEEDED,
-    ),
-    "sent": (
-        IssueKind.COMPLETIONS,
-        IssueKind.ANSWERS_OVERDUE,
-        IssueKind.ANSWERS_ODD,
-        IssueKind.MISSING_IN_ESR,
-        IssueKind.COMPLETIONS_PARKED,
-    ),
-    "steps": (IssueKind.STEP_LATE,),
-    "letters": (IssueKind.DEAD_LETTERS, IssueKind.REPLAYS),
-    "mappings": (IssueKind.NOTHING_MAPPED, IssueKind.MAPPING_DRAFT),
-    "requirements": (IssueKind.REQUIREMENTS_DRAFT,),
-    "reconciliation": (IssueKind.REPAIRS, IssueKind.LMS_DIFFERS, IssueKind.DIFFERENCES, IssueKind.LMS_UNCHECKED),
-    "settings": (IssueKind.SETTINGS,),
-    "notifications": (IssueKind.NOTIFICATIONS_FAILING,),
-}
-"""The issue kinds shown in each section; all others appear under accounts."""
-
 
 @dataclass(frozen=True, slots=True)
 class SummarySection:
@@ -106,11 +79,8 @@ class NightData:
 
     def of(self, key: str) -> list[Issue]:
         """Return a section's issues, except those that will resolve by themselves."""
-        section_by_kind = {what: part for part, kinds in _ISSUE_KINDS_BY_SECTION.items() for what in kinds}
         return [
-            issue
-            for issue in self.issues
-            if section_by_kind.get(issue.what, "accounts") == key and not issue.is_transient(self.now)
+            issue for issue in self.issues if issue.what.declaration.section == key and not issue.is_transient(self.now)
         ]
 
 

@@ -10,7 +10,6 @@ from starlette.responses import RedirectResponse, Response
 
 from services.console.dead_letters import grouping
 from services.console.issues import history
-from services.console.issues.collection import PAGES as SEEN_TO
 from services.console.issues.collection import rank_issue
 from services.console.issues.history import Night
 from services.console.web.access.rights import OpenAccess
@@ -56,7 +55,7 @@ class TrustRow:
     @property
     def page(self) -> str:
         """The page for resolving the most severe issue."""
-        return SEEN_TO.get(self.issues[0].what, "tonight") if self.issues else "tonight"
+        return (self.issues[0].what.page if self.issues else "") or "tonight"
 
 
 async def home(context: PageRequest) -> Response:
@@ -105,7 +104,6 @@ async def tonight(context: PageRequest) -> Response:
         state=worst_state(parts),
         issues=[issue for issue in data.issues if not issue.is_transient(data.now)],
         acknowledged=data.acknowledged,
-        seen_to=SEEN_TO,
         nights=nights[context.vpd],
         live=context.query_param("updates") != "off",
         now=data.now,

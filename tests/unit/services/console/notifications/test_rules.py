@@ -6,9 +6,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.console.notifications.messages import PAGES, MessageWriter
-from services.console.notifications.rules import ALERT_DELAY, IssueCause, Notification, TrackedIssue, plan_notifications
 from services.console.web.app import PAGES as ROUTES
+from services.console.notifications.messages import MessageWriter
+from services.console.notifications.rules import IssueCause, Notification, TrackedIssue, plan_notifications
 from shared.common.clock import LONDON
 from shared.config import BridgeConfig
 from shared.config.console import ConsoleSettings
@@ -49,7 +49,7 @@ def test_urgent_issue_and_its_resolution_are_each_notified_once():
 
 
 def test_short_lived_and_non_urgent_issues_raise_no_alert():
-    assert kinds([TrackedIssue(SILENT, NOON - ALERT_DELAY + timedelta(seconds=1))]) == []
+    assert kinds([TrackedIssue(SILENT, NOON - timedelta(minutes=10) + timedelta(seconds=1))]) == []
     assert (
         kinds([TrackedIssue(Issue("991", IssueKind.LMS_WAITS, 1, "LMS_UNAVAILABLE"), NOON - timedelta(minutes=30))])
         == []
@@ -124,4 +124,4 @@ def test_the_hosting_teams_quiet_hours_survive_being_stored():
 
 def test_links_lead_to_existing_pages():
     offered = {path for method, path in ROUTES if method == "GET"}
-    assert {f"/trusts/{{vpd}}/{page}" for page in (*PAGES.values(), "tonight")} <= offered
+    assert {f"/trusts/{{vpd}}/{kind.page or 'tonight'}" for kind in IssueKind} <= offered
