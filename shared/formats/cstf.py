@@ -83,6 +83,13 @@ def shorten_competence_name(name: str) -> str:
     return name.removeprefix(PREFIX).rstrip("|").rpartition("|")[2].strip() or name
 
 
+def format_competence_name(name: str) -> str:
+    """Format ``NHS|CSTF|Fire Safety - 2 Years|`` for people to read, as ``Fire Safety (2 years)``."""
+    short = shorten_competence_name(name)
+    title, _, period = short.rpartition(" - ")
+    return f"{title} ({period.lower()})" if title and _PERIOD.fullmatch(period) else short
+
+
 def _shorten_level(text: str) -> str:
     """Shorten ``3, 4 & 5`` to ``3-5``. A level without numbers is only lower-cased."""
     numbers = re.findall(r"\d+", text)

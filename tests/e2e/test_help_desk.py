@@ -65,7 +65,7 @@ def search(client: httpx2.Client, text: str) -> dict[str, str]:
         (1, FIRE, r"Valid Yes Yes ESR 1 June 2027$"),
         (1, RESUSCITATION, r"Missing No No They have Resuscitation - Level 1 - 1 Year, which is not the level"),
         (1, CONFLICT, r"Valid Yes No ESR 1 September 2028 ESR has it, but the LMS refused it .*Ask an ESR Bridge op"),
-        (1, "Medical Gases", r"Years Valid Yes As evidence ESR .* not mapped .*Ask the learning team\.$"),
+        (1, "Medical Gases", r"years\) Valid Yes As evidence ESR .* not mapped .*Ask the learning team\.$"),
         (2, FIRE, r"Missing No No A record of this training arrived, but could not be loaded: .*\(R103\)"),
         (2, CONFLICT, r"Missing No No Neither ESR nor the LMS has reported this training\.$"),
         (3, FIRE, r"Expired Yes .* It expired on 1 June 2025"),

@@ -14,7 +14,7 @@ from shared.common.credentials import VIA_CONSOLE
 from shared.contracts.base import Attributed
 from shared.contracts.confirmation_codes import descriptions as answer_words
 from shared.esr.faults import FileCode, RecordCode
-from shared.formats.cstf import shorten_competence_name
+from shared.formats.cstf import format_competence_name
 
 _CODE_TYPES: Final[tuple[type[Code], ...]] = (
     FileCode,
@@ -118,7 +118,7 @@ def name_actor(entry: Attributed | Mapping[str, Any]) -> str:
 
 
 FILTERS: Final[dict[str, Callable[..., Any]]] = {
-    "competence": shorten_competence_name,
+    "competence": format_competence_name,
     "actor": name_actor,
     "number": format_number,
     "day": format_date,

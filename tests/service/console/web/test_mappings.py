@@ -323,7 +323,7 @@ async def test_options_are_listed_by_name_with_the_match_preselected(site: Conso
     assert '<option value="3100003" selected>Safeguarding 2</option>' in body
     assert '<option value="SGA2" selected>Safeguarding adults, level 2 (SGA2), 3 years</option>' in body
     by_name = await get_page(site, LINE)
-    assert '<option value="3100001" selected>NHS|CSTF|Fire Safety - 2 Years|</option>' in by_name
+    assert '<option value="3100001" selected>Fire Safety (2 years)</option>' in by_name
     seen = await seen_hash(site, LINE)
     await site.form(LINE, LINE, **FORM | {"competence_id": "3100001", "certification": "CR1"}, why="x", seen=seen)
     assert posted_draft(site)["mappings"][0] == FIRE | {"certification": "CR1"}  # still identified by name

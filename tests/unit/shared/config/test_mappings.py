@@ -21,7 +21,7 @@ from shared.config.mappings import (
     mappings_to_yaml,
 )
 from shared.errors import DecisionError
-from shared.formats.cstf import SUBJECTS, CoreSkill, parse_core_skill
+from shared.formats.cstf import SUBJECTS, CoreSkill, format_competence_name, parse_core_skill
 
 
 @pytest.mark.parametrize(
@@ -220,3 +220,18 @@ def test_mappings_of_bridge_yaml_go_both_ways_and_all_of_them_to_esr() -> None:
     )
     assert {row.direction for row in mapping_set.mappings} == {"both"}
     assert mapping_set.for_esr == ("999|LOCAL|Cooking|", "31")
+
+
+@pytest.mark.parametrize(
+    ("name", "shown"),
+    [
+        ("NHS|CSTF|Fire Safety - 2 Years|", "Fire Safety (2 years)"),
+        ("NHS|CSTF|Moving and Handling - Level 2 - 1 Year|", "Moving and Handling - Level 2 (1 year)"),
+        ("999|LOCAL|Blood Transfusion - No Renewal|", "Blood Transfusion - No Renewal"),
+        ("Fire Safety - 2 Years", "Fire Safety (2 years)"),
+        ("2 Years", "2 Years"),
+        ("", ""),
+    ],
+)
+def test_competence_is_shown_without_its_prefix_and_with_its_period_in_brackets(name: str, shown: str) -> None:
+    assert format_competence_name(name) == shown

@@ -14,7 +14,7 @@ from shared.contracts.choices import MAX_COMPLIANCE_ROWS
 from shared.contracts.compliance import ComplianceReport, ComplianceRow
 from shared.contracts.operation import Operation
 from shared.contracts.rights import Right
-from shared.formats.cstf import shorten_competence_name
+from shared.formats.cstf import format_competence_name
 
 Report = TypeVar("Report", bound=ComplianceReport)
 
@@ -151,7 +151,7 @@ def describe_filters(query: ComplianceQuery, report: ComplianceReport) -> list[t
 
 def name_row(row: ComplianceRow) -> str:
     """Return a row's label. A division's own row holds only the people who are not in one of its wards."""
-    return f"{row.name} (itself)" if row.direct else shorten_competence_name(row.name) or "None"
+    return f"{row.name} (itself)" if row.direct else format_competence_name(row.name) or "None"
 
 
 def get_target(context: PageRequest, report: ComplianceReport) -> float:

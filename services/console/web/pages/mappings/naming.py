@@ -1,6 +1,7 @@
 """Display names of competences and certifications, so that users do not need their ids."""
 
 import asyncio
+from collections import Counter
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 
@@ -9,6 +10,7 @@ from services.console.web.page_helpers import (
     fetch_optional,
 )
 from shared.contracts import mappings
+from shared.formats.cstf import format_competence_name
 
 Choice = tuple[str, str]
 """A value and its label."""
@@ -44,7 +46,13 @@ class DisplayNames:
     @property
     def competence_choices(self) -> list[Choice]:
         """The competence options, sorted by name."""
-        return sorted(self.competences.items(), key=lambda item: (item[1].casefold(), item[0]))
+        labels = Counter(map(format_competence_name, self.competences.values()))
+        # A national and a local competence can differ only in ESR's prefix.
+        options = (
+            (key, label if labels[label := format_competence_name(name)] == 1 else name)
+            for key, name in self.competences.items()
+        )
+        return sorted(options, key=lambda item: (item[1].casefold(), item[0]))
 
 
 def choices(certifications: Iterable[mappings.CertificationChoice]) -> list[Choice]:
