@@ -2,7 +2,8 @@
 
 import shlex
 import sys
-from datetime import date
+from collections.abc import Mapping
+from datetime import date, datetime, time, timedelta
 from pathlib import Path
 from typing import Final
 
@@ -13,9 +14,12 @@ from sandbox.esr.system import SandboxEsr
 from sandbox.products import create_totara_site
 from sandbox.simulate import default_mappings
 from sandbox.totara.state import TotaraSettings
+from shared.common.clock import LONDON
 
 PEOPLE: Final = 100
 TOTARA_STATE: Final = "sample-totara.sqlite"
+COMPLETED: Final = ("FIRE-2Y", "IG-1Y", "RESUS-L1-1Y", "FIRE-2Y", "HSW-3Y")
+"""The certifications that learners have just completed in Totara, one learner each."""
 
 
 def fill_sample_answers(answers: Answers, port: int) -> None:
@@ -37,15 +41,28 @@ def write_sample(folder: Path, answers: Answers, today: date) -> None:
         if competence.certification:
             period = f"{competence.months} month"
             totara.add_certification(competence.certification, active=period, shortname=competence.title)
-    for number, person in enumerate(map(records.person, records.people("employee"))):
-        if number % 4:
-            totara.add_user(
-                username=f"user{number}",
-                idnumber=person["employee_number"],
-                firstname=person["first_name"],
-                lastname=person["last_name"],
-                email=person["office_email"] or f"user{number}@trust.example",
-            )
+    staff = [records.person(person_id) for person_id in records.people("employee")]
+    accounts = [_build_account(f"user{number}", person) for number, person in enumerate(staff) if number % 4]
+    # Three match questions: only the names agree, a mistyped ID number is someone else's, and two accounts fit.
+    accounts[0] |= {"idnumber": "", "email": "learner@home.example"}
+    accounts[1] |= {"firstname": "Morgan", "lastname": "Mockford", "email": "morgan.mockford@trust.example"}
+    accounts.append(accounts[2] | {"username": "second-account", "idnumber": ""})
+    for account in accounts:
+        totara.add_user(**account)
+    # Recent training that ESR does not have yet.
+    for days_ago, (account, certification) in enumerate(zip(accounts[3:], COMPLETED, strict=False), start=1):
+        completed_at = datetime.combine(today - timedelta(days=days_ago), time(12), LONDON)
+        totara.learner_completes(account["username"], certification, int(completed_at.timestamp()))
+
+
+def _build_account(username: str, person: Mapping[str, str]) -> dict[str, str]:
+    return {
+        "username": username,
+        "idnumber": person["employee_number"],
+        "firstname": person["first_name"],
+        "lastname": person["last_name"],
+        "email": person["office_email"] or f"{username}@trust.example",
+    }
 
 
 def list_sample_steps(folder: Path, port: int) -> list[str]:

@@ -31,7 +31,7 @@ def install_wheel(wheel: Path, environment: Path) -> None:
     (packages / "zz-dependencies.pth").write_text(sysconfig.get_path("purelib"))
 
 
-def test_five_commands_lead_from_an_empty_folder_to_a_plan(tmp_path):
+def test_the_commands_lead_from_an_empty_folder_through_every_stage(tmp_path):
     folder, environment, [port] = tmp_path / "empty", tmp_path / "venv", free_ports(1)
     build = [sys.executable, "-m", "hatchling", "build", "--target", "wheel", "--directory", folder]
     subprocess.run(build, cwd=ROOT, check=True, capture_output=True)
@@ -48,7 +48,9 @@ def test_five_commands_lead_from_an_empty_folder_to_a_plan(tmp_path):
     install, init, totara, doctor, plan = read_commands(
         "quick-start.md", "## Try it with an invented trust"
     ).splitlines()
-    [wheel] = folder.glob(install.removeprefix("pip install ./"))
+    # From a git URL, pip builds this same wheel, but needs the network to do so.
+    assert install.startswith('pip install "git+')
+    [wheel] = folder.glob("*.whl")
     install_wheel(wheel, environment)
     assert run("python -c 'import services; print(services.__file__)'").startswith(str(environment))
     assert run("esrbridge --version") == f"esrbridge {version('esrbridge')}\n"
@@ -57,15 +59,29 @@ def test_five_commands_lead_from_an_empty_folder_to_a_plan(tmp_path):
     printed = run(f"{init} --sample-port {port}")
     assert all(command in printed for command in (totara.removeprefix("python"), doctor, plan))
     site = SandboxTotara(folder / "trust/sample-totara.sqlite")
-    before = site.users()
+    before = (site.users(), site.completions())
     with subprocess.Popen(shlex.split(totara.removesuffix("&")), cwd=folder, env=variables) as server:
         try:
             wait_for_port(port)
             assert "Totara 17.3" in run(doctor)
-            counts = {kind: int(count) for count, kind in re.findall(r"^ +(\d+)  (.+)$", run(plan), re.MULTILINE)}
+            planned = count_items(run(plan))
+            assert (site.users(), site.completions()) == before
+            for command in read_commands("quick-start.md", "### Answer the questions").splitlines():
+                run(command)
+            plan_again, *stages = read_commands("quick-start.md", "### Apply the stages").splitlines()
+            answered = count_items(run(plan_again))
+            for command in stages:
+                run(command)
         finally:
             server.send_signal(signal.SIGINT)
-    assert counts["Links to existing accounts"] == sum(user["username"].startswith("user") for user in before)
-    assert counts["New accounts"] > 0
-    assert counts["Certifications"] > 0
-    assert (site.users(), site.completions()) == (before, [])
+    assert (planned["Questions to answer"], planned["Rows for ESR"]) == (3, 5)
+    assert "Questions to answer" not in answered
+    assert answered["Links to existing accounts"] == planned["Links to existing accounts"] + 2
+    assert answered["New accounts"] == planned["New accounts"] + 1 == len(site.users()) - len(before[0])
+    assert len(site.completions()) >= answered["Certifications"] > 0
+    sent = "".join(path.read_text("utf-8") for path in (folder / "trust/999/to-esr").iterdir())
+    assert sent.count("NHS|CSTF|") == 5, sent
+
+
+def count_items(plan: str) -> dict[str, int]:
+    return {kind: int(count) for count, kind in re.findall(r"^ +(\d+)  (.+)$", plan, re.MULTILINE)}

@@ -6,9 +6,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.console.web.app import PAGES as ROUTES
 from services.console.notifications.messages import MessageWriter
 from services.console.notifications.rules import IssueCause, Notification, TrackedIssue, plan_notifications
+from services.console.web.app import PAGES as ROUTES
 from shared.common.clock import LONDON
 from shared.config import BridgeConfig
 from shared.config.console import ConsoleSettings
