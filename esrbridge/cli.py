@@ -4,116 +4,217 @@ import atexit
 import gc
 import importlib
 import os
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
+from copy import copy
 from functools import cache
-from typing import Annotated, Any, Final
+from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import typer
-from typer.core import TyperGroup
+from typer.core import TyperCommand, TyperGroup
 from typer.main import get_command, get_group
+
+if TYPE_CHECKING:
+    from shared.contracts.command import Command
 
 ALLOCATIONS_BEFORE_FIRST_COLLECTION: Final = 500_000
 
-COMMANDS: Final = {
-    "init": "setup",
-    "doctor": "setup",
-    "schema": "setup",
-    "console": "setup",
-    "once": "folders",
-    "status": "folders",
-    "acknowledge": "attention",
-    "audit": "audit",
-    "validate": "folders",
-    "check": "checking",
-    "simulate": "folders",
-    "demo": "folders",
-    "migrate": "running",
-    "export": "running",
-    "forget": "running",
-    "asyncapi": "documents",
-    "openapi": "documents",
-    "file-formats": "documents",
-    "events": "documents",
-    "codes": "documents",
-    "serve": "running",
-    "compliance": "compliance",
-    "starters": "starters",
-    "reconcile": "reconciliation",
-    "plan": "plan",
-    "apply": "plan",
-    "rollback": "plan",
-    "resync": "resync",
-    "tell-again": "resync",
+MENU: Final = {
+    "Set up a trust": {
+        "demo": "Try three nights of a fictional trust.",
+        "init": "Create a folder with the settings for a trust.",
+        "check": "Check the settings.",
+        "doctor": "Test the connections to ESR and the LMS.",
+        "mappings": "Map ESR's competences to the LMS's certifications.",
+        "requirements": "Say who needs which training.",
+        "go-live": "See what going live would do, and approve it in stages.",
+    },
+    "Run it every day": {
+        "once": "Process everything that is waiting in a folder.",
+        "console": "Open a folder's console in the browser.",
+        "status": "Show what needs attention.",
+        "approvals": "Approve or reject the changes that are on hold.",
+        "acknowledge": "Set an issue aside until it gets worse.",
+    },
+    "Look up and correct": {
+        "people": "Find people, resolve duplicates, export or erase a person.",
+        "accounts": "Show LMS accounts, match them to people, merge trusts.",
+        "files": "List, validate, release and request ESR's files.",
+        "completions": "Follow the completions that are sent to ESR.",
+        "dead": "Fix, replay and discard failed records.",
+        "reconciliation": "Check the LMS, and decide on what differs.",
+    },
+    "Report and administer": {
+        "reports": "Report on compliance, new starters and the audit trail.",
+        "admin": "Run and migrate services, rerun nightly steps, test notifications, export or delete a trust.",
+    },
 }
-"""The module of each command."""
+"""What ``--help`` lists, by task. It is plain data so that ``--help`` imports no command."""
+
+OTHER_GROUPS: Final = {
+    "accounts merger": "Hand accounts over when trusts merge.",
+    "people restriction": "Show and change which people in ESR are in scope for a trust.",
+    "admin nights": "Show which scheduled steps have run or are due or late, and rerun a step.",
+    "admin notify": "Test the notification channels.",
+    "withdrawals": "Approve or reject withdrawals by their number. 'approvals' does it by checksum.",
+}
 
 GROUPS: Final = {
-    "dead": "dead.letters",
-    "files": "files",
-    "people": "people",
-    "approvals": "approvals",
-    "accounts": "accounts",
-    "merger": "merger",
+    **dict.fromkeys(("go-live", "completions", "reports", "admin", *OTHER_GROUPS), ""),
+    **{name: name for name in ("mappings", "requirements", "approvals", "people", "accounts", "files")},
     "reconciliation": "reconciliation",
-    "mappings": "mappings",
-    "requirements": "requirements",
-    "nights": "nights",
-    "completions": "completions.differences",
-    "withdrawals": "withdrawals",
-    "notify": "notify",
+    "dead": "dead.letters",
+    "admin nights": "nights",
+    "admin notify": "notify",
 }
-"""The module of each command group."""
+"""The groups, each with the module whose ``app`` has its hand-written commands. Contracts declare the others."""
+
+COMMANDS: Final = {
+    "demo": "folders.demo",
+    "init": "setup.init",
+    "check": "checking.check",
+    "doctor": "setup.doctor",
+    "go-live plan": "plan.plan",
+    "go-live apply": "plan.apply",
+    "go-live rollback": "plan.rollback",
+    "once": "folders.once",
+    "console": "setup.console",
+    "status": "folders.status",
+    "acknowledge": "attention.acknowledge",
+    "files validate": "folders.validate",
+    "reconciliation run": "reconciliation.reconcile",
+    "reports compliance": "compliance.compliance",
+    "reports starters": "starters.starters",
+    "admin serve": "running.serve",
+    "admin migrate": "running.migrate",
+    "admin export": "running.export",
+    "admin forget": "running.forget",
+    "admin simulate": "folders.simulate",
+    "admin schema": "setup.schema",
+    "asyncapi": "documents.asyncapi",
+    "openapi": "documents.openapi",
+    "file-formats": "documents.file_formats",
+    "events": "documents.events",
+    "codes": "documents.codes",
+}
+"""The functions of hand-written commands that can be loaded without their group."""
+
+ALIASES: Final = {
+    **{name: f"go-live {name}" for name in ("plan", "apply", "rollback")},
+    **{name: f"reports {name}" for name in ("compliance", "starters", "audit")},
+    **{name: f"admin {name}" for name in ("serve", "migrate", "export", "forget", "simulate", "schema")},
+    **{name: f"admin {name}" for name in ("nights", "notify", "resync")},
+    "tell-again": "admin resync",
+    "validate": "files validate",
+    "reconcile": "reconciliation run",
+    "merger": "accounts merger",
+}
+"""Short names, which ``--help`` does not list."""
+
+_SUMMARIES: Final = {name: summary for commands in MENU.values() for name, summary in commands.items()}
 
 
 class LazyCommands(Mapping[str, Any]):
-    """The commands by name, imported on first use so that a service does not load every command's code."""
+    """A group's commands by name, imported on first use so that a process does not load every command's code."""
+
+    def __init__(self, group: str = "") -> None:
+        self._group = group
 
     def __getitem__(self, name: str) -> Any:  # noqa: ANN401 - a command from Typer's vendored Click
-        return _load(name)
+        if " " in name:
+            raise KeyError(name)
+        return _load(f"{self._group} {name}".lstrip())
 
     def __iter__(self) -> Iterator[str]:
-        return iter((*COMMANDS, *GROUPS))
+        names = [*_SUMMARIES, *COMMANDS, *GROUPS, *ALIASES]
+        if self._group:
+            names += sorted([*_load_written(self._group), *_load_declared()])
+        parts = (name.rpartition(" ") for name in dict.fromkeys(names))
+        return (name for group, _, name in parts if group == self._group)
 
     def __len__(self) -> int:
-        return len(COMMANDS) + len(GROUPS)
+        return sum(1 for _ in self)
 
 
-class LazyCommandGroup(TyperGroup):
+class RootGroup(TyperGroup):
     """The root command group, which imports subcommands on demand."""
 
     def __init__(self, **kwargs: Any) -> None:  # noqa: ANN401 - passed through to Typer
         super().__init__(**kwargs)
         self.commands = LazyCommands()  # type: ignore[assignment]
 
+    def format_help(self, ctx: Any, formatter: Any) -> None:  # noqa: ANN401 - from Typer's vendored Click
+        """List the menu in place of the commands."""
+        entries = [
+            TyperCommand(name, help=summary, rich_help_panel=task)
+            for task, commands in MENU.items()
+            for name, summary in commands.items()
+        ]
+        menu = TyperGroup(name=self.name, help=self.help, params=self.params, commands=entries, epilog=self.epilog)
+        _tidy_help(menu)
+        menu.format_help(ctx, formatter)
+
 
 @cache
-def _load(name: str) -> object:
-    command = _load_group(name) if name in GROUPS else _load_command(name)
-    _unwrap_help(command)
+def _load(name: str) -> Any:  # noqa: ANN401 - a command from Typer's vendored Click
+    """Return the command or group with this full name. Raises KeyError."""
+    group, _, last_word = name.rpartition(" ")
+    command: Any
+    if name in ALIASES:
+        command = copy(_load(ALIASES[name]))
+    elif name in GROUPS:
+        command = TyperGroup(help=(_SUMMARIES | OTHER_GROUPS)[name], no_args_is_help=True)
+        command.commands = LazyCommands(name)
+    elif name in COMMANDS:
+        module, _, function = COMMANDS[name].partition(".")
+        command = _build_command(getattr(importlib.import_module(f"esrbridge.commands.{module}"), function))
+    elif name in _load_written(group):
+        command = _load_written(group)[name]
+    else:
+        from esrbridge.commands.declared import build_function  # noqa: PLC0415 - imports pydantic
+
+        command = _build_command(build_function(_load_declared()[name]))
+        command.hidden = _load_declared()[name].hidden
+    command.name = last_word
+    command.hidden = command.hidden or not (group or name in _SUMMARIES)
+    _tidy_help(command)
     return command
 
 
-def _load_command(name: str) -> object:
-    function = getattr(importlib.import_module(f"esrbridge.commands.{COMMANDS[name]}"), name.replace("-", "_"))
+@cache
+def _load_written(group: str) -> dict[str, Any]:
+    if not GROUPS.get(group):
+        return {}
+    commands = get_group(importlib.import_module(f"esrbridge.commands.{GROUPS[group]}").app).commands
+    return {f"{group} {name}": command for name, command in commands.items()}
+
+
+@cache
+def _load_declared() -> dict[str, "Command"]:
+    from shared.contracts.catalogue import list_commands  # noqa: PLC0415 - imports every contract
+
+    return {command.name: command for command in list_commands()}
+
+
+def _build_command(function: Callable[..., None]) -> object:
     single_command_app = typer.Typer(add_completion=False)
-    single_command_app.command(name)(function)
+    single_command_app.command()(function)
     return get_command(single_command_app)
 
 
-def _unwrap_help(command: Any) -> None:  # noqa: ANN401 - a command from Typer's vendored Click
-    """Join the lines of each paragraph. Typer keeps a docstring's line breaks, which look ragged in a terminal."""
+def _tidy_help(command: Any) -> None:  # noqa: ANN401 - a command from Typer's vendored Click
+    """Join the lines of each paragraph, which look ragged in a terminal, and drop Typer's ``<bool>`` after flags."""
     command.help = "\n\n".join(" ".join(paragraph.split()) for paragraph in (command.help or "").split("\n\n"))
-    for subcommand in getattr(command, "commands", {}).values():
-        _unwrap_help(subcommand)
+    for parameter in command.get_params(typer.Context(command)):
+        if getattr(parameter, "is_flag", False):
+            parameter.metavar = ""
 
 
-def _load_group(name: str) -> object:
-    group = get_group(importlib.import_module(f"esrbridge.commands.{GROUPS[name]}").app)
-    group.name = name
-    return group
-
-
-app = typer.Typer(cls=LazyCommandGroup, no_args_is_help=True, pretty_exceptions_enable=False)
+app = typer.Typer(
+    cls=RootGroup,
+    no_args_is_help=True,
+    pretty_exceptions_enable=False,
+    epilog="Add --help to a command to see its options. docs/cli.md lists every command, with its short name.",
+)
 
 
 def _print_version(is_requested: bool) -> None:

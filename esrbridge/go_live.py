@@ -11,12 +11,11 @@ from typing import Final
 
 import typer
 
-from esrbridge.commands.options import print_json
+from esrbridge.commands.options import print_json, save_file
 from esrbridge.exit_codes import ATTENTION, FAILED, SUCCESS
 from esrbridge.reports import plan as report
 from esrbridge.targets.session import Session
 from esrbridge.targets.target import Target
-from shared.common.atomic_files import create_private_file
 from shared.common.counts import format_count
 from shared.contracts import plan as contract
 from shared.contracts.choices import PlanStage
@@ -63,7 +62,7 @@ class GoLive:
                 return await session.call(items, organisation=self.organisation, reveal=reveal, after=after)
 
             if workbook is not None:
-                await asyncio.to_thread(_write_file, workbook, await build_workbook(plan, fetch_page))
+                await asyncio.to_thread(save_file, workbook, await build_workbook(plan, fetch_page))
             status = await self._get_status(session)
             if self.as_json:
                 await _print_json_with_items({"vpd": session.vpd, **status.to_json()}, fetch_page)
@@ -223,10 +222,3 @@ async def _print_json_with_items(summary: dict[str, object], fetch_page: FetchPa
         typer.echo(f"{separator}\n    {item.model_dump_json()}", nl=False)
         separator = ","
     typer.echo("\n  ]\n}")
-
-
-def _write_file(path: Path, content: bytes) -> None:
-    part = path.with_name(f".{path.name}.part")
-    with create_private_file(part) as file:
-        file.write(content)
-    part.replace(path)

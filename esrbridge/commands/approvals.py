@@ -6,10 +6,22 @@ from typing import TYPE_CHECKING, Annotated, Literal
 
 import typer
 
-from esrbridge.commands.accounts import Reveal, TargetArgument
-from esrbridge.commands.options import JsonOption, Now, Trust, Why, create_target, print_json, run_async
+from esrbridge.commands.options import (
+    JsonOption,
+    Now,
+    Reveal,
+    TargetArgument,
+    Trust,
+    Why,
+    create_target,
+    print_json,
+    print_lines,
+    returns,
+    run_async,
+)
 from esrbridge.commands.plan import Wait
 from esrbridge.exit_codes import SUCCESS
+from shared.contracts.approvals import APPROVE_HOLD, GET_HOLD, LIST_HOLDS, MAX_CHANGES, REJECT_HOLD
 from shared.errors import DecisionError
 
 if TYPE_CHECKING:
@@ -17,7 +29,7 @@ if TYPE_CHECKING:
     from shared.contracts.approvals import HoldDetails
     from shared.contracts.base import ResponseModel
 
-app = typer.Typer(no_args_is_help=True, help="Show the changes that are on hold, and approve or reject them.")
+app = typer.Typer()
 
 HoldId = Annotated[str, typer.Argument(metavar="ID", help="The hold's ID, as shown by 'list'.")]
 Checksum = Annotated[str, typer.Option("--checksum", help="The checksum of the changes you reviewed.")]
@@ -32,10 +44,10 @@ Only = Annotated[
 
 
 @app.command("list")
+@returns(LIST_HOLDS)
 def list_holds(target: TargetArgument, json_: JsonOption = False, trust: Trust = "", now: Now = None) -> None:
     """List the holds, each with its ID, number of changes and checksum."""
     from esrbridge.reports.approvals import describe_holds
-    from shared.contracts.approvals import LIST_HOLDS
 
     async def work(session: "Session") -> None:
         result = await session.call(LIST_HOLDS)
@@ -45,6 +57,7 @@ def list_holds(target: TargetArgument, json_: JsonOption = False, trust: Trust =
 
 
 @app.command()
+@returns(GET_HOLD)
 def show(
     target: TargetArgument,
     hold_id: HoldId,
@@ -64,6 +77,7 @@ def show(
 
 
 @app.command()
+@returns(APPROVE_HOLD)
 def approve(
     target: TargetArgument,
     hold_id: HoldId,
@@ -83,6 +97,7 @@ def approve(
 
 
 @app.command()
+@returns(REJECT_HOLD)
 def reject(
     target: TargetArgument,
     hold_id: HoldId,
@@ -98,8 +113,6 @@ def reject(
 
 
 async def _fetch_all_pages(session: "Session", hold_id: str, *, reveal: bool) -> "HoldDetails":
-    from shared.contracts.approvals import GET_HOLD, MAX_CHANGES
-
     page = first = await session.call(GET_HOLD.at(hold_id), reveal=reveal, limit=MAX_CHANGES)
     changes = list(first.changes)
     while page.next:
@@ -125,7 +138,6 @@ def _decide(
 ) -> None:
     from esrbridge.go_live import GoLive
     from esrbridge.reports.approvals import describe_decision
-    from shared.contracts.approvals import APPROVE_HOLD, REJECT_HOLD
     from shared.contracts.plan import STAGE_LABELS
 
     chosen = [part.strip() for value in only or () for part in value.split(",")]
@@ -151,4 +163,4 @@ def _print(result: "ResponseModel", lines: Iterable[str], *, as_json: bool) -> N
     if as_json:
         print_json(result.to_json())
     else:
-        typer.echo("\n".join(lines))
+        print_lines(lines)

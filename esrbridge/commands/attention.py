@@ -1,15 +1,32 @@
 """``esrbridge acknowledge``: acknowledge an issue on the needs-attention list."""
 
-from typing import Annotated
+from typing import Annotated, Final
 
 import typer
 
-from esrbridge.commands.options import Now, Trust, Why, create_target, exit_on_error, run_and_print
+from esrbridge.commands.options import (
+    JsonOption,
+    Now,
+    TargetArgument,
+    Trust,
+    Why,
+    create_target,
+    exit_on_error,
+    print_result,
+    returns,
+    run_async,
+)
+from shared.contracts import console as contract
+from shared.contracts.command import Each
 from shared.errors import DecisionError
 
-TargetArgument = Annotated[str, typer.Argument(metavar="TARGET", help="A one-shot folder, or the URL of the console.")]
+_TEXT: Final = (
+    Each("Acknowledged until it gets worse: {meaning} ({what}[, {code}]).", of="acknowledged"),
+    Each("No longer acknowledged: {meaning} ({what}[, {code}]).", of="unacknowledged"),
+)
 
 
+@returns(contract.ACKNOWLEDGE_ISSUE, contract.UNACKNOWLEDGE_ISSUE)
 def acknowledge(
     target: TargetArgument,
     kind: Annotated[
@@ -22,12 +39,12 @@ def acknowledge(
     undo: Annotated[bool, typer.Option("--undo", help="Undo the acknowledgement.")] = False,
     trust: Trust = "",
     now: Now = None,
+    json_: JsonOption = False,
 ) -> None:
     """Acknowledge an issue, so that it does not need attention unless it gets worse.
 
     The exit code is 2 if no such issue needs attention.
     """
-    from shared.contracts import console as contract
     from shared.contracts.issues import IssueKind
 
     with exit_on_error():
@@ -37,8 +54,9 @@ def acknowledge(
         create_target(target, trust, now),
         contract.UNACKNOWLEDGE_ISSUE if undo else contract.ACKNOWLEDGE_ISSUE,
     )
-    run_and_print(
+    result = run_async(
         destination.run_actions(
             lambda session: session.fetch_json(operation, who=destination.who, why=why, what=IssueKind(kind), code=code)
         )
     )
+    print_result(result, _TEXT, as_json=json_)

@@ -6,10 +6,11 @@ from typing import Annotated, Any
 
 import typer
 
-from esrbridge.commands.options import JsonOption, exit_on_error, print_json
+from esrbridge.commands.options import JsonOption, exit_on_error, print_json, returns
 from esrbridge.exit_codes import ATTENTION, SUCCESS
 
 
+@returns(note="`trusts` (VPDs), and `faults` and `warnings`, each with `file`, `line`, `place`, `text` and `remedy`")
 def check(
     path: Annotated[Path, typer.Argument(help="Path to bridge.yaml, or the folder that contains it.", exists=True)],
     secrets: Annotated[

@@ -7,12 +7,24 @@ from pathlib import Path
 from typing import Annotated, Any, Final, Literal
 
 import typer
-from rich.console import Console
 
 from esrbridge.commands.compliance_tables import print_report
-from esrbridge.commands.options import Now, Trust, create_target, date_option, exit_on_error, print_json, run_async
-from shared.common.atomic_files import create_private_file
+from esrbridge.commands.options import (
+    JsonOption,
+    Now,
+    TargetArgument,
+    Trust,
+    create_target,
+    date_option,
+    exit_on_error,
+    print_json,
+    returns,
+    run_async,
+    save_file,
+)
+from esrbridge.reports.screen import Screen
 from shared.common.counts import format_count
+from shared.contracts import compliance as contract
 from shared.contracts.choices import MAX_COMPLIANCE_ROWS, ComplianceGrouping, ComplianceStatus
 from shared.errors import ConfigurationError
 
@@ -21,17 +33,13 @@ Format = Literal["text", "json", "csv", "xlsx"]
 MIN_TABLE_WIDTH: Final = 120
 """The minimum width of a table, however narrow the terminal is."""
 
-TargetArgument = Annotated[
-    str, typer.Argument(metavar="TARGET", help="A one-shot folder, or the URL of the competency service.")
-]
 
-
+@returns(contract.GET_STATISTICS, contract.LIST_PEOPLE, contract.GET_MATRIX, contract.GET_PEOPLE_MATRIX)
 def compliance(
     target: TargetArgument,
     by: Annotated[ComplianceGrouping, typer.Option("--by", help="How to group the statistics.")] = "trust",
     list_: Annotated[
-        ComplianceStatus | None,
-        typer.Option("--list", help="List the people with this status or group of statuses."),
+        ComplianceStatus | None, typer.Option("--list", help="List the people with this status or group of statuses.")
     ] = None,
     matrix: Annotated[
         Literal["organisation", "division", "staff-group", "person"] | None,
@@ -60,15 +68,16 @@ def compliance(
     ] = MAX_COMPLIANCE_ROWS,
     trust: Trust = "",
     now: Now = None,
+    json_: JsonOption = False,
 ) -> None:
     """Show how many people have their required training, or list who has it and who does not.
 
     An empty --organisation, --staff-group or --subject selects people without one. --format xlsx needs --output. For
     --list, valid means compliant or due, and lacking means expired or never.
     """
-    from shared.contracts import compliance as contract
-
     with exit_on_error():
+        if json_ and form not in ("text", "json"):
+            raise ConfigurationError(f"--json cannot be combined with --format {form}")
         if form == "xlsx" and output is None:
             raise ConfigurationError("--format xlsx requires --output")
         if matrix and (list_ or by != "trust"):
@@ -92,7 +101,7 @@ def compliance(
     else:
         report = run_async(destination.read(contract.LIST_PEOPLE, status=list_, limit=limit, reveal=reveal, **filters))
     with exit_on_error():
-        _write_report(report, form, output)
+        _write_report(report, "json" if json_ else form, output)
     if form == "csv":  # the file stays a plain table
         typer.echo("\n".join(report.get("notes", ())), err=True)
 
@@ -102,22 +111,19 @@ def _write_report(report: dict[str, Any], form: Format, output: Path | None) -> 
     from services.competency.compliance.export import as_csv, export_report
 
     if output is not None:
-        part = output.with_name(f".{output.name}.part")
-        with create_private_file(part) as export:
-            export.write(export_report(report, form) if form in ("csv", "xlsx") else _render(report, form).encode())
-        part.replace(output)
+        save_file(output, export_report(report, form) if form in ("csv", "xlsx") else _render(report, form).encode())
         typer.echo(f"{output}: {format_count(len(report['rows']), 'row')}")
     elif form == "csv":
         typer.echo(as_csv(report), nl=False)
     elif form == "json":
         print_json(report)
     else:
-        print_report(report, Console(soft_wrap=True, width=max(Console().width, MIN_TABLE_WIDTH)))
+        print_report(report, Screen(width=max(Screen().width, MIN_TABLE_WIDTH)))
 
 
 def _render(report: dict[str, Any], form: Format) -> str:
     if form == "json":
         return json.dumps(report, indent=2)
     buffer = io.StringIO()
-    print_report(report, Console(file=buffer, soft_wrap=True, width=MIN_TABLE_WIDTH))
+    print_report(report, Screen(file=buffer, width=MIN_TABLE_WIDTH))
     return buffer.getvalue()

@@ -7,6 +7,8 @@ from rich.console import Console
 from rich.table import Table
 from rich.text import Text
 
+from shared.formats.cstf import format_competence_name
+
 BAR_WIDTH: Final = 24
 """In characters."""
 
@@ -30,13 +32,14 @@ def print_report(report: dict[str, Any], screen: Console) -> None:
         screen.width = max(screen.width, screen.measure(table, options=screen.options.update_width(10_000)).maximum)
         screen.print(table)
         for number, subject in enumerate(report["subjects"], start=1):
-            screen.print(Text(f"{number:>3}  {subject['name']}"))
+            screen.print(f"{number:>3}  {format_competence_name(subject['name'])}")
         key = "Percent valid" if is_grouped else "ok: valid. due: expires within 90 days. EXP: expired. NONE: never met"
-        screen.print(Text(f"\n{key}. -: not required."))
+        screen.print()
+        screen.print(f"{key}. -: not required.")
     else:
         screen.print(_build_statistics_table(report, screen.encoding) if is_grouped else _build_people_table(report))
     for note in report.get("notes", ()):
-        screen.print(Text(note))
+        screen.print(note)
 
 
 def _build_matrix(report: dict[str, Any]) -> Table:
@@ -45,7 +48,7 @@ def _build_matrix(report: dict[str, Any]) -> Table:
     )
     for row in [*report["rows"], {**report["total"], "name": "total"}]:
         cells = (f"{cell['percent']:.1f}" if cell else "-" for cell in (row, *row["cells"]))
-        table.add_row(Text(_name_row(row)), f"{row['people']:,}", f"{row['absent_people']:,}", *cells)
+        table.add_row(_name_row(row), f"{row['people']:,}", f"{row['absent_people']:,}", *cells)
     return table
 
 
@@ -57,7 +60,7 @@ def _build_people_matrix(report: dict[str, Any]) -> Table:
     table = _create_matrix(report, title, [column.replace("_", " ") for column in columns])
     for row in report["rows"]:
         cells = (_STATUS_WORDS.get(cell["status"], "due") if cell else "-" for cell in row["cells"])
-        table.add_row(*(_to_text(row.get(column)) for column in columns), *cells)
+        table.add_row(*(_to_text(row, column) for column in columns), *cells)
     return table
 
 
@@ -70,7 +73,7 @@ def _create_matrix(report: dict[str, Any], title: str, labels: list[str], *numbe
 
 
 def _name_row(row: dict[str, Any]) -> str:
-    return (row["name"] or "(unknown)") + (" (itself)" if row.get("direct") else "")
+    return (format_competence_name(row["name"] or "") or "(unknown)") + (" (itself)" if row.get("direct") else "")
 
 
 def _list_person_columns(report: dict[str, Any]) -> list[str]:
@@ -78,8 +81,9 @@ def _list_person_columns(report: dict[str, Any]) -> list[str]:
     return [column for column in _PERSON_COLUMNS if named or column != "name"]
 
 
-def _to_text(value: object) -> Text:
-    return Text("yes" if value is True else str(value or ""))
+def _to_text(row: dict[str, Any], column: str) -> str:
+    text = "yes" if row.get(column) is True else str(row.get(column) or "")
+    return format_competence_name(text) if column == "requirement" else text
 
 
 def _build_statistics_table(report: dict[str, Any], encoding: str) -> Table:
@@ -90,7 +94,7 @@ def _build_statistics_table(report: dict[str, Any], encoding: str) -> Table:
         table.add_column(heading.replace("_", " "), justify="right")
     for row in [*report["rows"], {**report["total"], "name": "total"}]:
         counts = (row["required"], *(row[column] for column in _COUNT_COLUMNS), row["people"], row["lacking_people"])
-        name = Text(_name_row(row))
+        name = _name_row(row)
         table.add_row(name, draw_bar(row, encoding), f"{row['percent']:.1f} %", *(f"{count:,}" for count in counts))
     return table
 
@@ -116,5 +120,5 @@ def _build_people_table(report: dict[str, Any]) -> Table:
     for heading in columns:
         table.add_column(heading.replace("_", " "))
     for row in report["rows"]:
-        table.add_row(*(_to_text(row.get(column)) for column in columns))
+        table.add_row(*(_to_text(row, column) for column in columns))
     return table

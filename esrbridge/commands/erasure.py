@@ -1,4 +1,4 @@
-"""``esrbridge people erase``, ``esrbridge people readmit`` and ``esrbridge people retention``."""
+"""``esrbridge people erase`` and ``esrbridge people retention``."""
 
 import shlex
 from http import HTTPStatus
@@ -6,16 +6,27 @@ from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
-from esrbridge.commands.options import JsonOption, Now, Trust, Why, create_target, exit_on_error, print_json, run_async
+from esrbridge.commands.options import (
+    JsonOption,
+    Now,
+    TargetArgument,
+    Trust,
+    create_target,
+    exit_on_error,
+    print_json,
+    print_lines,
+    returns,
+    run_async,
+)
 from esrbridge.exit_codes import ATTENTION, SUCCESS
 from esrbridge.targets.address import is_url
+from shared.contracts import erasure as contract
 from shared.errors import ConfigurationError
 
 if TYPE_CHECKING:
     from esrbridge.targets.session import Session
     from shared.contracts.erasure import ErasureReport, RetentionReport
 
-Target = Annotated[str, typer.Argument(help="A one-shot folder, or the URL of the console.")]
 
 _POLL_SECONDS: Final = 0.5
 _INTERRUPTED: Final = 130
@@ -31,8 +42,9 @@ _RETENTION_LINES: Final = (
 )
 
 
+@returns(contract.ERASE_PERSON)
 def erase(
-    target: Target,
+    target: TargetArgument,
     person: Annotated[str, typer.Argument(help="Person ID.")],
     trust: Trust = "",
     yes: Annotated[bool, typer.Option("--yes", help="Erase the person. It cannot be undone.")] = False,
@@ -49,7 +61,6 @@ def erase(
     Nothing is withdrawn from ESR or the LMS. The exit code is 1 if a preview finds that the person cannot be erased
     yet, or a service is down or has not finished. It is 2 if --yes is refused.
     """
-    from shared.contracts import erasure as contract
     from shared.network.service_client import ServiceError
 
     with exit_on_error():
@@ -82,7 +93,7 @@ def erase(
     if json_:
         print_json(report.to_json())
     else:
-        typer.echo("\n".join(_describe_erasure(report, is_confirmed=yes)))
+        print_lines(_describe_erasure(report, is_confirmed=yes))
     is_blocked = not report.erased_on and (yes or report.refusals or report.waits)
     raise typer.Exit(ATTENTION if is_blocked or report.unfinished else SUCCESS)
 
@@ -90,8 +101,6 @@ def erase(
 async def _wait_for_services(session: "Session", report: "ErasureReport", seconds: float) -> "ErasureReport":
     import asyncio
     import time
-
-    from shared.contracts import erasure as contract
 
     deadline = time.monotonic() + seconds
     while True:
@@ -125,24 +134,6 @@ def _describe_erasure(report: "ErasureReport", *, is_confirmed: bool) -> list[st
     return [*lines, "Nothing was changed. To erase the person, add --yes and --why."]
 
 
-def readmit(
-    target: Target,
-    person: Annotated[str, typer.Argument(help="Person ID.")],
-    why: Why,
-    trust: Trust = "",
-    now: Now = None,
-) -> None:
-    """Accept records under an erased person's ID again, if they were not recognised or were erased in error.
-
-    Whoever the records describe gets the erased person's LMS account and training. Afterwards, replay the failed record
-    or request a full file.
-    """
-    from shared.contracts import erasure as contract
-
-    destination = create_target(target, trust, now)
-    print_json(run_async(destination.act(contract.READMIT_PERSON, who=destination.who, why=why, person_id=person)))
-
-
 def _days_option(name: str) -> typer.models.OptionInfo:
     option: typer.models.OptionInfo = typer.Option(
         name, min=1, max=36_500, help="Try this period instead of the setting."
@@ -150,8 +141,9 @@ def _days_option(name: str) -> typer.models.OptionInfo:
     return option
 
 
+@returns(contract.PREVIEW_RETENTION)
 def retention(
-    target: Target,
+    target: TargetArgument,
     trust: Trust = "",
     leavers_days: Annotated[int | None, _days_option("--leavers-days")] = None,
     withdrawn_applicants_days: Annotated[int | None, _days_option("--withdrawn-applicants-days")] = None,
@@ -165,7 +157,6 @@ def retention(
 
     Nothing is changed. The exit code is 1 if an earlier erasure has not finished, or has to be applied again.
     """
-    from shared.contracts import erasure as contract
 
     async def read(session: "Session") -> "RetentionReport":
         return await session.call(
@@ -182,7 +173,7 @@ def retention(
         print_json(report.to_json())
     else:
         lines = [*_describe_retention(report), *_describe_unfinished(report.unfinished, target, limit)]
-        typer.echo("\n".join([*lines, "Nothing was changed."]))
+        print_lines([*lines, "Nothing was changed."])
     raise typer.Exit(ATTENTION if report.unfinished or "restored" in report.recorded.values() else SUCCESS)
 
 

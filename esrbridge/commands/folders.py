@@ -9,8 +9,19 @@ from typing import Annotated, Any, Final, NoReturn
 import typer
 from rich.console import Console
 
-from esrbridge.commands.options import JsonOption, Now, create_target, date_option, exit_on_error, print_json, run_async
+from esrbridge.commands.options import (
+    JsonOption,
+    Now,
+    TargetArgument,
+    create_target,
+    date_option,
+    exit_on_error,
+    print_json,
+    returns,
+    run_async,
+)
 from esrbridge.exit_codes import ATTENTION, SUCCESS
+from esrbridge.reports.screen import Screen
 from shared.common.counts import format_count
 from shared.contracts.choices import DEFAULT_MAX_ERRORS
 
@@ -22,6 +33,7 @@ Folder = Annotated[
 Seed = Annotated[int, typer.Option(help="A different seed generates different people.")]
 
 
+@returns(note="[the report](#the-report)")
 def once(
     folder: Folder,
     until_idle: Annotated[
@@ -41,8 +53,9 @@ def once(
     _print_report(run_async(run_once(folder, now, Console(soft_wrap=True), bars=not json_)), folder, json_=json_)
 
 
+@returns(note="[the report](#the-report)")
 def status(
-    target: Annotated[str, typer.Argument(help="A one-shot folder, or the URL of the console.")],
+    target: TargetArgument,
     trust: Annotated[str, typer.Option("--trust", help="Show only the trust with this VPD.")] = "",
     json_: JsonOption = False,
     now: Now = None,
@@ -85,7 +98,7 @@ def _report_services(url: str, trust: str, *, json_: bool) -> NoReturn:
     else:
         from esrbridge.reports.text import print_service_report
 
-        print_service_report(report, Console(soft_wrap=True), url)
+        print_service_report(report, Screen(), url)
     raise typer.Exit(report["exit"])
 
 
@@ -96,10 +109,11 @@ def _print_report(report: dict[str, Any], folder: Path, *, json_: bool) -> None:
     else:
         from esrbridge.reports.text import print_report
 
-        print_report(report, Console(soft_wrap=True, emoji=False, highlight=False), str(folder))
+        print_report(report, Screen(), str(folder))
     raise typer.Exit(report["exit"])
 
 
+@returns(note="[a result for each file](#what-validate-prints)")
 def validate(
     path: Annotated[Path, typer.Argument(help="A file, or a folder of files.", exists=True)],
     profile: Annotated[str, typer.Option(help="Name of a built-in profile, or path to a profile file.")] = "esr-cstf",

@@ -1,147 +1,79 @@
-"""``esrbridge mappings``: competence and certification mappings, in a folder or a running ``competency``."""
+"""``esrbridge mappings``: competence and certification mappings, which are read and edited as YAML."""
 
 from collections.abc import Callable
 from datetime import datetime
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated
+from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
 from esrbridge.commands.options import (
-    Now,
+    JsonOption,
+    TargetArgument,
     Trust,
     Why,
     create_target,
     date_option,
     exit_on_error,
     print_json,
-    run_and_print,
+    print_result,
+    returns,
     run_async,
 )
-from esrbridge.exit_codes import ATTENTION, SUCCESS
+from shared.contracts import mappings as contract
 from shared.errors import ConfigurationError, DecisionError
 
 if TYPE_CHECKING:
     from esrbridge.targets.session import Session
     from shared.config.mappings import MappingRow, MappingSet
 
-app = typer.Typer(no_args_is_help=True, help="Show, draft, check, preview, apply and undo mappings.")
+app = typer.Typer()
 
-TargetArgument = Annotated[
-    str, typer.Argument(metavar="TARGET", help="A one-shot folder, or the URL of the competency service.")
-]
-
-
-@app.command()
-def definitions(target: TargetArgument, trust: Trust = "") -> None:
-    """List ESR's competence definitions, with subject and level."""
-    from shared.contracts import mappings as contract
-
-    run_and_print(create_target(target, trust).read(contract.LIST_DEFINITIONS))
-
-
-@app.command()
-def certifications(target: TargetArgument, trust: Trust = "") -> None:
-    """List the LMS's certifications, if it reports them, and what is mapped to each.
-
-    Totara reports them through the plugin. Moodle reports its courses or, with moodle-rest, the competencies of its
-    framework.
-    """
-    from shared.contracts import mappings as contract
-
-    run_and_print(create_target(target, trust).read(contract.LIST_CERTIFICATIONS))
-
-
-@app.command()
-def proposal(target: TargetArgument, trust: Trust = "") -> None:
-    """List unmapped competences, each with a suggested certification and the reason.
-
-    If the LMS does not list its certifications, the suggestions come from those that people have completed.
-    """
-    from shared.contracts import mappings as contract
-
-    run_and_print(create_target(target, trust).read(contract.GET_PROPOSAL))
-
-
-@app.command()
-def missing(target: TargetArgument, trust: Trust = "") -> None:
-    """List the received training that no mapping covers, most frequent first."""
-    from shared.contracts import mappings as contract
-
-    run_and_print(create_target(target, trust).read(contract.LIST_UNMAPPED))
-
-
-@app.command()
-def explain(
-    target: TargetArgument, person_id: Annotated[str, typer.Argument(help="ESR person ID.")], trust: Trust = ""
-) -> None:
-    """Explain the decisions and dates for all of a person's training."""
-    from shared.contracts import competency as contract
-
-    run_and_print(create_target(target, trust).read(contract.LIST_DECISIONS.at(person_id)))
-
-
-@app.command()
-def warnings(
-    target: TargetArgument,
-    trust: Trust = "",
-    limit: Annotated[int, typer.Option(min=0, max=1000, help="Maximum warnings to list. All are counted.")] = 100,
-) -> None:
-    """List where ESR and the LMS calculate different dates, for certifications with renewal settings."""
-    from shared.contracts import mappings as contract
-
-    run_and_print(create_target(target, trust).read(contract.LIST_WARNINGS, limit=limit))
-
-
-@app.command()
-def show(target: TargetArgument, trust: Trust = "") -> None:
-    """Show the active mappings, any scheduled version, and the draft."""
-    from shared.contracts import mappings as contract
-
-    run_and_print(create_target(target, trust).read(contract.GET_MAPPINGS))
-
-
-@app.command()
-def history(target: TargetArgument, trust: Trust = "") -> None:
-    """List the changes to the mappings, newest first, with who and why."""
-    from shared.contracts import mappings as contract
-
-    run_and_print(create_target(target, trust).read(contract.LIST_HISTORY))
+_SAVED_TEXT: Final = (
+    "Saved the draft as version {version}, with {mappings:mapping}.",
+    "next: esrbridge mappings preview {target}",
+)
 
 
 @app.command("export")
+@returns(contract.GET_VERSION)
 def export_(
     target: TargetArgument,
     trust: Trust = "",
     version: Annotated[
         int | None, typer.Option(min=0, help="Version to export. Default: the draft, or else the active one.")
     ] = None,
+    json_: JsonOption = False,
 ) -> None:
     """Print mappings as YAML that import can read.
 
     Version 0 is the mappings in bridge.yaml.
     """
-    from shared.config.mappings import mappings_from_json, mappings_to_yaml
-    from shared.contracts import mappings as contract
+    from shared.config.mappings import mappings_from_json, mappings_to_json, mappings_to_yaml
 
-    async def read(session: "Session") -> str:
+    async def read(session: "Session") -> "MappingSet":
         if version is None:
-            return mappings_to_yaml(await _read_editable(session))
-        return mappings_to_yaml(mappings_from_json(await session.call(contract.GET_VERSION.at(version))))
+            return await _read_editable(session)
+        return mappings_from_json(await session.call(contract.GET_VERSION.at(version)))
 
-    typer.echo(run_async(create_target(target, trust).run_reads(read)), nl=False)
+    mappings = run_async(create_target(target, trust).run_reads(read))
+    if json_:
+        print_json(mappings_to_json(mappings))
+    else:
+        typer.echo(mappings_to_yaml(mappings), nl=False)
 
 
 @app.command("import")
+@returns(contract.SAVE_DRAFT)
 def import_(
     target: TargetArgument,
     file: Annotated[Path, typer.Argument(help="A YAML file, as printed by export.")],
     why: Why,
     trust: Trust = "",
+    json_: JsonOption = False,
 ) -> None:
     """Replace the draft with the content of a file."""
     from shared.config.mappings import mappings_from_yaml, mappings_to_json
-    from shared.contracts import mappings as contract
     from shared.formats.parsing.text import NotTextError, read_text
 
     with exit_on_error():
@@ -150,12 +82,12 @@ def import_(
         except NotTextError:
             raise ConfigurationError(f"{file} is not a text file. Save it as UTF-8") from None
     destination = create_target(target, trust)
-    run_and_print(
-        destination.act(contract.SAVE_DRAFT, who=destination.who, why=why, content=mappings_to_json(mappings))
-    )
+    saving = destination.act(contract.SAVE_DRAFT, who=destination.who, why=why, content=mappings_to_json(mappings))
+    print_result(run_async(saving), _SAVED_TEXT, as_json=json_, target=destination)
 
 
 @app.command()
+@returns(contract.SAVE_DRAFT)
 def add(
     target: TargetArgument,
     certification: Annotated[str, typer.Option("--certification", help="The certification's ID number in the LMS.")],
@@ -168,6 +100,7 @@ def add(
     expiry: Annotated[str, typer.Option("--expiry", help="Expiry date to send to ESR: lms, esr or local.")] = "lms",
     period: Annotated[str, typer.Option("--period", help="Period for --expiry local, for example '2 years'.")] = "",
     trust: Trust = "",
+    json_: JsonOption = False,
 ) -> None:
     """Add one mapping to the draft. A new draft starts from the active mappings.
 
@@ -186,15 +119,19 @@ def add(
         "until": until.date().isoformat() if until else None,
     }
 
-    _edit_draft(target, trust, why, lambda rows: [*rows, *mappings_from_json({"mappings": [row]}).mappings])
+    _edit_draft(
+        target, trust, why, lambda rows: [*rows, *mappings_from_json({"mappings": [row]}).mappings], as_json=json_
+    )
 
 
 @app.command()
+@returns(contract.SAVE_DRAFT)
 def remove(
     target: TargetArgument,
     number: Annotated[int, typer.Argument(min=1, help="Position of the mapping in the draft, starting at 1.")],
     why: Why,
     trust: Trust = "",
+    json_: JsonOption = False,
 ) -> None:
     """Remove one mapping from the draft. A new draft starts from the active mappings."""
 
@@ -203,73 +140,13 @@ def remove(
             raise DecisionError(f"mapping not found. Mappings in the draft: {len(rows)}")
         return rows[: number - 1] + rows[number:]
 
-    _edit_draft(target, trust, why, remove_row)
+    _edit_draft(target, trust, why, remove_row, as_json=json_)
 
 
-@app.command()
-def discard(target: TargetArgument, why: Why, trust: Trust = "") -> None:
-    """Discard the draft."""
-    from shared.contracts import mappings as contract
-
-    destination = create_target(target, trust)
-    run_and_print(destination.act(contract.DISCARD_DRAFT, who=destination.who, why=why))
-
-
-@app.command()
-def check(target: TargetArgument, trust: Trust = "", now: Now = None) -> None:
-    """Check the draft, or the active mappings if there is none. The exit code is 1 if there are errors."""
-    from shared.contracts import mappings as contract
-
-    result = run_async(create_target(target, trust, now).read(contract.CHECK_DRAFT))
-    print_json(result)
-    raise typer.Exit(ATTENTION if result["errors"] else SUCCESS)
-
-
-@app.command()
-def preview(
-    target: TargetArgument,
-    trust: Trust = "",
-    limit: Annotated[int, typer.Option(min=0, max=1000, help="Maximum person IDs to list per change.")] = 10,
-    now: Now = None,
+def _edit_draft(
+    target: str, trust: str, why: str, change: Callable[[list["MappingRow"]], list["MappingRow"]], *, as_json: bool
 ) -> None:
-    """Show who would be affected by applying the draft, and how. Nothing is applied."""
-    from shared.contracts import mappings as contract
-
-    run_and_print(create_target(target, trust, now).read(contract.PREVIEW_DRAFT, limit=limit))
-
-
-@app.command()
-def apply(
-    target: TargetArgument,
-    why: Why,
-    starts: Annotated[datetime | None, date_option("--from", help="Business day on which it becomes active.")] = None,
-    trust: Trust = "",
-    now: Now = None,
-) -> None:
-    """Make the draft active, today or on a later day.
-
-    The training of the people affected is translated again.
-    """
-    from shared.contracts import mappings as contract
-
-    destination = create_target(target, trust, now)
-    run_and_print(
-        destination.act(contract.APPLY_DRAFT, who=destination.who, why=why, day=starts.date() if starts else None)
-    )
-
-
-@app.command()
-def undo(target: TargetArgument, why: Why, trust: Trust = "", now: Now = None) -> None:
-    """Go back to the previous version, or cancel one that is not active yet."""
-    from shared.contracts import mappings as contract
-
-    destination = create_target(target, trust, now)
-    run_and_print(destination.act(contract.UNDO_VERSION, who=destination.who, why=why))
-
-
-def _edit_draft(target: str, trust: str, why: str, change: Callable[[list["MappingRow"]], list["MappingRow"]]) -> None:
     from shared.config.mappings import mappings_to_json
-    from shared.contracts import mappings as contract
 
     destination = create_target(target, trust)
 
@@ -282,13 +159,12 @@ def _edit_draft(target: str, trust: str, why: str, change: Callable[[list["Mappi
         await session.wait_until_idle()
         return result
 
-    run_and_print(destination.run_actions(work))
+    print_result(run_async(destination.run_actions(work)), _SAVED_TEXT, as_json=as_json, target=destination)
 
 
 async def _read_editable(session: "Session") -> "MappingSet":
     """Return the draft mappings, falling back to the active ones."""
     from shared.config.mappings import mappings_from_json
-    from shared.contracts import mappings as contract
 
     mappings = await session.call(contract.GET_MAPPINGS)
     return mappings_from_json(mappings.draft.content if mappings.draft else mappings.in_force)

@@ -5,35 +5,47 @@ from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import typer
 from rich import box
-from rich.console import Console
 from rich.table import Table
-from rich.text import Text
 
-from esrbridge.commands.options import JsonOption, Now, Trust, Why, create_target, date_option, print_json, run_async
+from esrbridge.commands.options import (
+    JsonOption,
+    Now,
+    TargetArgument,
+    Trust,
+    Why,
+    create_target,
+    date_option,
+    print_json,
+    print_result,
+    returns,
+    run_async,
+)
 from esrbridge.exit_codes import ATTENTION, SUCCESS
+from esrbridge.reports.screen import Screen
+from shared.contracts import common as contract
+from shared.contracts.command import Each
 from shared.errors import ConfigurationError
 
 if TYPE_CHECKING:
     from esrbridge.targets.session import Session
 
-app = typer.Typer(
-    no_args_is_help=True, help="Show which scheduled steps have run or are due or late, and rerun a step."
-)
+app = typer.Typer()
 
-Target = Annotated[str, typer.Argument(help="A one-shot folder, or the URL of a running service.")]
 Day = Annotated[datetime | None, date_option("--day", help="Business day. Default: today.")]
 
+_RUN_TEXT: Final = Each("Ran {request.step}[, which failed with {code}][ ({result})].")
 _COLUMNS: Final = ("service", "step", "due", "state", "ended", "result")
 
 
 @app.command()
-def show(target: Target, trust: Trust = "", day: Day = None, json_: JsonOption = False, now: Now = None) -> None:
+@returns(contract.GET_NIGHT)
+def show(
+    target: TargetArgument, trust: Trust = "", day: Day = None, json_: JsonOption = False, now: Now = None
+) -> None:
     """Show one day's steps, and the late steps of any day. The exit code is 1 if any are late.
 
     A running service knows only its own steps.
     """
-    from shared.contracts import common as contract
-
     destination = create_target(target, trust, now)
 
     async def read(session: "Session") -> dict[str, Any]:
@@ -47,7 +59,7 @@ def show(target: Target, trust: Trust = "", day: Day = None, json_: JsonOption =
     if json_:
         print_json(night_report)
     else:
-        screen = Console(soft_wrap=True, width=max(Console().width, 120))
+        screen = Screen(width=max(Screen().width, 120))
         screen.print(_build_table(f"Scheduled steps for {night_report['day']}", night_report["steps"]))
         if night_report["late"]:
             screen.print(_build_table("Late", night_report["late"]))
@@ -55,20 +67,20 @@ def show(target: Target, trust: Trust = "", day: Day = None, json_: JsonOption =
 
 
 @app.command()
+@returns(contract.RUN_STEP, note="list of {}")
 def run(
-    target: Target,
+    target: TargetArgument,
     step: Annotated[str, typer.Argument(help="The step, for example completion-file.")],
     why: Why,
     trust: Trust = "",
     day: Day = None,
     now: Now = None,
+    json_: JsonOption = False,
 ) -> None:
     """Run a step for a day, even if it has already run. The exit code is 1 if it fails.
 
     For a folder, runs it in every service that has it.
     """
-    from shared.contracts import common as contract
-
     destination = create_target(target, trust, now)
 
     async def work(session: "Session") -> list[object]:
@@ -83,7 +95,7 @@ def run(
         return results
 
     outcomes = run_async(destination.run_actions(work))
-    print_json(outcomes)
+    print_result(outcomes, _RUN_TEXT, as_json=json_, request={"step": step})
     raise typer.Exit(ATTENTION if any(outcome["code"] for outcome in outcomes) else SUCCESS)
 
 
@@ -95,7 +107,7 @@ def _build_table(title: str, rows: list[dict[str, Any]]) -> Table:
         state = f"{row['state']}{', late' if row['late'] else ''}{' ' + row['code'] if row['code'] else ''}"
         result = ", ".join(f"{number} {what.replace('_', ' ')}" for what, number in row["result"].items())
         cells = (row["service"], row["step"], _format_time(row["due_at"]), state, _format_time(row["ended_at"]), result)
-        table.add_row(*(Text(cell) for cell in cells), style="yellow" if row["late"] else "")
+        table.add_row(*cells, style="yellow" if row["late"] else "")
     return table
 
 

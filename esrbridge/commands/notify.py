@@ -1,32 +1,40 @@
 """Commands about notifications: ``esrbridge notify``."""
 
-from typing import Annotated
+from typing import Annotated, Final
 
 import typer
 
-from esrbridge.commands.options import Trust, create_target, print_json, run_async
+from esrbridge.commands.options import (
+    JsonOption,
+    TargetArgument,
+    Trust,
+    create_target,
+    print_result,
+    returns,
+    run_async,
+)
 from esrbridge.exit_codes import ATTENTION, SUCCESS
+from shared.contracts import console as contract
+from shared.contracts.command import Table
 
-app = typer.Typer(no_args_is_help=True, help="Test the notification channels.")
+app = typer.Typer()
 
 
-@app.callback()
-def notify() -> None:
-    """Test the notification channels."""
+_TEXT: Final = Table({"Channel": "{place}", "Sent": "{sent}", "Reason": "{reason}"}, empty="Nothing was sent.")
 
 
 @app.command("test")
+@returns(contract.TEST_NOTIFICATIONS)
 def send_test(
-    target: Annotated[str, typer.Argument(help="A one-shot folder, or the URL of the console.")],
+    target: TargetArgument,
     trust: Trust = "",
     hosting: Annotated[bool, typer.Option("--hosting", help="Test the hosting team's channels instead.")] = False,
+    json_: JsonOption = False,
 ) -> None:
     """Send a test message to each of a trust's channels. The exit code is 1 if any fails or none is configured.
 
     With a running console, --hosting needs the shared token.
     """
-    from shared.contracts import console as contract
-
     if hosting and trust:
         raise typer.BadParameter("use --trust or --hosting, not both")
     destination, operation = (
@@ -38,7 +46,7 @@ def send_test(
             lambda session: session.fetch_json(operation, who=destination.who, why="test notification")
         )
     )
-    print_json(results)
+    print_result(results, _TEXT, as_json=json_)
     if not results:
         typer.echo(f"no channel is configured under '{'console.' if hosting else ''}notify'", err=True)
     raise typer.Exit(SUCCESS if results and all(result["sent"] for result in results) else ATTENTION)

@@ -5,18 +5,26 @@ is fast.
 """
 
 import json
-from collections.abc import Coroutine, Iterator
+import shutil
+import sys
+from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from datetime import datetime
-from typing import TYPE_CHECKING, Annotated, Any, NoReturn
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated, Any, NoReturn, TypeVar
 
 import typer
 
 from esrbridge.exit_codes import FAILED
-from shared.errors import BridgeError, DatabaseUnavailableError
+from esrbridge.reports.printable import make_printable
+from shared.errors import BridgeError, ConfigurationError, DatabaseUnavailableError
 
 if TYPE_CHECKING:
     from esrbridge.targets.target import Target
+    from shared.contracts.command import Text
+    from shared.contracts.operation import AnyOperation
+
+Function = TypeVar("Function", bound=Callable[..., None])
 
 
 def date_option(*names: str, help: str, metavar: str = "DATE") -> Any:  # noqa: A002, ANN401 - as in typer.Option
@@ -35,12 +43,10 @@ def _parse_date(value: str | datetime) -> datetime:
 
 
 Now = Annotated[datetime | None, date_option(help="Run as if it were this UK local time.", metavar="DATETIME")]
-Until = Annotated[
-    datetime | None, date_option(help="End of the file's window, if known. See the file's header.", metavar="DATETIME")
-]
+TargetArgument = Annotated[str, typer.Argument(metavar="TARGET", help="A folder, or the URL of the console.")]
 JsonOption = Annotated[bool, typer.Option("--json", help="Print JSON instead of text.")]
 Trust = Annotated[str, typer.Option("--trust", help="The trust's VPD. Required if there are several trusts.")]
-Confirm = Annotated[bool, typer.Option("--confirm", help="Link in spite of the contradictions that were shown.")]
+Reveal = Annotated[bool, typer.Option("--reveal", help="Show personal data unmasked.")]
 Why = Annotated[str, typer.Option("--why", help="Reason to record in the audit trail with your name.")]
 
 
@@ -56,9 +62,57 @@ def print_json(value: Any) -> None:  # noqa: ANN401 - JSON
     typer.echo(json.dumps(value, indent=2, default=str))
 
 
-def run_and_print(work: Coroutine[Any, Any, Any]) -> None:
-    """Run a coroutine and print its result as JSON."""
-    print_json(run_async(work))
+def print_lines(lines: Iterable[str]) -> None:
+    """Print lines that may hold what users wrote, with a space for each control character."""
+    typer.echo("\n".join(map(make_printable, lines)))
+
+
+def is_terminal() -> bool:
+    """Return whether a person reads the output, rather than a program."""
+    return sys.stdout.isatty()
+
+
+def print_result(
+    result: object,
+    text: "Text",
+    *,
+    as_json: bool,
+    pipes_text: bool = False,
+    target: "Target | None" = None,
+    request: Mapping[str, object] | None = None,
+) -> None:
+    """Print a result as text on a terminal, and as JSON if that was asked for or a program reads it."""
+    if as_json or not (pipes_text or is_terminal()):
+        print_json(result)
+        return
+    from esrbridge.reports.render import Renderer
+
+    context = {"target": target.as_arguments() if target else "TARGET", "request": request or {}}
+    with exit_on_error():
+        lines = list(Renderer(shutil.get_terminal_size().columns, context).render(text, result))
+    print_lines(lines or ["There is nothing to show."])
+
+
+def save_file(path: Path, content: bytes) -> None:
+    """Write a file that the user named. A missing folder is more likely a typing error than one to create."""
+    from shared.common.atomic_files import write_atomically
+
+    if not path.parent.is_dir():
+        raise ConfigurationError(f"cannot write {path}: the folder {path.parent} does not exist")
+    write_atomically(path, content)
+
+
+def returns(*operations: "AnyOperation", note: str = "") -> Callable[[Function], Function]:
+    """Record for the reference that a command's JSON is the response of one of these operations.
+
+    ``note`` describes any other JSON, with ``{}`` for each response.
+    """
+
+    def record(function: Function) -> Function:
+        function.__dict__["returns"] = (operations, note)
+        return function
+
+    return record
 
 
 def run_async(work: Coroutine[Any, Any, Any]) -> Any:  # noqa: ANN401 - JSON

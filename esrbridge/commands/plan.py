@@ -5,9 +5,9 @@ from typing import Annotated
 
 import typer
 
-from esrbridge.commands.accounts import TargetArgument
-from esrbridge.commands.options import JsonOption, Now, Trust, Why, create_target, run_async
+from esrbridge.commands.options import JsonOption, Now, TargetArgument, Trust, Why, create_target, returns, run_async
 from shared.contracts.choices import PlanStage
+from shared.contracts.plan import GET_PLAN_STATUS, LIST_PLAN_ITEMS
 
 StageOption = Annotated[PlanStage, typer.Option("--stage", help="The stage.")]
 Organisation = Annotated[
@@ -16,6 +16,7 @@ Organisation = Annotated[
 Wait = Annotated[int, typer.Option(min=0, help="Seconds to wait for a running service to finish.")]
 
 
+@returns(GET_PLAN_STATUS, LIST_PLAN_ITEMS, note="{}, with `vpd` and `items`: a {}")
 def plan(
     target: TargetArgument,
     json_: JsonOption = False,
@@ -37,6 +38,7 @@ def plan(
     raise typer.Exit(run_async(go_live.plan(xlsx, reveal=reveal)))
 
 
+@returns(GET_PLAN_STATUS, note="{}, with `vpd`")
 def apply(
     target: TargetArgument,
     stage: StageOption,
@@ -61,6 +63,7 @@ def apply(
     raise typer.Exit(run_async(go_live.apply(stage, number, why)))
 
 
+@returns(GET_PLAN_STATUS, note="{}, with `vpd`")
 def rollback(
     target: TargetArgument,
     stage: StageOption,

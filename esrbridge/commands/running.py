@@ -8,7 +8,7 @@ from typing import Annotated
 
 import typer
 
-from esrbridge.commands.options import Why, exit_on_error, run_async
+from esrbridge.commands.options import JsonOption, Why, exit_on_error, print_json, returns, run_async
 
 
 class ServiceName(StrEnum):
@@ -45,6 +45,7 @@ def migrate(
     typer.echo("the database is up to date")
 
 
+@returns(note="the content of `manifest.json`")
 def export(
     vpd: Annotated[str, typer.Argument(help="The trust's VPD.")],
     file: Annotated[Path, typer.Argument(help="The ZIP file to create.", dir_okay=False)],
@@ -56,6 +57,7 @@ def export(
         Path | None, typer.Option(exists=True, file_okay=False, help="The services' archive, to include raw files.")
     ] = None,
     raw: Annotated[bool, typer.Option(help="Include a folder's raw files, which have every column of ESR's.")] = True,
+    json_: JsonOption = False,
 ) -> None:
     """Write everything that is stored about one trust to a ZIP file, with nothing of any other trust. This is audited.
 
@@ -78,13 +80,18 @@ def export(
         if folder
         else trust_export.export_trust(url, archive if raw else None, vpd, file, why, now)
     )
+    if json_:
+        print_json(manifest)
+        return
     raw_files = "not included" if manifest["raw_files"] is None else manifest["raw_files"]
     typer.echo(f"Wrote {file} for trust {vpd}. Rows: {sum(manifest['rows'].values()):,}. Raw files: {raw_files}.")
 
 
+@returns(note="the number of rows by service")
 def forget(
     vpd: Annotated[str, typer.Argument(help="The trust's VPD.")],
     yes: Annotated[bool, typer.Option("--yes", help="Delete the data. Without this, only count the rows.")] = False,
+    json_: JsonOption = False,
 ) -> None:
     """Delete all database records of a trust that has left: people, training, files and audit entries.
 
@@ -96,6 +103,9 @@ def forget(
     with exit_on_error():
         url = administrators_url(os.environ)
     rows = run_async(count_or_purge(url, vpd, remove=yes))
+    if json_:
+        print_json(rows)
+        return
     for service, number in rows.items():
         typer.echo(f"{service:<14}{number:>12,}")
     typer.echo(

@@ -7,8 +7,18 @@ from typing import Annotated, Any
 import typer
 
 from esrbridge.commands.folders import Folder
-from esrbridge.commands.options import JsonOption, Now, create_target, exit_on_error, print_json, run_async
+from esrbridge.commands.options import (
+    JsonOption,
+    Now,
+    TargetArgument,
+    create_target,
+    exit_on_error,
+    print_json,
+    returns,
+    run_async,
+)
 from esrbridge.exit_codes import ATTENTION, SUCCESS
+from shared.contracts.connections import CHECK_ALL_CONNECTIONS
 
 
 def _days_option(what: str) -> Any:  # noqa: ANN401 - as in typer.Option
@@ -84,8 +94,9 @@ def init(
     typer.echo("\n".join(f"  {step}" for step in steps))
 
 
+@returns(CHECK_ALL_CONNECTIONS)
 def doctor(
-    target: Annotated[str, typer.Argument(help="A one-shot folder, or the URL of the console.")],
+    target: TargetArgument,
     trust: Annotated[str, typer.Option("--trust", help="Test only the trust with this VPD.")] = "",
     json_: JsonOption = False,
 ) -> None:

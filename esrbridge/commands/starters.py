@@ -5,28 +5,32 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
 import typer
-from rich.console import Console
 
 from esrbridge.commands.options import (
     JsonOption,
     Now,
+    TargetArgument,
     Trust,
     create_target,
     date_option,
     exit_on_error,
     print_json,
+    returns,
     run_async,
+    save_file,
 )
-from shared.common.atomic_files import create_private_file
+from esrbridge.reports.screen import Screen
 from shared.common.counts import format_count
+from shared.contracts import starters as contract
 from shared.errors import ConfigurationError
 
 if TYPE_CHECKING:
     from shared.contracts.starters import StartersReport
 
 
+@returns(contract.GET_STARTERS)
 def starters(
-    target: Annotated[str, typer.Argument(metavar="TARGET", help="A one-shot folder, or the URL of the console.")],
+    target: TargetArgument,
     first: Annotated[datetime | None, date_option("--from", help="First start date. Default: today.")] = None,
     last: Annotated[datetime | None, date_option("--to", help="Last start date. Default: 8 weeks on.")] = None,
     organisation: Annotated[
@@ -40,7 +44,6 @@ def starters(
 ) -> None:
     """List who starts in a period, what training they bring and still need, and the training that was saved."""
     from esrbridge.reports.starters import print_starters
-    from shared.contracts import starters as contract
 
     with exit_on_error():
         if output is not None and (json_ or output.suffix.lower() not in (".xlsx", ".csv")):
@@ -68,7 +71,7 @@ def starters(
         elif json_:
             print_json(report.to_json())
         else:
-            print_starters(report, Console(soft_wrap=True))
+            print_starters(report, Screen())
 
 
 def _write_file(report: "StartersReport", output: Path) -> None:
@@ -78,8 +81,5 @@ def _write_file(report: "StartersReport", output: Path) -> None:
     sheets = build_sheets(report, has_people=True)
     is_csv = output.suffix.lower() == ".csv"
     content = write_csv([sheets[0].headings, *sheets[0].rows]).encode("utf-8-sig") if is_csv else write_xlsx(sheets)
-    part = output.with_name(f".{output.name}.part")
-    with create_private_file(part) as export:
-        export.write(content)
-    part.replace(output)
+    save_file(output, content)
     typer.echo(f"{output}: {format_count(len(sheets[0].rows), 'row')}")

@@ -11,8 +11,8 @@ from typing import Any, Final, Literal, get_args, get_origin
 import typer
 from typer.main import get_command
 
-from esrbridge.cli import app
-from esrbridge.documents.command_output import OutputModels, find_operations
+from esrbridge.cli import ALIASES, MENU, app
+from esrbridge.documents.command_output import OutputModels
 from esrbridge.documents.markdown import (
     format_codes,
     format_range,
@@ -28,19 +28,18 @@ Command = Any
 Parameter = Any
 """Typer's commands and parameters derive from its private copy of Click."""
 
-_GROUP_TITLES: Final = {"dead": "Dead letters", "merger": "Mergers", "notify": "Notifications"}
+_GROUP_TITLES: Final = {"dead": "Dead letters"}
 _PLACEHOLDERS: Final = {int: "N", float: "N", Path: "PATH"}
 
 
 def list_commands(group: Command = None, prefix: str = "") -> dict[str, Command]:
-    """Return every command by its full name, such as ``dead list``."""
+    """Return every command by its full name, such as ``dead list``, including the hidden ones but not short names."""
     parent: Command = group or get_command(app)
     commands: dict[str, Command] = {}
     for name, command in parent.commands.items():
-        if hasattr(command, "commands"):
-            commands |= list_commands(command, f"{prefix}{name} ")
-        elif not command.hidden:
-            commands[prefix + name] = command
+        if prefix + name not in ALIASES:
+            is_group = hasattr(command, "commands")
+            commands |= list_commands(command, f"{prefix}{name} ") if is_group else {prefix + name: command}
     return commands
 
 
@@ -48,36 +47,48 @@ def render_cli() -> str:
     """Return the page."""
     root: Command = get_command(app)
     commands = list_commands(root)
-    operations = {name: find_operations(name, command.callback) for name, command in commands.items()}
-    models = OutputModels(operation for printed in operations.values() for operation in printed)
+    outputs = {name: getattr(command.callback, "returns", ((), "")) for name, command in commands.items()}
+    models = OutputModels(operation for operations, _ in outputs.values() for operation in operations)
 
     def render(name: str) -> Iterator[str]:
         yield from _render_command(f"esrbridge {name}", commands[name])
-        if output := models.describe_output(name, operations[name]):
+        if short_names := _list_short_names(name):
+            yield f"Short name: {format_codes(short_names)}."
+        if output := models.describe_output(*outputs[name]):
             yield render_prose(f"JSON: {output}.")
 
+    tasks = {name: task for task, names in MENU.items() for name in names}
     index, single, grouped = [], [], []
     for name, command in root.commands.items():
+        if name in ALIASES:
+            continue
         if name in commands:
             heading = _format_usage(f"esrbridge {name}", command)
             single += list(render(name))
-        elif hasattr(command, "commands"):
+        else:
             heading = _GROUP_TITLES.get(name, name.capitalize())
             grouped += [f"## {heading}", render_prose(command.help)]
             grouped += [block for full in commands if full.startswith(f"{name} ") for block in render(full)]
-        else:
-            continue
-        index.append((f"[`{name}`]({to_anchor(heading)})", command.help.partition("\n\n")[0]))
+        summary = command.help.partition("\n\n")[0]
+        index.append((tasks.get(name, "Not in `--help`"), f"[`{name}`]({to_anchor(heading)})", summary))
     drill_app = typer.Typer(add_completion=False)
     drill_app.command()(drill)
     single += _render_command("python -m esrbridge.drill", get_command(drill_app))
     body = Template(read_template("cli.md")).substitute(
-        index=render_table(("Command", "Purpose"), index),
+        index=render_table(("Task", "Command", "Purpose"), index),
         options=_render_parameters(root),
         commands="\n\n".join(filter(None, single + grouped)),
         objects="\n\n".join(filter(None, models.render_objects())),
     )
     return render_page("Command line", "the commands' help, their models and `esrbridge/documents/cli.md`", [body])
+
+
+def _list_short_names(name: str) -> list[str]:
+    return [
+        f"esrbridge {alias}{name.removeprefix(full)}"
+        for alias, full in ALIASES.items()
+        if f"{name} ".startswith(f"{full} ")
+    ]
 
 
 def _render_command(name: str, command: Command) -> list[str]:

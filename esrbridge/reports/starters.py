@@ -5,10 +5,10 @@ from collections.abc import Sequence
 from rich import box
 from rich.console import Console
 from rich.table import Table
-from rich.text import Text
 
 from shared.contracts.starters import Starter, StartersReport
 from shared.contracts.starters_sheet import ACCOUNTS, RESULTS, describe_need, list_caveats, list_figures
+from shared.formats.cstf import format_competence_name
 
 
 def print_starters(report: StartersReport, screen: Console) -> None:
@@ -22,18 +22,20 @@ def print_starters(report: StartersReport, screen: Console) -> None:
             table.add_column(heading, justify="right")
         for row in report.subjects:
             hours = "-" if row.hours_saved is None else f"{row.hours_saved:,.1f}"
-            table.add_row(Text(row.title), f"{row.to_book:,}", f"{row.required:,}", f"{row.met:,}", hours)
+            table.add_row(
+                format_competence_name(row.title), f"{row.to_book:,}", f"{row.required:,}", f"{row.met:,}", hours
+            )
         screen.print(table)
     print_figures(report, screen)
 
 
 def print_figures(report: StartersReport, screen: Console) -> None:
     """Print a period's headline figures."""
-    screen.print(f"Starters from {report.first} to {report.last}", style="bold", highlight=False)
+    screen.print(f"Starters from {report.first} to {report.last}", style="bold")
     for label, value in list_figures(report):
-        screen.print(Text(f"  {label:<31}{value}"))
+        screen.print(f"  {label:<31}{value}")
     for caveat in list_caveats(report):
-        screen.print(Text(f"  {caveat}"))
+        screen.print(f"  {caveat}")
 
 
 def _print_people(heading: str, people: Sequence[Starter], screen: Console) -> None:
@@ -42,11 +44,11 @@ def _print_people(heading: str, people: Sequence[Starter], screen: Console) -> N
     for person in people:
         details = (person.person_id, person.name, person.job_role, person.organisation)
         who = ", ".join(filter(None, details))
-        screen.print(Text(f"{person.starts_on or 'no date'!s:<10}  {who}"))
+        screen.print(f"{person.starts_on or 'no date'!s:<10}  {who}")
         accepted = sum(item.result in ("accepted", "not_required") for item in person.brought)
         lines = [f"account: {ACCOUNTS[person.account]}; records brought: {len(person.brought)}, accepted: {accepted}"]
         lines += [
-            f"{item.title}: {RESULTS[item.result]}"
+            f"{format_competence_name(item.title)}: {RESULTS[item.result]}"
             for item in person.brought
             if item.result not in ("accepted", "not_required")
         ]
@@ -55,4 +57,4 @@ def _print_people(heading: str, people: Sequence[Starter], screen: Console) -> N
         else:
             lines += [f"needs {describe_need(need)}" for need in person.needed]
         for line in lines:
-            screen.print(Text(f"{'':<12}{line}"))
+            screen.print(f"{'':<12}{line}")

@@ -26,7 +26,7 @@ MAX_FILES_WITH_STEPS: Final = 3
 def print_report(report: dict[str, Any], screen: Console, target: str) -> None:
     """Print the report as tables for a trust manager, with suggested commands for more detail."""
     for vpd, trust in report["trusts"].items():
-        screen.print(f"\n[bold]Trust {vpd}[/bold] {trust['name']}")
+        _print_heading(f"Trust {vpd} {trust['name']}", screen)
         screen.print(_files_table(trust))
         screen.print()
         screen.print(_state_table(trust))
@@ -61,7 +61,7 @@ def _print_trust_summary(trusts: dict[str, dict[str, Any]], screen: Console, tar
     needing_attention = {vpd: trust for vpd, trust in trusts.items() if needs_attention(trust)}
     count = len(needing_attention)
     summary = format_count(count, "trust needs", "trusts need") if count else "No trusts need"
-    screen.print(f"\n[bold]{summary} attention.[/bold]")
+    _print_heading(f"{summary} attention.", screen)
     for vpd, trust in needing_attention.items():
         meanings = dict.fromkeys(issue["meaning"] for issue in trust["needs_somebody"])
         screen.print(f"  {vpd}  {'; '.join(meanings) or 'processing is not finished'}", style="red", highlight=False)
@@ -72,6 +72,11 @@ def _print_trust_summary(trusts: dict[str, dict[str, Any]], screen: Console, tar
         _print_next_step(f"esrbridge status {shlex.quote(target)} --trust {next(iter(needing_attention))}", screen)
 
 
+def _print_heading(heading: str, screen: Console) -> None:
+    screen.print()
+    screen.print(heading, style="bold")
+
+
 def _print_next_step(command: str, screen: Console) -> None:
     screen.print(f"    next: {command}", markup=False, highlight=False)
 
@@ -80,7 +85,7 @@ def print_service_report(report: dict[str, Any], screen: Console, target: str) -
     """Print the status of each trust as reported by the running services."""
     for vpd, trust in report["trusts"].items():
         title = f"Trust {vpd}" if vpd.isdecimal() else "Installation"
-        screen.print(f"\n[bold]{title}[/bold] {trust['name']}")
+        _print_heading(f"{title} {trust['name']}", screen)
         _print_issues(vpd, trust, screen, target)
         for service in trust["unread"]:
             screen.print(f"  {service} did not respond. Check its log", style="red")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import getpass
+import shlex
 from collections.abc import Awaitable, Callable
 from datetime import date, datetime
 from functools import cached_property
@@ -33,6 +34,10 @@ class Target:
     def who(self) -> str:
         """The user's login name, for the audit trail."""
         return getpass.getuser()
+
+    def as_arguments(self) -> str:
+        """Return the target and trust as the user gave them, for a command to suggest."""
+        return shlex.join([self._address, *(["--trust", self._trust] if self._trust else [])])
 
     def resolve_day(self, day: datetime | None) -> date:
         """Return the date of ``day``, defaulting to the current business day."""

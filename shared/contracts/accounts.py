@@ -21,6 +21,7 @@ from shared.contracts.base import (
     Timestamp,
 )
 from shared.contracts.choices import MAX_ROWS
+from shared.contracts.command import REQUIRED, Argument, Command, Option, Table
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.rights import Right
 
@@ -241,6 +242,7 @@ class Account(ResponseModel):
     refused: str
     matched: str
     closes_on: date | None
+    """The first day without access. ``0001-01-01`` means at once, for someone who has no leaving date."""
     jobs_refused: str
     jobs: list[str] | None
     warnings: list[str] = Field(default_factory=list)
@@ -353,4 +355,179 @@ RETRY_LMS: Final = Operation(
     Audit("lms: try again", "lms"),
     right=Right.RESOLVE,
     is_routine=True,
+)
+
+MATCH_RESULT_TEXT: Final = (
+    "Person {person_id}: recorded the decision '{decision}'. The match is now {state}.",
+    "{note}",
+)
+
+_PERSON: Final = Argument("person_id", "ESR person ID.", name="PERSON")
+_ACCOUNT_NOTES: Final = (
+    "[Refused by the LMS: {refused}. ][Job refused: {jobs_refused}. ][Warnings: {warnings}. ]"
+    "[Not cleared in the LMS: {uncleared}. ][May be person {may_be_same_as}. ][Access ends: {closes_on}.]"
+)
+_EXPECTED: Final = Option("expected", "Number of suspensions you saw on hold.")
+
+COMMANDS: Final = (
+    Command(
+        "accounts show",
+        GET_ACCOUNT,
+        "Show the status of a person's account: keys, states and codes.",
+        (_PERSON,),
+        text=(
+            "Person {person_id}: {state}",
+            "Account exists: {made}[. ID number: {idnumber}][. Type: {account_type}][. Suspended{suspended!x}]",
+            "[A change is waiting to be written.{waiting!x}]",
+            "[Uses the account {uses_account}]",
+            "[Match: {matched}]",
+            "[Jobs: {jobs}]",
+            _ACCOUNT_NOTES,
+        ),
+    ),
+    Command(
+        "accounts waiting",
+        LIST_ACCOUNTS,
+        "List people whose account has not been created yet or was rejected, with the reason code.",
+        (
+            Option("after", "Continue after this person ID."),
+            Option("warnings", "List accounts with a substituted value instead."),
+        ),
+        text=Table(
+            {
+                "Person": "{person_id}",
+                "State": "{state}",
+                "Account exists": "{made}",
+                "Match": "{matched}",
+                "Details": _ACCOUNT_NOTES,
+            },
+            empty="No accounts are waiting or have that problem.",
+            more="--after {person_id}",
+        ),
+    ),
+    Command(
+        "accounts unmatched",
+        LIST_UNMATCHED_ACCOUNTS,
+        "List the accounts in the LMS that match nobody.",
+        (Option("after", "Continue after this LMS ID."),),
+        text=Table(
+            {
+                "LMS ID": "{lms_id}",
+                "ID number": "{idnumber}",
+                "Suspended": "{suspended}",
+                "Last login": "{last_login}",
+                "Possible leaver": "{possible_leaver}",
+                "Account": "{account}",
+            },
+            empty="No account in the LMS is unmatched.",
+            more="--after {lms_id}",
+        ),
+    ),
+    Command(
+        "accounts link",
+        DECIDE_MATCH,
+        """Link any existing account to this person, in place of the one they have, if any.
+
+        What the bridge wrote to their previous account is reversed first. The next sync checks the ID and makes the
+        link. `note` warns if the account was not among the suggestions. Details that suggest two people need
+        `--confirm`.
+        """,
+        (_PERSON, Argument("lms_id", "The account's LMS ID, as shown by 'matches' or 'unmatched'.", default=REQUIRED)),
+        fixed={"decision": "link"},
+        text=MATCH_RESULT_TEXT,
+    ),
+    Command(
+        "accounts new",
+        DECIDE_MATCH,
+        "Create a new account for this person, because none of the candidates is theirs.",
+        (_PERSON,),
+        fixed={"decision": "new"},
+        omit=("lms_id", "confirmed"),
+        text=MATCH_RESULT_TEXT,
+    ),
+    Command(
+        "accounts undo",
+        DECIDE_MATCH,
+        "Undo a link. What it caused is reversed, and the match needs a decision again.",
+        (_PERSON,),
+        fixed={"decision": "undo"},
+        omit=("lms_id", "confirmed"),
+        text=MATCH_RESULT_TEXT,
+    ),
+    Command(
+        "accounts decisions",
+        LIST_DECISIONS,
+        """List decisions made by rules and operators, newest first.
+
+        `stands` is true for the latest decision about a person's account.
+        """,
+        (
+            Option("subject", "Filter by person ID, or 'suspensions'."),
+            Option("after", "Continue after this decision number."),
+        ),
+        omit=("accounts",),
+        text=Table(
+            {
+                "No.": "{number}",
+                "When": "{at}",
+                "About": "{subject}",
+                "Decision": "{decision}",
+                "Latest": "[{stands}]",
+                "Who and why": "{who}[: {why}]",
+            },
+            empty="No decisions have been made.",
+            more="--after {number}",
+        ),
+    ),
+    Command(
+        "accounts guards",
+        LIST_GUARD_DAYS,
+        """List the days on which suspensions were held.
+
+        Suspensions that ESR has since cancelled no longer count as waiting.
+        """,
+        text=Table(
+            {
+                "Day": "{day}",
+                "Suspensions": "{suspensions:,}",
+                "Active accounts": "{accounts:,}",
+                "Waiting": "{waiting:,}",
+                "Approved": "{released_at}",
+            },
+            empty="No suspensions have been held.",
+        ),
+    ),
+    Command(
+        "accounts held",
+        GET_SUSPENSIONS,
+        "Show the suspensions on hold: their count, the number of active accounts and the first people affected.",
+        (Option("limit", "Maximum number of people to list."),),
+        text=(
+            "{suspensions:suspension} due, of {accounts:active account}.[ They are on hold.{held!x}]",
+            "The daily limit is {allowed:,}, and {closed_today:account was/accounts were} suspended today.",
+            Table({"Person": "{person_id}", "State": "{state}", "Due": "{closes_on}"}, of="people"),
+        ),
+    ),
+    Command(
+        "accounts refuse",
+        REFUSE_SUSPENSIONS,
+        """Reject the suspensions on hold. They stay on hold until the cause is fixed.
+
+        They can still be released later.
+        """,
+        (_EXPECTED,),
+        text="Rejected {refused:suspension}.",
+        hidden=True,
+    ),
+    Command(
+        "accounts release",
+        RELEASE_SUSPENSIONS,
+        """Approve the suspensions on hold.
+
+        Nothing is released if their number differs from --expected.
+        """,
+        (_EXPECTED,),
+        text="Approved {released:suspension}.",
+        hidden=True,
+    ),
 )

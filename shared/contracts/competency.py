@@ -5,6 +5,7 @@ from typing import Final
 from pydantic import Field
 
 from shared.contracts.base import TRUST, Counts, DayOrEmpty, NoParameters, RequestModel, ResponseModel, SampleLimit
+from shared.contracts.command import Argument, Command, Each, Option, Table
 from shared.contracts.operation import Operation
 from shared.contracts.rights import Right
 
@@ -90,4 +91,43 @@ LIST_DECISIONS: Final = Operation(
 GET_COMPARISON: Final = Operation("competency", "GET", f"{TRUST}/comparison", SampleQuery, Comparison, right=Right.SEE)
 LIST_PARKED: Final = Operation(
     "competency", "GET", f"{TRUST}/parked", NoParameters, list[ParkedRecord], right=Right.SEE
+)
+
+COMMANDS: Final = (
+    Command(
+        "mappings explain",
+        LIST_DECISIONS,
+        "Explain the decisions and dates for all of a person's training.",
+        (Argument("person_id", "ESR person ID."),),
+        text=Each(
+            "[{competence_name!c}, ][certification {certification}, ]from {source}: {verdict}",
+            "[  Achieved {achieved_on}.][  Expires {expires_on}.][  Counts until {valid_until}.][  Due {due_on}.]",
+            "[  {why}]",
+            "[  {reason}]",
+            "[  ESR sent: {esr_said}]",
+            "[  Warnings: {warnings}]",
+            "  {file} line {line}[, a copy that the bridge wrote{is_copy!x}]",
+            empty="No training is recorded for person {request.person_id}.",
+        ),
+    ),
+    Command(
+        "completions differences",
+        GET_COMPARISON,
+        "List differences between ESR's latest full file and the completions that ESR confirmed.",
+        (Option("limit", "Maximum differences to list. All are counted."),),
+        text=(
+            "[Compared {compared:completion} with {file}.][ Equal: {equal:,}.][ Differences: {differences}.]",
+            Table(
+                {
+                    "Person": "{person_id}",
+                    "Reference": "{reference}",
+                    "Achieved": "{achieved_on}",
+                    "Expires": "{expires_on}",
+                    "Difference": "{difference}[; ESR has {held}]",
+                },
+                of="list",
+                empty="There are no differences to list.",
+            ),
+        ),
+    ),
 )

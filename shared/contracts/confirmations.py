@@ -17,7 +17,8 @@ from shared.contracts.base import (
     ResponseModel,
     Timestamp,
 )
-from shared.contracts.choices import MAX_COMPLETION_HISTORIES, MAX_ROWS
+from shared.contracts.choices import DEFAULT_PAGE_SIZE, MAX_COMPLETION_HISTORIES, MAX_ROWS
+from shared.contracts.command import Command, Each, Option, Table
 from shared.contracts.operation import Operation
 from shared.contracts.rights import Right
 
@@ -281,3 +282,129 @@ LIST_REFUSALS: Final = Operation(
     "confirmations", "GET", f"{_PATH}/refused", NoParameters, list[RefusalGroup], right=Right.SEE
 )
 LIST_ANOMALIES: Final = Operation("confirmations", "GET", f"{_PATH}/unmatched", PageQuery, AnomalyPage, right=Right.SEE)
+
+_FILE: Final = Option("file", "Filter by completion file.")
+_FILTERS: Final = (
+    Option("person_id", "Filter by ESR person ID.", name="--person"),
+    Option("key", "Filter by completion key (the LMS's own reference)."),
+    Option("reference", "Filter by the reference sent to ESR."),
+    _FILE,
+)
+_TOTALS: Final = {
+    "Sent": "{sent:,}",
+    "Confirmed": "{confirmed:,}",
+    "Refused": "{refused:,}",
+    "Open": "{open:,}",
+    "Overdue": "{overdue:,}",
+}
+_NEXT_PAGE: Final = "[There are more. Add --after '{next}']"
+
+COMMANDS: Final = (
+    Command(
+        "completions list",
+        LIST_ITEMS,
+        """List sent items by file and position, with their status.
+
+        The cursor for --after is the last item's file and position, joined by ~.
+        """,
+        (
+            *_FILTERS,
+            Option("state", "Filter by state."),
+            Option("code", "Filter by ESR code."),
+            Option("overdue", "Only items with an overdue confirmation that have not been resent."),
+            Option("limit", default=DEFAULT_PAGE_SIZE),
+        ),
+        text=Table(
+            {
+                "Reference": "{sent.reference}",
+                "Person": "{sent.person_id}",
+                "Competence": "{sent.competence_id}",
+                "Achieved": "{sent.achieved_on}",
+                "Change": "{sent.change}",
+                "State": "{state}[ {code}][, overdue{overdue!x}]",
+            },
+            empty="No sent items match.",
+            more="--after {sent.sent_file}~{sent.position}",
+        ),
+    ),
+    Command(
+        "completions show",
+        GET_LEDGER,
+        "Show the history of each completion since the LMS reported it, with every item and confirmation.",
+        (*_FILTERS, Option("limit", "Maximum completions per page.")),
+        text=(
+            Each(
+                "Person {person_id}[, {completed.competence_name!c}][, achieved {completed.achieved_on}]: "
+                "{now.state}[ ({now.code})]",
+                "[  Withdrawn: {withdrawn.reason}]",
+                "[  Not sent: {withheld.code}]",
+                Each(
+                    "  {sent.reference} ({sent.change}), sent {sent.sent_at}: {state}[ {settled_at}]"
+                    "[, overdue{overdue!x}]",
+                    "[    {words.code}: {words.meaning}. {words.advice}]",
+                    of="items",
+                    empty="  Key: {key}",
+                ),
+                Each("  Differs in {file}: {difference}[; ESR has {held}]", of="differences"),
+                "[  {now.next}]",
+                of="completions",
+                empty="No completions match.",
+            ),
+            _NEXT_PAGE,
+        ),
+    ),
+    Command(
+        "completions files",
+        LIST_SENT_FILES,
+        """List completion files, newest first, with totals and the references of open completions.
+
+        For each file, sent = confirmed + refused + open.
+        """,
+        (_FILE,),
+        text=(
+            Table({"File": "{file}", **_TOTALS}, of="files", empty="No completion files match."),
+            Each("[Open in {file}: {named}]", of="files"),
+            _NEXT_PAGE,
+        ),
+    ),
+    Command(
+        "completions night",
+        LIST_NIGHTS,
+        "Show completion files grouped by day, newest first.",
+        (Option("since", "Start date."), Option("until", "End date.")),
+        text=Table(
+            {"Day": "{day}", "Files": "{files:,}", **_TOTALS, "Open references": "{named}"},
+            empty="No completion files were sent in that period.",
+        ),
+    ),
+    Command(
+        "completions refused",
+        LIST_REFUSALS,
+        """Show refusals by ESR's code, with the meaning, the advice, the bridge's next step, the count and the age.
+
+        `standing` counts those of the last 400 days whose completion has not been sent again.
+        """,
+        text=Each(
+            "{code}: {meaning}",
+            "  {number:refusal} since {oldest}, of which {standing:has/have} not been sent again.",
+            "[  {advice}]",
+            "[  {next}]",
+            "  Whose they are: esrbridge completions list {target} --code {code}",
+            empty="ESR has not refused any completions.",
+        ),
+    ),
+    Command(
+        "completions unmatched",
+        LIST_ANOMALIES,
+        "Show confirmations from ESR that match nothing that was sent, or contradict others.",
+        text=(
+            Each(
+                "{file} line {line}[, reference {reference}]: {meaning} ({code})",
+                "[  {advice}]",
+                of="unmatched",
+                empty="Every confirmation matches what was sent.",
+            ),
+            _NEXT_PAGE,
+        ),
+    ),
+)

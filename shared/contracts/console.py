@@ -1,5 +1,6 @@
 """HTTP contract of ``console`` for cross-service routes. See also ``dead_letters`` and ``dead_letter_runs``."""
 
+from collections.abc import Mapping
 from datetime import date
 from typing import Annotated, Any, Final, Literal
 
@@ -18,6 +19,7 @@ from shared.contracts.base import (
     Timestamp,
 )
 from shared.contracts.choices import DEFAULT_PAGE_SIZE
+from shared.contracts.command import Command, Each, Option
 from shared.contracts.common import PendingResync, PersonalData
 from shared.contracts.issues import IssueKind
 from shared.contracts.operation import Audit, Operation
@@ -209,4 +211,56 @@ START_FULL_RESYNC: Final = Operation(
     Audit("tell again"),
     right=Right.RESOLVE,
     is_routine=True,
+)
+
+
+def _describe_entry(entry: Mapping[str, Any]) -> list[str]:
+    credential = entry["credential"] + (", self-declared" if entry["self_declared"] else "")
+    parts = (
+        entry["at"][:19].replace("T", " "),
+        entry["display_name"] if entry["display_name"] != entry["who"] else "",
+        f"{entry['who']} ({credential})" if credential else entry["who"],
+        entry["action"],
+        ", ".join(entry["columns"]),
+        entry["about"],
+        f"plan {entry['plan']}" if entry["plan"] else "",
+        *(f"{change['name']}: {change['before']} -> {change['after']}" for change in entry["changed"]),
+        f'"{entry["why"]}"' if entry["why"] else "",
+    )
+    return ["  ".join(filter(None, parts))]
+
+
+COMMANDS: Final = (
+    Command(
+        "reports audit",
+        LIST_AUDIT_ENTRIES,
+        """Print who did what, when and why, newest first.
+
+        People appear as keyed hashes. A console token needs the role auditor. --person cannot be combined with --about.
+        """,
+        (
+            Option("who", "Only this user, by ID or display name."),
+            Option("action", "Only actions whose name contains this, for example links."),
+            Option("about", "Only this item, as the entries name it."),
+            Option("person", "Only entries about this person ID."),
+            Option("source", "letters: failed records and their plans. pages: everything else."),
+            Option("since", "The first day."),
+            Option("until", "The last day."),
+        ),
+        text=(
+            Each(_describe_entry, of="entries", empty="No audit entries match."),
+            "[For older entries, add --after {next}]",
+        ),
+        pipes_text=True,
+    ),
+    Command(
+        "admin resync",
+        START_FULL_RESYNC,
+        """Make every service republish a trust's state, for example after RabbitMQ has lost its data.
+
+        Also resends the records of unfinished files. Use it when files are complete but accounts or training are
+        missing. Nothing is written twice to ESR or the LMS.
+        """,
+        text="Every service has been asked to republish the trust's state.",
+    ),
 )

@@ -1,11 +1,13 @@
 """HTTP contract of ``console`` for dead letters. See ``dead_letter_runs`` for bulk replays and discards."""
 
+from collections.abc import Mapping
 from typing import Annotated, Any, Final, Literal
 
 from pydantic import AwareDatetime, Field
 
 from shared.contracts.base import TRUST, Attributed, Limit, NoParameters, Reason, RequestModel, ResponseModel, Timestamp
 from shared.contracts.choices import DEFAULT_PAGE_SIZE, DeadLetterState
+from shared.contracts.command import Command, Each, Option
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.rights import Right
 
@@ -292,4 +294,40 @@ EDIT_LETTER: Final = Operation(
 )
 EDIT_AND_REPLAY_LETTER: Final = Operation(
     "console", "POST", f"{_LETTER}/edit-and-replay", EditRequest, EditResult, _audit("edit"), 202, right=Right.RESOLVE
+)
+
+
+def _describe_group(group: Mapping[str, Any]) -> list[str]:
+    number = f"{group['letters']:>7}{'+' if group['more'] else ' '}"
+    return [f"{number} {group['cause']}  {group['meaning']}. {group['advice']}"]
+
+
+COMMANDS: Final = (
+    Command(
+        "dead groups",
+        LIST_GROUPS,
+        "List the causes of failed records, largest group first, with what to do about each.",
+        (Option("state", "Filter by state."),),
+        text=Each(_describe_group, empty="0 {request.state}"),
+        pipes_text=True,
+    ),
+    Command(
+        "dead audit",
+        LIST_ACTIONS,
+        """Print the audit trail for failed records, oldest first.
+
+        Entries hold no values from the records. `esrbridge audit` lists all other actions too.
+        """,
+        (
+            Option("letter", "Filter by full dead letter ID."),
+            Option("operation", "Filter by plan number.", name="--plan"),
+            Option("after", "Continue after this entry number."),
+        ),
+        text=Each(
+            "{number}  {at}  {who}  {action}[  {letter}][  plan {operation}][  {columns}]",
+            "[  {why}]",
+            empty="No audit entries match.",
+            more="--after {number}",
+        ),
+    ),
 )

@@ -6,6 +6,7 @@ from typing import Annotated, Final, Literal
 from pydantic import Field
 
 from shared.contracts.base import TRUST, Counts, Identifier, Reason, RequestModel, ResponseModel, SampleLimit
+from shared.contracts.command import Argument, Command
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.rights import Right
 
@@ -192,4 +193,22 @@ READMIT_PERSON: Final = Operation(
 GET_PROGRESS: Final = Operation("console", "GET", f"{TRUST}/erasure", PersonQuery, ErasureProgress, right=Right.PERSON)
 PREVIEW_RETENTION: Final = Operation(
     "console", "GET", f"{TRUST}/retention", RetentionQuery, RetentionReport, slow=True, right=Right.PERSON
+)
+
+COMMANDS: Final = (
+    Command(
+        "people readmit",
+        READMIT_PERSON,
+        """Accept records under an erased person's ID again, if they were not recognised or were erased in error.
+
+        Whoever the records describe gets the erased person's LMS account and training. Afterwards, replay the failed
+        record or request a full file.
+        """,
+        (Argument("person_id", "Person ID.", name="PERSON"),),
+        text=(
+            "Records under person ID {request.person_id} are accepted again.[ Not finished in: {unfinished}.]",
+            "next: esrbridge dead list {target}  # to replay the failed record",
+            "  or: esrbridge files request {target} --why REASON",
+        ),
+    ),
 )

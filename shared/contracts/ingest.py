@@ -1,7 +1,7 @@
 """HTTP contract of ``ingest``: files and their lines, full file requests, and batches posted over HTTP."""
 
 from datetime import date
-from typing import Final, Literal
+from typing import Annotated, Final, Literal
 
 from pydantic import Field
 
@@ -18,6 +18,7 @@ from shared.contracts.base import (
     Timestamp,
 )
 from shared.contracts.choices import DEFAULT_PAGE_SIZE, FileStatus
+from shared.contracts.command import Argument, Command, Each, Table
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.rights import Right
 
@@ -328,3 +329,78 @@ REQUEST_FULL_FILE: Final = Operation(
 SEND_COMPLETIONS: Final = Operation("ingest", "POST", f"{TRUST}/completions", NoParameters, AcceptedBatch, status=202)
 SEND_NON_STAFF: Final = Operation("ingest", "POST", f"{TRUST}/non-staff", NoParameters, AcceptedBatch, status=202)
 GET_RECEIPT: Final = Operation("ingest", "GET", f"{TRUST}/receipts/{{receipt}}", ReceiptQuery, Receipt)
+
+FILE_TEXT: Final = Each(
+    "{name}: {status}[, {code}: {reason}]",
+    "  Received {received_at}[, and {repeats:time} again][, released by an operator{released!x}]. Checksum: {sha256}",
+    "  {records:record}[ ({accounted})][, {warned_records:,} with a warning]",
+    Each("  {value:,} {key}", of="reasons"),
+    Each("  {code}[, line {line}][, {column}]: {text}", of="faults"),
+    Each("  Confirmation {name}: {status}[, delivered {delivered_at}]", of="confirmations"),
+    "[  You can: {offers}]",
+)
+
+_NAME: Final = Argument("name", "File name.")
+
+COMMANDS: Final = (
+    Command(
+        "files show",
+        GET_FILE,
+        """Show one file: its outcomes, errors and confirmations, and the actions available.
+
+        Lists every file that arrived under this name.
+        """,
+        (_NAME,),
+        text=FILE_TEXT,
+    ),
+    Command(
+        "files line",
+        GET_LINE,
+        "Show the outcome of one line of a file.",
+        (
+            _NAME,
+            Argument("line", "Line number. The header is line 1.", name="NUMBER", kind=Annotated[int, Field(ge=1)]),
+        ),
+        text="{file} line {line}: {fate}[, {code}][, rule {rule}][: {reason}]",
+    ),
+    Command(
+        "files request",
+        REQUEST_FULL_FILE,
+        """Request a full file from ESR, timed to avoid gaps and overlaps in the feed.
+
+        The request is for the end of the next window, and must reach ESR before then.
+        """,
+        text="Requested a full file as at {as_at}, in {file}.",
+    ),
+    Command(
+        "files requests",
+        LIST_FULL_FILE_REQUESTS,
+        "List the requests for full files.",
+        text=Each(
+            "{file}: as at {as_at}. Delivered: {delivered}",
+            "  {who}: {why}",
+            empty="No full file has been requested.",
+        ),
+    ),
+    Command(
+        "files absent",
+        LIST_ABSENT_PEOPLE,
+        """List people who were missing from a full file and have not appeared in a later file.
+
+        Nobody is deleted for being absent.
+        """,
+        text=Table(
+            {"Person": "{person_id}", "Missing from": "{absent_from}", "Last seen in": "{last_file}"},
+            empty="Nobody is missing from a full file.",
+        ),
+    ),
+    Command(
+        "files alarms",
+        LIST_ALARMS,
+        "List files that arrived late, early or not at all, according to the file calendar.",
+        text=Table(
+            {"Raised": "{raised_at}", "Alarm": "{kind}", "About": "{subject}"},
+            empty="The file calendar has raised no alarms.",
+        ),
+    ),
+)

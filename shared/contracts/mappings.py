@@ -16,6 +16,7 @@ from shared.contracts.base import (
     SampleLimit,
     Timestamp,
 )
+from shared.contracts.command import Command, Each, Option, Table
 from shared.contracts.competency import SampleQuery, TrainingDecision
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.rights import Right
@@ -302,4 +303,162 @@ UNDO_VERSION: Final = Operation(
     Audit("mappings: undo", "mappings"),
     202,
     right=Right.APPLY,
+)
+
+HISTORY_TEXT: Final = Table(
+    {"When": "{at}", "Action": "{action}", "Version": "{version}", "Who": "{who}", "Why": "{why}"},
+    empty="Nothing has been changed.",
+)
+DISCARDED_TEXT: Final = "Discarded the draft, version {discarded}."
+APPLIED_TEXT: Final = "Version {version} is active from {from}.[ It affects {people:person/people}.]"
+UNDONE_TEXT: Final = "Undid version {undone}. Version {version} is active.[ It affects {people:person/people}.]"
+
+_MAPPING_TEXT: Final = (
+    "  {row}. {certification}: [{competence!c}][ (ID {competence_id})][, only {direction}][, from {from}]"
+    "[, until {until}][, expiry {expiry}][ {period}][, accepts {accept}]"
+)
+
+COMMANDS: Final = (
+    Command(
+        "mappings definitions",
+        LIST_DEFINITIONS,
+        "List ESR's competence definitions, with subject and level.",
+        text=Table(
+            {
+                "ID": "{competence_id}",
+                "From": "{from}",
+                "Until": "{until}",
+                "CSTF level": "{level}",
+                "Competence": "{competence!c}",
+            },
+            empty="ESR has not sent any competence definitions.",
+        ),
+    ),
+    Command(
+        "mappings certifications",
+        LIST_CERTIFICATIONS,
+        """List the LMS's certifications, if it reports them, and what is mapped to each.
+
+        Totara reports them through the plugin. Moodle reports its courses or, with moodle-rest, the competencies of its
+        framework.
+        """,
+        text=Each(
+            "{idnumber}: {name}[, active for {active_period}]",
+            "[  mapped to {mapped!c}]",
+            empty="The LMS has not reported any certifications.",
+        ),
+    ),
+    Command(
+        "mappings proposal",
+        GET_PROPOSAL,
+        """List unmapped competences, each with a suggested certification and the reason.
+
+        If the LMS does not list its certifications, the suggestions come from those that people have completed.
+        """,
+        text=(
+            Each(
+                "{competence!c}[, ID {competence_id}]: {people:person/people}",
+                "  [{sure!x}Certain. ][Suggested: {certification}. ]Reason: {reason}[. Others: {others}]",
+                of="competences",
+                empty="There are no unmapped competences.",
+            ),
+            "[next: esrbridge mappings add {target} --competence-id ID --certification ID --why REASON{competences!x}]",
+        ),
+    ),
+    Command(
+        "mappings missing",
+        LIST_UNMAPPED,
+        "List the received training that no mapping covers, most frequent first.",
+        text=Table(
+            {
+                "Records": "{records:,}",
+                "People": "{people:,}",
+                "Kind": "{kind}",
+                "ID": "{competence_id}",
+                "Name": "{name!c}",
+            },
+            empty="All the training received is mapped.",
+        ),
+    ),
+    Command(
+        "mappings warnings",
+        LIST_WARNINGS,
+        "List where ESR and the LMS calculate different dates, for certifications with renewal settings.",
+        (Option("limit", "Maximum warnings to list. All are counted."),),
+        text=(
+            Each("{key}: {value:record}", of="codes", empty="ESR and the LMS calculate the same dates."),
+            Table(
+                {
+                    "Person": "{person_id}",
+                    "Warning": "{warning}",
+                    "Achieved": "{achieved_on}",
+                    "Expires": "{expires_on}",
+                    "Certification": "{certification}",
+                },
+                of="warnings",
+            ),
+        ),
+    ),
+    Command(
+        "mappings show",
+        GET_MAPPINGS,
+        "Show the active mappings, any scheduled version, and the draft.",
+        text=(
+            "Version {version} is active.[ Version {later.version} follows on {later.from}.]",
+            Each(_MAPPING_TEXT, of="in_force.mappings", empty="Nothing is mapped."),
+            "[The draft is version {draft.version}, changed by {draft.who} on {draft.at}: {draft.why}]",
+            Each(_MAPPING_TEXT, of="draft.content.mappings"),
+            "With the rules for dates and renewals: esrbridge mappings export {target}",
+        ),
+    ),
+    Command(
+        "mappings history",
+        LIST_HISTORY,
+        "List the changes to the mappings, newest first, with who and why.",
+        text=HISTORY_TEXT,
+    ),
+    Command("mappings discard", DISCARD_DRAFT, "Discard the draft.", text=DISCARDED_TEXT),
+    Command(
+        "mappings check",
+        CHECK_DRAFT,
+        "Check the draft, or the active mappings if there is none. The exit code is 1 if there are errors.",
+        text=(
+            Each("{level} {code}[ in mapping {mappings}]: {sentence}", of="findings"),
+            "Version {version} has {errors:error}.",
+        ),
+        attention_if="errors",
+    ),
+    Command(
+        "mappings preview",
+        PREVIEW_DRAFT,
+        "Show who would be affected by applying the draft, and how. Nothing is applied.",
+        (Option("limit", "Maximum person IDs to list per change."),),
+        text=(
+            "Version {version} in place of version {in_place_of}, for {people_looked_at:person/people}:",
+            Each(
+                "{competence!c}[, certification {certification}], {direction}",
+                "[  {gain.people:person gains/people gain} it][, including {gain.person_ids}]",
+                "[  {lose.people:person loses/people lose} it][, including {lose.person_ids}]",
+                of="changes",
+                empty="Nobody's training would change.",
+            ),
+            Each("In all, {key}: {value.gain:,} gain and {value.lose:,} lose training.", of="people"),
+        ),
+    ),
+    Command(
+        "mappings apply",
+        APPLY_DRAFT,
+        """Make the draft active, today or on a later day.
+
+        The training of the people affected is translated again.
+        """,
+        (Option("day", "Business day on which it becomes active.", name="--from"),),
+        text=APPLIED_TEXT,
+    ),
+    Command(
+        "mappings undo",
+        UNDO_VERSION,
+        "Go back to the previous version, or cancel one that is not active yet.",
+        text=UNDONE_TEXT,
+    ),
 )

@@ -3,10 +3,20 @@
 import io
 from collections.abc import Mapping, Sequence
 from datetime import date
+from pathlib import Path
 from typing import Final, Literal
 from unicodedata import normalize
 
-from shared.contracts.accounts import MATCH_REASONS, MAX_DECISIONS, CandidateAccount, OpenMatch, PersonDecision
+from shared.contracts.accounts import (
+    DECIDE_MATCHES,
+    MATCH_REASONS,
+    MATCH_RESULT_TEXT,
+    MAX_DECISIONS,
+    CandidateAccount,
+    OpenMatch,
+    PersonDecision,
+)
+from shared.contracts.command import Argument, Command, Each
 from shared.errors import DecisionError
 from shared.formats.parsing.cell_errors import restore_whole_number
 from shared.formats.parsing.headings import Heading, Headings
@@ -142,3 +152,26 @@ def _parse_id(cell: str, heading: str) -> str:
     if not value or len(value) > _MAX_ID_CHARACTERS or not value.isprintable():
         raise DecisionError(f"'{heading}' must have an ID")
     return value
+
+
+COMMANDS: Final = (
+    Command(
+        "accounts decide",
+        DECIDE_MATCHES,
+        """Decide matches from a spreadsheet. If any row has a problem, nothing is decided.
+
+        A decision is link, new or empty. A link between details that suggest two people needs yes in the column
+        Confirm.
+        """,
+        (
+            Argument(
+                "decisions",
+                "An XLSX or CSV file with the columns Person ID, LMS ID and Decision.",
+                name="FILE",
+                kind=Path,
+                convert=lambda file: read_decisions(file.read_bytes()),
+            ),
+        ),
+        text=Each(*MATCH_RESULT_TEXT),
+    ),
+)

@@ -2,11 +2,13 @@
 
 import io
 import re
+from pathlib import Path
 from typing import Final
 from unicodedata import normalize
 
+from shared.contracts.command import Argument, Command
 from shared.contracts.match_sheet import CONFIRM, parse_confirmation
-from shared.contracts.mergers import MAX_PAIRS, NumberPair, build_refusal
+from shared.contracts.mergers import IMPORT_NUMBERS, MAX_PAIRS, NumberPair, build_refusal
 from shared.errors import DecisionError
 from shared.formats.parsing.cell_errors import restore_whole_number
 from shared.formats.parsing.headings import Heading, Headings
@@ -77,3 +79,22 @@ def _parse_number(cell: str, heading: str) -> str:
     if number and not _NUMBER.fullmatch(number):
         raise DecisionError(f"'{heading}' must be one number as ESR has it, or empty")
     return number
+
+
+COMMANDS: Final = (
+    Command(
+        "accounts merger import",
+        IMPORT_NUMBERS,
+        "Link the new trust's people to their old accounts. If any row has a problem, nothing is linked.",
+        (
+            Argument(
+                "rows",
+                "An XLSX or CSV file with old and new employee numbers or person IDs.",
+                name="FILE",
+                kind=Path,
+                convert=lambda file: read_pairs(file.read_bytes()),
+            ),
+        ),
+        text="Linked {linked:person/people}. Linked before: {already_linked:,}. No account: {without_account:,}.",
+    ),
+)

@@ -8,6 +8,7 @@ from pydantic import ConfigDict, Field
 
 from shared.contracts.base import TRUST, Confirmed, Identifier, NoParameters, RequestModel, ResponseModel, StrictReason
 from shared.contracts.choices import MAX_ROWS
+from shared.contracts.command import Command, Details, Table
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.rights import Right
 from shared.errors import DecisionError
@@ -83,4 +84,19 @@ IMPORT_NUMBERS: Final = Operation(
     ImportedNumbers,
     Audit("merger: import", "matches"),
     right=Right.MATCH,
+)
+
+COMMANDS: Final = (
+    Command(
+        "accounts merger show",
+        GET_MERGER,
+        "Show a trust's merger partners, the accounts handed over and the leavers that are kept open.",
+        text=(
+            "[Takes accounts over from: {old_trusts}]",
+            "[Hands accounts over to: {new_trusts}]",
+            Details("problems", "Agreements that have no effect:"),
+            "Accounts taken over: {taken_over:,}. Handed over: {handed_over:,}. Leavers kept open: {kept_open:,}.",
+            Table({"Person": "{person_id}", "Kept open since": "{since}"}, of="kept_open_people"),
+        ),
+    ),
 )

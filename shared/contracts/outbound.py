@@ -6,6 +6,7 @@ from typing import Final, Literal, Self
 from pydantic import ConfigDict, Field, NaiveDatetime, model_validator
 
 from shared.contracts.base import STORABLE, TRUST, Counts, Identifier, Limit, NoParameters, RequestModel, ResponseModel
+from shared.contracts.command import Argument, Command, Each, Option
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.rights import Right
 
@@ -155,4 +156,107 @@ DECIDE_COMPLETION: Final = Operation(
     CompletionResult,
     Audit("completions: {decision}", "{reference}{file}{code}", people=("person_id",)),
     right=Right.RESOLVE,
+)
+
+_REFERENCE: Final = Option("reference", "Any of the completion's references, as returned by ESR.")
+_COMPLETION: Final = (
+    _REFERENCE,
+    Option("person_id", "ESR person ID. Use with --key.", name="--person"),
+    Option("key", "Completion key. Use with --person."),
+)
+_DECIDED_TEXT: Final = "Recorded the decision '{decision}' for person {person_id}.[ The completion is now {state}.]"
+
+
+def _choose(decision: str, opposite: str) -> Option:
+    return Option(
+        "decision",
+        "Undo this decision.",
+        name="--undo",
+        kind=bool,
+        default=False,
+        convert=lambda undo: opposite if undo else decision,
+    )
+
+
+COMMANDS: Final = (
+    Command(
+        "completions resend",
+        DECIDE_COMPLETION,
+        """Resend completions that ESR has not loaded, in the next file and marked as resends.
+
+        Needs one of --reference, --file and --code.
+        """,
+        (
+            _REFERENCE,
+            Option("file", "Resend all completions in this file."),
+            Option("code", "Resend all completions that ESR rejected with this code."),
+        ),
+        fixed={"decision": "resend"},
+        omit=("person_id", "key"),
+        text="{completions:completion} will be sent again in the next file.",
+    ),
+    Command(
+        "completions withdraw",
+        DECIDE_COMPLETION,
+        """Withdraw a completion from ESR, or stop it being sent, whatever the LMS reports.
+
+        Needs --reference, or --person and --key. After --undo, the completion is sent again under a new reference.
+        """,
+        (*_COMPLETION, _choose("withdraw", "restore")),
+        omit=("file", "code"),
+        text=_DECIDED_TEXT,
+    ),
+    Command(
+        "completions settle",
+        DECIDE_COMPLETION,
+        """Abandon a case. Nothing more is sent for it until the LMS reports a change.
+
+        Needs --reference, or --person and --key. A late confirmation from ESR still counts.
+        """,
+        (*_COMPLETION, _choose("settle", "reopen")),
+        omit=("file", "code"),
+        text=_DECIDED_TEXT,
+    ),
+    Command(
+        "completions cases",
+        LIST_CASES,
+        "List the completions that need an operator's decision.",
+        (
+            Option("person_id", "Continue after this person ID. Use with --key.", name="--person"),
+            Option("key", "Continue after this key. Use with --person."),
+        ),
+        text=Each(
+            "Person {person_id}[, reference {reference}]: {state}[ ({code})][, column {column}]",
+            "[  {meaning}.][ {advice}]",
+            "  Key: {key}",
+            empty="No completions need a decision.",
+            more="--person {person_id} --key '{key}'",
+        ),
+    ),
+    Command(
+        "completions write",
+        WRITE_COMPLETION_FILE,
+        """Write a completion file now, or rerun a day's cut-off, and deliver any undelivered files.
+
+        A rerun writes only what that day missed.
+        """,
+        (Option("day", "Rerun the cut-off for this day."),),
+        text="Wrote {completions:completion} for ESR.",
+    ),
+    Command(
+        "completions advance",
+        SET_LAST_FILE,
+        """Continue numbering after a file that was sent before the database was restored. Numbers never decrease.
+
+        References also skip any number that a lost file may have used. Without --until, the file's window ends at the
+        start of its day.
+        """,
+        (
+            Argument(
+                "last_file", "The last completion file (CMP) or confirmation (CTC) that ESR received.", name="FILE"
+            ),
+            Option("until", "End of the file's window, if known. See the file's header."),
+        ),
+        text="The next file after {last_file} has the number {next_number}.",
+    ),
 )

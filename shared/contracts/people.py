@@ -20,8 +20,10 @@ from shared.contracts.base import (
     RevealQuery,
     Timestamp,
 )
+from shared.contracts.command import Argument, Command, Details, Each, Option, Table
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.rights import Right
+from shared.errors import ConfigurationError
 
 MAX_SEARCH_LENGTH: Final = 200
 
@@ -424,4 +426,157 @@ APPLY_RESTRICTION: Final = Operation(
     Audit("people: restrict", "restriction"),
     202,
     right=Right.RELEASE,
+)
+
+
+def _join_words(words: list[str]) -> str:
+    text = " ".join(words).strip()
+    if not 0 < len(text) <= MAX_SEARCH_LENGTH:
+        raise ConfigurationError(
+            f"enter a name, an e-mail address or a number, of at most {MAX_SEARCH_LENGTH} characters"
+        )
+    return text
+
+
+_RECORDS: Final = (
+    Argument("one", "Person ID."),
+    Argument("other", "Person ID."),
+    Option("other_trust", "VPD of the trust that has OTHER, if it shares the LMS site with yours."),
+)
+_PAIR_TEXT: Final = "Records {person_id} and {other_person_id}[ of trust {other_trust}]"
+
+COMMANDS: Final = (
+    Command(
+        "people find",
+        FIND_PEOPLE,
+        """Find people by name, e-mail address or number, best match first. Small typing errors do not matter.
+
+        Prints names. The audit trail records the search, but not its text.
+        """,
+        (
+            Argument(
+                "text",
+                "A name, e-mail address, or employee, applicant or assignment number.",
+                name="TEXT...",
+                kind=list[str],
+                convert=_join_words,
+            ),
+        ),
+        omit=("within",),
+        text=(
+            Table(
+                {
+                    "Person": "{person_id}",
+                    "Name": "{name}",
+                    "Number": "{employee_number}",
+                    "State": "{state}",
+                    "Post": "{position}[, {organisation}]",
+                },
+                of="people",
+                empty="Nobody matches.",
+            ),
+            "[{total:person matches/people match}.]",
+        ),
+    ),
+    Command(
+        "people due",
+        LIST_DUE_PEOPLE,
+        "List the people whose state changes next by date alone, and on which day.",
+        text=Table(
+            {"Person": "{person_id}", "State now": "{state}", "Changes on": "{due}"},
+            empty="Nobody's state is due to change.",
+        ),
+    ),
+    Command(
+        "people duplicates",
+        LIST_DUPLICATES,
+        """List records that may be the same person, and which details match.
+
+        The state gone means that the records no longer match.
+        """,
+        (
+            Option("state", "Filter by state."),
+            Option("after", "Continue after this pair of person IDs, written ONE~OTHER or ONE~OTHER~VPD."),
+        ),
+        text=Each(
+            _PAIR_TEXT + ": {state}[. Matching: {agree}][. Decided by {who}: {why}]",
+            Each(
+                "  {person_id}, {state}[, {first_name}][ {last_name}][, born {birth_date}][, {ni_number}]",
+                of="people",
+            ),
+            empty="No pairs of records have the state '{request.state}'.",
+            more="--after {person_id}~{other_person_id}[~{other_trust}]",
+        ),
+    ),
+    Command(
+        "people same",
+        DECIDE_DUPLICATE,
+        """Confirm that 2 records are the same person. They get one account and one training history.
+
+        Details that suggest two people need `--confirm`.
+        """,
+        _RECORDS,
+        fixed={"decision": "same"},
+        text=_PAIR_TEXT + " are now marked '{state}'.",
+    ),
+    Command(
+        "people different",
+        DECIDE_DUPLICATE,
+        "Confirm that 2 records are different people. They are not suggested again.",
+        _RECORDS,
+        fixed={"decision": "different"},
+        omit=("confirmed",),
+        text=_PAIR_TEXT + " are now marked '{state}'.",
+    ),
+    Command(
+        "people undo",
+        DECIDE_DUPLICATE,
+        "Undo the decision about 2 records.",
+        _RECORDS,
+        fixed={"decision": "undo"},
+        omit=("confirmed",),
+        text=_PAIR_TEXT + " are now marked '{state}'.",
+    ),
+    Command(
+        "people links",
+        LIST_LINKS,
+        "List the links to records of other trusts, and the placements that could not be linked.",
+        (
+            Option("state", "Only links in this state."),
+            Option("limit", "Maximum number of people."),
+            Option("after", "Continue after this person ID."),
+        ),
+        text=Each(
+            "Person {person_id}: {purpose}, {state}[, trust {other_trust}][, person {other_person_id} there]"
+            "[, from {start}][, until {end}]",
+            "[  {reason}][. {advice}]",
+            empty="There are no such links to other trusts.",
+            more="--after {person_id}",
+        ),
+    ),
+    Command(
+        "people restriction show",
+        GET_RESTRICTION,
+        "Show the active restriction, any pending change in bridge.yaml, and who it would affect.",
+        text=(
+            "Applied by {applied.who} on {applied.at}: {applied.why}",
+            Details("applied.content", "Active restriction:"),
+            Details("waiting", "Waiting in bridge.yaml:"),
+            Each(
+                "{key}: {value.people:person/people}[, including {value.person_ids}]",
+                of="effect",
+                empty="No pending change affects anybody.",
+            ),
+            Table({"When": "{at}", "Action": "{action}", "Who": "{who}", "Why": "{why}"}, of="history"),
+        ),
+    ),
+    Command(
+        "people restriction apply",
+        APPLY_RESTRICTION,
+        """Apply the pending restriction in bridge.yaml.
+
+        Decides again who is in scope.
+        """,
+        text=("Applied the restriction. The scope of {people:person/people} is decided again.", Details("applied")),
+    ),
 )

@@ -22,6 +22,7 @@ from shared.contracts.base import (
     Timestamp,
 )
 from shared.contracts.choices import MAX_ROWS
+from shared.contracts.command import Argument, Command, Each, Option, Table
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.rights import Right
 
@@ -262,4 +263,104 @@ UNDO_REPAIRS: Final = Operation(
     UndoneRepairs,
     Audit("reconciliation: undo", people=("only",), default="repairs"),
     right=Right.RESOLVE,
+)
+
+_EXPECTED: Final = Option("expected", "Number of repairs you saw on hold.")
+_DIFFERENCES: Final = (
+    Argument("id", "The difference's ID from 'list', or its start.", name="[ID]"),
+    Option("code", "Decide on all differences with this code instead."),
+    Option("expected", "Number of differences you saw with this code."),
+)
+
+COMMANDS: Final = (
+    Command(
+        "reconciliation show",
+        GET_RECONCILIATION,
+        "Show the latest reconciliation, the repairs on hold and the number of differences that need attention.",
+        text=(
+            "[Run {latest.number}, requested {latest.requested_at}: {latest.summary}][ (dry run){latest.dry_run!x}]",
+            "[Accounts were not verified: {latest.accounts.reason}]",
+            "[Training was not verified: {latest.training.reason}]",
+            "[Run {running.number} is in progress][, and waits for the LMS ({running.error})]",
+            "Repairs on hold: {held:,}[. Rejected by {rejection.who}: {rejection.why}]",
+            Table(
+                {"Need attention": "{value:,}", "Code": "{key}"},
+                of="needs_attention",
+                empty="No differences need attention.",
+            ),
+        ),
+    ),
+    Command(
+        "reconciliation list",
+        LIST_DIFFERENCES,
+        """List the accounts and training that need attention, with what to do about each.
+
+        The view repairs has the repairs that are planned, held, queued or just made.
+        """,
+        (
+            Option("view", "Which differences to list."),
+            Option("code", "Only differences with this code."),
+            Option("after", "Continue after the entry with this cursor."),
+        ),
+        text=Each(
+            "{id}  person {person_id}[, {name!c}][, {reference}][, {completed_on}]: {state}",
+            "  {meaning} ({code})[. The LMS has {lms_completed_on}][. The LMS refused: {refusal}]",
+            "[  {advice}]",
+            empty="There are no differences in the view '{request.view}'.",
+            more="--after '{cursor}'",
+        ),
+    ),
+    Command(
+        "reconciliation approve",
+        APPROVE_REPAIRS,
+        """Approve the repairs on hold.
+
+        Starts a run that makes them. Nothing is approved if their number differs from --expected.
+        """,
+        (_EXPECTED,),
+        text="Approved {approved:repair}, for run {run}.",
+        hidden=True,
+    ),
+    Command(
+        "reconciliation reject",
+        REJECT_REPAIRS,
+        "Reject the repairs on hold. They stay on hold until they are approved or no longer needed.",
+        (_EXPECTED,),
+        text="Rejected {rejected:repair}.",
+        hidden=True,
+    ),
+    Command(
+        "reconciliation accept",
+        DECIDE_DIFFERENCES,
+        "Accept a difference. It needs attention again if its facts change.",
+        _DIFFERENCES,
+        fixed={"decision": "accept"},
+        text="Accepted {differences:difference}.",
+    ),
+    Command(
+        "reconciliation repair",
+        DECIDE_DIFFERENCES,
+        "Have the bridge repair a difference that needs attention or was accepted.",
+        _DIFFERENCES,
+        fixed={"decision": "repair"},
+        text="Asked for {differences:difference} to be repaired[ in run {run}].",
+    ),
+    Command(
+        "reconciliation undo",
+        UNDO_REPAIRS,
+        """Put back what the repairs of a person or a day overwrote, and accept those differences.
+
+        Nothing is undone if their number differs from --expected. The result counts the repairs that were asked for:
+        a value that has changed again since is left as it is.
+        """,
+        (
+            Argument("only", "A person ID, or the key of one repair.", name="[PERSON_OR_KEY]"),
+            Option("day", "Only the repairs made on this day."),
+            Option("expected", "Number of repairs you saw that can be undone."),
+        ),
+        text=(
+            "Asked for {undone:repair} to be undone in run {run}. That counts the requests, not the values put back.",
+            "next: esrbridge reconciliation overwritten {target}",
+        ),
+    ),
 )

@@ -1,11 +1,17 @@
 """HTTP contract of ``competency`` for a trust's training requirements. Versions work as they do for mappings."""
 
+from collections.abc import Iterator
 from typing import Annotated, Any, Final
 
 from pydantic import Field
 
 from shared.contracts.base import MAX_BIGINT, TRUST, NoParameters, Reason, RequestModel, ResponseModel
+from shared.contracts.command import Command, Option, Table
 from shared.contracts.mappings import (
+    APPLIED_TEXT,
+    DISCARDED_TEXT,
+    HISTORY_TEXT,
+    UNDONE_TEXT,
     AppliedVersion,
     ApplyRequest,
     DiscardedDraft,
@@ -16,6 +22,7 @@ from shared.contracts.mappings import (
 )
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.rights import Right
+from shared.formats.cstf import format_competence_name
 
 _Document = Annotated[dict[str, Any], Field(description="Requirements, as described in docs/requirements.md.")]
 
@@ -197,4 +204,70 @@ UNDO_VERSION: Final = Operation(
     UndoneVersion,
     Audit("requirements: undo", "requirements"),
     right=Right.APPLY,
+)
+
+
+def _describe_check(check: dict[str, Any]) -> Iterator[str]:
+    yield f"Version {check['version']}" if check["version"] else "From bridge.yaml"
+    for rule in check["rules"]:
+        replaced = f", replaced by ESR's requirements: {rule['replaced_by_esr']:,}" if rule["replaced_by_esr"] else ""
+        people = rule["people"] - rule["replaced_by_esr"]
+        yield f"{rule['number']:>3}. {format_competence_name(rule['requirement'])} (people: {people:,}{replaced})"
+    for warning in check["warnings"]:
+        yield f"warning {warning['code']}: {warning['message']} {warning['advice']}"
+    yield f"rules: {len(check['rules'])}, warnings: {len(check['warnings'])}"
+
+
+COMMANDS: Final = (
+    Command(
+        "requirements check",
+        CHECK,
+        """Show how many people each rule applies to, and warn of rules and ESR requirements without effect.
+
+        Warnings do not change the exit code.
+        """,
+        text=_describe_check,
+        pipes_text=True,
+    ),
+    Command(
+        "requirements history",
+        LIST_HISTORY,
+        "List the changes to the requirements, newest first, with who and why.",
+        text=HISTORY_TEXT,
+    ),
+    Command("requirements discard", DISCARD_DRAFT, "Discard the draft.", text=DISCARDED_TEXT),
+    Command(
+        "requirements preview",
+        PREVIEW_DRAFT,
+        "Show how applying the draft would change what people need. Nothing is applied.",
+        text=(
+            "Version {version} in place of version {in_place_of} affects {people:person/people}.",
+            "Requirements met: {before.valid:,} of {before.required:,} now.",
+            "With the draft: {after.valid:,} of {after.required:,}.",
+            Table(
+                {
+                    "Added": "{added:,}",
+                    "Added, not met": "{added_lacking:,}",
+                    "Removed": "{removed:,}",
+                    "Now met": "{now_valid:,}",
+                    "Now not met": "{now_lacking:,}",
+                    "Requirement": "{requirement!c}",
+                },
+                of="changes",
+            ),
+        ),
+    ),
+    Command(
+        "requirements apply",
+        APPLY_DRAFT,
+        "Make the draft active, today or on a later day.",
+        (Option("day", "Day on which it becomes active.", name="--from"),),
+        text=APPLIED_TEXT,
+    ),
+    Command(
+        "requirements undo",
+        UNDO_VERSION,
+        "Go back to the previous version, or cancel one that is not active yet.",
+        text=UNDONE_TEXT,
+    ),
 )

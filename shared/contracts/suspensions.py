@@ -7,6 +7,7 @@ from pydantic import Field
 
 from shared.contracts.base import TRUST, DayOrEmpty, Identifier, RequestModel, ResponseModel, SampleLimit, StrictReason
 from shared.contracts.choices import DEFAULT_UPCOMING_DAYS, MAX_UPCOMING_DAYS
+from shared.contracts.command import Command, Each, Option
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.rights import Right
 
@@ -92,4 +93,47 @@ REVOKE_UPCOMING: Final = Operation(
     RevokedSuspensions,
     Audit("guards: revoke approval", "suspensions on {day}"),
     right=Right.RELEASE,
+)
+
+_DAY: Final = Option("day", "The day of the suspensions, as shown by 'upcoming'.")
+
+COMMANDS: Final = (
+    Command(
+        "accounts upcoming",
+        LIST_UPCOMING,
+        "Show the coming days' suspensions: their count, the daily limit, whether they would be held, and the people.",
+        (
+            Option("days", "Number of days to look ahead."),
+            Option("day", "Show only this day."),
+            Option("limit", "Maximum number of people to list for a day."),
+            Option("after", "List the people after this person ID."),
+        ),
+        text=Each(
+            "{day}: {suspensions:suspension}[, {approved:,} approved]. "
+            "Daily limit: {allowed:,}.[ They need approval.{held!x}]",
+            Each("  person {person_id}, {state}[, last day {last_day}][, approved{approved!x}]", of="people"),
+            empty="No suspensions are coming up.",
+        ),
+    ),
+    Command(
+        "accounts approve",
+        APPROVE_UPCOMING,
+        """Approve a coming day's suspensions in advance. People added later are not covered.
+
+        Nothing is approved if their number differs from --expected.
+        """,
+        (_DAY, Option("expected", "Number of unapproved suspensions you saw for that day.")),
+        text="Approved {approved:suspension} for {day}.",
+        hidden=True,
+    ),
+    Command(
+        "accounts revoke",
+        REVOKE_UPCOMING,
+        """Take back the approval of a day's suspensions.
+
+        Accounts that are already suspended stay suspended.
+        """,
+        (_DAY,),
+        text="Took back the approval of {revoked:suspension} for {day}.",
+    ),
 )

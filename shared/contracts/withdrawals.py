@@ -6,6 +6,7 @@ from typing import Final, Literal
 from pydantic import Field
 
 from shared.contracts.base import TRUST, RequestModel, ResponseModel, SampleLimit, StrictReason
+from shared.contracts.command import Command, Option, Table
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.rights import Right
 
@@ -84,4 +85,42 @@ REJECT_WITHDRAWALS: Final = Operation(
     RejectedWithdrawals,
     Audit("guards: reject", "{system}-withdrawals"),
     right=Right.RELEASE,
+)
+
+_DECISION: Final = (
+    Option("system", "The system that the records would be withdrawn from.", name="--from"),
+    Option("expected", "Number of withdrawals you saw on hold."),
+)
+_COLUMNS: Final = {"Person": "{person_id}", "Achieved": "{achieved_on}", "Competence": "{competence_name!c}"}
+
+COMMANDS: Final = (
+    Command(
+        "withdrawals held",
+        GET_WITHDRAWALS,
+        "Show the withdrawals from ESR and from the LMS that are on hold.",
+        (Option("limit", "Number of records to list for each system."),),
+        text=(
+            "From ESR: {esr.withdrawals:,} on hold, of {esr.records:record}. The daily limit is {esr.allowed:,}.",
+            Table(_COLUMNS, of="esr.items"),
+            "From the LMS: {lms.withdrawals:,} on hold, of {lms.records:record}. The daily limit is {lms.allowed:,}.",
+            Table(_COLUMNS, of="lms.items"),
+        ),
+    ),
+    Command(
+        "withdrawals approve",
+        APPROVE_WITHDRAWALS,
+        """Approve the withdrawals on hold.
+
+        Nothing is approved if their number differs from --expected.
+        """,
+        _DECISION,
+        text="Approved {approved:withdrawal}.",
+    ),
+    Command(
+        "withdrawals reject",
+        REJECT_WITHDRAWALS,
+        "Reject the withdrawals on hold. Completions that stay in ESR are written back to the LMS.",
+        _DECISION,
+        text="Rejected {rejected:withdrawal}.[ {restoring:completion} will be written back to the LMS.]",
+    ),
 )

@@ -3,37 +3,58 @@
 These commands act on single dead letters. Bulk actions, plans and runs are in ``esrbridge.commands.dead.runs``.
 """
 
-from typing import Annotated
+from typing import Annotated, Final
 
 import typer
-from rich.console import Console
 
 from esrbridge.commands.dead import runs
 from esrbridge.commands.options import (
     JsonOption,
     Now,
+    TargetArgument,
     Trust,
     Why,
     create_target,
     exit_on_error,
     print_json,
-    run_and_print,
+    print_lines,
+    print_result,
+    returns,
     run_async,
 )
+from esrbridge.reports.screen import Screen
+from shared.contracts import dead_letters as contract
 from shared.contracts.choices import DeadLetterState
+from shared.contracts.command import Each, Table
+from shared.contracts.dead_letter_runs import UNDO_RUN
 from shared.errors import ConfigurationError
 
-app = typer.Typer(no_args_is_help=True, help="Find, fix, replay and discard failed records, singly or in bulk.")
+app = typer.Typer()
 
-Target = Annotated[str, typer.Argument(help="A one-shot folder, or the URL of the console.")]
 LetterId = Annotated[str, typer.Argument(help="Dead letter ID, or an ID prefix.")]
 
 State = Annotated[DeadLetterState, typer.Option(help="Filter by state.")]
 
+_STATE_TEXT: Final = "Failed record {id} is now {state}."
+_LETTER_TEXT: Final = (
+    "Failed record {id}: {state}[, {outcome}]",
+    "{type}[ from {file} line {line}]. It failed {failures:time}, last on {last_at}.",
+    "{code}: {reason}[. {advice}]",
+    "[Assigned to {assignee}. ][Ticket: {ticket}. ][On hold until {hold_until}. ][Edited {edits:time}.]",
+    Table({"Column": "{key}", "Value": "{value}"}, of="columns"),
+    Each("Error {code}[ in {column}]: {text}[. {advice}]", of="faults"),
+)
+_EDITS_TEXT: Final = Each(
+    "{number}. {at}, {who}: {why}",
+    Each("  {column}: '{before}' -> '{after}'", of="changes"),
+    empty="The record has not been edited.",
+)
+
 
 @app.command("list")
+@returns(contract.LIST_LETTERS)
 def list_(
-    target: Target,
+    target: TargetArgument,
     trust: Trust = "",
     state: State = "open",
     code: Annotated[str, typer.Option(help="Filter by code.")] = "",
@@ -58,37 +79,22 @@ def list_(
     if json_:
         print_json(rows)
         return
-    screen = Console(soft_wrap=True)
+    screen = Screen()
     for letter in rows:
         where = f"{letter['file']} line {letter['line']}" if letter["file"] else letter["type"]
         screen.print(f"{letter['id'][:12]}  {letter['vpd']}  {where}  {letter['code']}: {letter['reason']}")
     screen.print(f"{len(rows)} {state}")
 
 
-@app.command("groups")
-def groups_(target: Target, trust: Trust = "", state: State = "open", json_: JsonOption = False) -> None:
-    """List the causes of failed records, largest group first, with what to do about each."""
-    from shared.contracts import dead_letters as contract
-
-    causes = run_async(create_target(target, trust).read(contract.LIST_GROUPS, state=state))
-    if json_:
-        print_json(causes)
-        return
-    screen = Console(soft_wrap=True)
-    for group in causes:
-        number = f"{group['letters']:>7}{'+' if group['more'] else ' '}"
-        screen.print(f"{number} {group['cause']}  {group['meaning']}. {group['advice']}", highlight=False)
-    if not causes:
-        screen.print(f"0 {state}")
-
-
 @app.command()
+@returns(contract.GET_LETTER, contract.LIST_EDITS)
 def show(
-    target: Target,
+    target: TargetArgument,
     letter: LetterId,
     trust: Trust = "",
     reveal: Annotated[bool, typer.Option(help="Show the values. For a folder only.")] = False,
     edits: Annotated[bool, typer.Option("--edits", help="Show the edit history instead.")] = False,
+    json_: JsonOption = False,
 ) -> None:
     """Show one failed record. Its values are masked unless you reveal them.
 
@@ -96,18 +102,21 @@ def show(
     """
     from esrbridge.commands.dead import workflows
 
-    run_and_print(workflows.show_letter(create_target(target, trust), letter, edits=edits, reveal=reveal))
+    result = run_async(workflows.show_letter(create_target(target, trust), letter, edits=edits, reveal=reveal))
+    print_result(result, _EDITS_TEXT if edits else _LETTER_TEXT, as_json=json_)
 
 
 @app.command()
+@returns(contract.EDIT_LETTER, note="{}. With `--replay` in a folder, also `outcome`")
 def edit(
-    target: Target,
+    target: TargetArgument,
     letter: LetterId,
     set_: Annotated[list[str], typer.Option("--set", help="column=value. An empty value removes the column.")],
     why: Why,
     trust: Trust = "",
     replay: Annotated[bool, typer.Option("--replay", help="Replay the record immediately if it is valid.")] = False,
     now: Now = None,
+    json_: JsonOption = False,
 ) -> None:
     """Change columns of a failed record before replaying it. The original is kept.
 
@@ -115,17 +124,20 @@ def edit(
     record still has an error.
     """
     from esrbridge.commands.dead import workflows
-    from shared.contracts import dead_letters as contract
 
     with exit_on_error():
         changes = dict(_parse_assignment(assignment) for assignment in set_)
     operation = contract.EDIT_AND_REPLAY_LETTER if replay else contract.EDIT_LETTER
-    run_and_print(workflows.change_letter(create_target(target, trust, now), operation, letter, why, columns=changes))
+    result = run_async(
+        workflows.change_letter(create_target(target, trust, now), operation, letter, why, columns=changes)
+    )
+    print_result(result, "Edited {id}[: {changed}].[ It is now {state}.][ Outcome: {outcome}.]", as_json=json_)
 
 
 @app.command()
+@returns(contract.LIST_LETTERS)
 def replay(
-    target: Target,
+    target: TargetArgument,
     letters: Annotated[list[str] | None, typer.Argument(help="Dead letter IDs.")] = None,
     everything: Annotated[bool, typer.Option("--all", help="Replay all open dead letters.")] = False,
     code: Annotated[str, typer.Option(help="With --all: filter by code.")] = "",
@@ -148,65 +160,46 @@ def replay(
     results = run_async(workflows.replay_letters(create_target(target, trust, now), letters or [], filters, why))
     if json_:
         print_json(results)
-    else:
-        for letter in results:
-            typer.echo(f"{letter['id'][:12]}  {letter['state']}  {letter['code'] if letter['state'] == 'open' else ''}")
+        return
+    lines = [f"{row['id'][:12]}  {row['state']}  {row['code'] if row['state'] == 'open' else ''}" for row in results]
+    print_lines(lines or ["No failed records match."])
 
 
 @app.command()
-def discard(target: Target, letter: LetterId, why: Why, trust: Trust = "") -> None:
+@returns(contract.DISCARD_LETTER)
+def discard(target: TargetArgument, letter: LetterId, why: Why, trust: Trust = "", json_: JsonOption = False) -> None:
     """Close a failed record without replaying it. Needs a reason. For many at once, see 'dead plan --discard'.
 
     Its line still counts as dead-lettered.
     """
     from esrbridge.commands.dead import workflows
-    from shared.contracts import dead_letters as contract
 
-    run_and_print(workflows.change_letter(create_target(target, trust), contract.DISCARD_LETTER, letter, why))
+    result = run_async(workflows.change_letter(create_target(target, trust), contract.DISCARD_LETTER, letter, why))
+    print_result(result, _STATE_TEXT, as_json=json_)
 
 
 @app.command()
+@returns(contract.REOPEN_LETTER, UNDO_RUN)
 def undo(
-    target: Target,
+    target: TargetArgument,
     letter: Annotated[str, typer.Argument(help="ID of a discarded dead letter.")] = "",
     why: Why = "undone from the command line",
     plan: Annotated[int, typer.Option("--plan", min=0, help="Reopen everything that this plan discarded.")] = 0,
     trust: Trust = "",
+    json_: JsonOption = False,
 ) -> None:
     """Reopen a discarded record, or all that a plan discarded."""
     from esrbridge.commands.dead import workflows
-    from shared.contracts import dead_letters as contract
 
     with exit_on_error():
         if bool(letter) == bool(plan):
             raise ConfigurationError("specify either a dead letter or --plan")
     destination = create_target(target, trust)
     if plan:
-        run_and_print(workflows.control_run(destination, plan, "undo", why))
+        print_result(run_async(workflows.control_run(destination, plan, "undo", why)), runs.RUN_TEXT, as_json=json_)
     else:
-        run_and_print(workflows.change_letter(destination, contract.REOPEN_LETTER, letter, why))
-
-
-@app.command()
-def audit(
-    target: Target,
-    letter: Annotated[str, typer.Option("--letter", help="Filter by full dead letter ID.")] = "",
-    plan: Annotated[int, typer.Option("--plan", min=0, help="Filter by plan number.")] = 0,
-    after: Annotated[int, typer.Option(min=0, help="Continue after this entry number.")] = 0,
-    limit: Annotated[int, typer.Option(min=1, max=1000, help="Maximum number of rows.")] = 100,
-    trust: Trust = "",
-) -> None:
-    """Print the audit trail for failed records as JSON, oldest first.
-
-    Entries hold no values from the records. `esrbridge audit` lists all other actions too.
-    """
-    from shared.contracts import dead_letters as contract
-
-    run_and_print(
-        create_target(target, trust).read(
-            contract.LIST_ACTIONS, letter=letter, operation=plan, after=after, limit=limit
-        )
-    )
+        result = run_async(workflows.change_letter(destination, contract.REOPEN_LETTER, letter, why))
+        print_result(result, _STATE_TEXT, as_json=json_)
 
 
 def _parse_assignment(text: str) -> tuple[str, str]:

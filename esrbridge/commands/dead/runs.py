@@ -5,8 +5,23 @@ from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
-from esrbridge.commands.options import Now, Trust, Why, create_target, date_option, exit_on_error, run_and_print
+from esrbridge.commands.options import (
+    JsonOption,
+    Now,
+    TargetArgument,
+    Trust,
+    Why,
+    create_target,
+    date_option,
+    exit_on_error,
+    print_result,
+    returns,
+    run_async,
+)
+from shared.contracts import dead_letter_runs as contract
 from shared.contracts.choices import DEFAULT_PAGE_SIZE, MAX_ROWS
+from shared.contracts.command import Table, Text
+from shared.contracts.dead_letters import ADD_NOTE, ASSIGN_LETTERS, HOLD_LETTERS, LINK_TICKET
 from shared.errors import ConfigurationError
 
 if TYPE_CHECKING:
@@ -14,7 +29,28 @@ if TYPE_CHECKING:
 
 FOLDER_RUNS_LISTED: Final = 50
 
-Target = Annotated[str, typer.Argument(help="A one-shot folder, or the URL of the console.")]
+RUN_TEXT: Final = (
+    "Plan {operation}, to {kind} {total:failed record}: {state}[, {sent:,} done][. {reason}]",
+    "  By {who}[, approved by {approver}][, started by {starter}]: {why}",
+    "[  Expected: {expected}]",
+    "[  So far: {letters}]",
+)
+_RUNS_TEXT: Final = Table(
+    {
+        "Plan": "{operation}",
+        "To": "{kind}",
+        "State": "{state}",
+        "Records": "{total:,}",
+        "Done": "{sent:,}",
+        "By": "{who}: {why}",
+    },
+    empty="There are no plans.",
+)
+_ITEMS_TEXT: Final = Table(
+    {"Failed record": "{letter}", "State": "{state}[ {code}]", "Expected": "{expected}[: {because}]"},
+    empty="The plan has no records.",
+)
+
 Ids = Annotated[list[str] | None, typer.Argument(help="Dead letter IDs.")]
 Number = Annotated[int, typer.Argument(min=1, help="Plan number.")]
 All = Annotated[bool, typer.Option("--all", help="Select all open dead letters that match the filters.")]
@@ -31,78 +67,70 @@ def add_to(app: typer.Typer) -> None:
         app.command()(command)
 
 
+@returns(ASSIGN_LETTERS)
 def assign(
-    target: Target,
+    target: TargetArgument,
     letters: Ids = None,
     to: Annotated[str, typer.Option("--to", help="Assignee. Leave empty to unassign.")] = "",
     why: Why = "assigned from the command line",
     everything: All = False, code: Code = "", type_: Type = "", cause: Cause = "", file: File = "", staff: Staff = "",
-    trust: Trust = "",
+    trust: Trust = "", json_: JsonOption = False,
 ) -> None:  # fmt: skip
     """Assign failed records to a person."""
-    from shared.contracts import dead_letters as contract
-
     filters = _create_filters(letters, everything, code, type_, cause, file, staff)
-    _change(target, trust, contract.ASSIGN_LETTERS, letters, filters, why, assignee=to)
+    _change(target, trust, ASSIGN_LETTERS, letters, filters, why, json_, assignee=to)
 
 
+@returns(HOLD_LETTERS)
 def hold(
-    target: Target,
+    target: TargetArgument,
     letters: Ids = None,
     until: Annotated[
         datetime | None, date_option("--until", help="UK local time. Omit to remove the hold.", metavar="DATETIME")
     ] = None,
     why: Why = "put on hold from the command line",
     everything: All = False, code: Code = "", type_: Type = "", cause: Cause = "", file: File = "", staff: Staff = "",
-    trust: Trust = "",
+    trust: Trust = "", json_: JsonOption = False,
 ) -> None:  # fmt: skip
     """Stop failed records from being replayed before a given time."""
     from shared.common.clock import LONDON
-    from shared.contracts import dead_letters as contract
 
     filters = _create_filters(letters, everything, code, type_, cause, file, staff)
     _change(
-        target,
-        trust,
-        contract.HOLD_LETTERS,
-        letters,
-        filters,
-        why,
-        until=until.replace(tzinfo=LONDON) if until else None,
+        target, trust, HOLD_LETTERS, letters, filters, why, json_, until=until.replace(tzinfo=LONDON) if until else None
     )
 
 
+@returns(ADD_NOTE)
 def note(
-    target: Target,
+    target: TargetArgument,
     why: Annotated[str, typer.Option("--why", help="Text of the note.")],
     letters: Ids = None,
     everything: All = False, code: Code = "", type_: Type = "", cause: Cause = "", file: File = "", staff: Staff = "",
-    trust: Trust = "",
+    trust: Trust = "", json_: JsonOption = False,
 ) -> None:  # fmt: skip
     """Add a note to failed records."""
-    from shared.contracts import dead_letters as contract
-
     filters = _create_filters(letters, everything, code, type_, cause, file, staff)
-    _change(target, trust, contract.ADD_NOTE, letters, filters, why)
+    _change(target, trust, ADD_NOTE, letters, filters, why, json_)
 
 
+@returns(LINK_TICKET)
 def link(
-    target: Target,
+    target: TargetArgument,
     letters: Ids = None,
     ticket: Annotated[str, typer.Option("--ticket", help="Ticket number or URL. Leave empty to unlink.")] = "",
     why: Why = "linked from the command line",
     everything: All = False, code: Code = "", type_: Type = "", cause: Cause = "", file: File = "", staff: Staff = "",
-    trust: Trust = "",
+    trust: Trust = "", json_: JsonOption = False,
 ) -> None:  # fmt: skip
     """Link failed records to a ticket."""
-    from shared.contracts import dead_letters as contract
-
     filters = _create_filters(letters, everything, code, type_, cause, file, staff)
-    _change(target, trust, contract.LINK_TICKET, letters, filters, why, ticket=ticket)
+    _change(target, trust, LINK_TICKET, letters, filters, why, json_, ticket=ticket)
 
 
+@returns(contract.PLAN_RUN)
 def plan(
-    target: Target,
+    target: TargetArgument,
     why: Why,
     letters: Ids = None,
     everything: All = False,
@@ -121,70 +149,97 @@ def plan(
         bool, typer.Option("--insist", help="Also send records that are expected to fail again.")
     ] = False,
     trust: Trust = "",
+    json_: JsonOption = False,
 ) -> None:
     """Plan a replay of many failed records and predict each result. Nothing is sent yet.
 
     Limits that you do not give come from the console's ESRBRIDGE_DEAD_ variables.
     """
-    from shared.contracts import dead_letter_runs as contract
-
     filters = _create_filters(letters, everything, code, type_, cause, file, staff)
     pace = {"canary": canary, "per_second": per_second, "allowed_percent": allowed_percent, "insist": insist}
-    _change(target, trust, contract.PLAN_RUN, letters, filters, why, kind="discard" if discard else "replay", **pace)
+    _change(
+        target, trust, contract.PLAN_RUN, letters, filters, why, json_, kind="discard" if discard else "replay", **pace
+    )
 
 
+@returns(contract.LIST_RUNS, contract.LIST_RUN_ITEMS, contract.GET_RUN)
 def runs(
-    target: Target,
+    target: TargetArgument,
     number: Annotated[int, typer.Argument(min=0, help="Plan number. Omit to list all plans.")] = 0,
     letters: Annotated[bool, typer.Option("--letters", help="List the plan's dead letters.")] = False,
     trust: Trust = "",
+    json_: JsonOption = False,
 ) -> None:
-    """Show plans and runs, or the progress of one, as JSON.
+    """Show plans and runs, or the progress of one.
 
     --letters lists at most 1,000.
     """
-    from shared.contracts import dead_letter_runs as contract
-
     destination = create_target(target, trust)
+    text: Text
     if not number:
-        run_and_print(
-            destination.read(
-                contract.LIST_RUNS, limit=DEFAULT_PAGE_SIZE if destination.is_remote else FOLDER_RUNS_LISTED
-            )
-        )
+        limit = DEFAULT_PAGE_SIZE if destination.is_remote else FOLDER_RUNS_LISTED
+        reading, text = destination.read(contract.LIST_RUNS, limit=limit), _RUNS_TEXT
     elif letters:
-        run_and_print(destination.read(contract.LIST_RUN_ITEMS.at(number), limit=MAX_ROWS))
+        reading, text = destination.read(contract.LIST_RUN_ITEMS.at(number), limit=MAX_ROWS), _ITEMS_TEXT
     else:
-        run_and_print(destination.read(contract.GET_RUN.at(number)))
+        reading, text = destination.read(contract.GET_RUN.at(number)), RUN_TEXT
+    print_result(run_async(reading), text, as_json=json_)
 
 
-def approve(target: Target, number: Number, why: Why, trust: Trust = "") -> None:
+@returns(contract.APPROVE_RUN)
+def approve(target: TargetArgument, number: Number, why: Why, trust: Trust = "", json_: JsonOption = False) -> None:
     """Approve a large plan as the second person. Its proposer cannot."""
-    _decide(target, trust, number, "approve", why)
+    _decide(target, trust, number, "approve", why, json_)
 
 
+@returns(contract.START_RUN)
 def run(
-    target: Target, number: Number, why: Why = "started from the command line", trust: Trust = "", now: Now = None
+    target: TargetArgument,
+    number: Number,
+    why: Why = "started from the command line",
+    trust: Trust = "",
+    now: Now = None,
+    json_: JsonOption = False,
 ) -> None:
     """Run a plan: a few records first, then more, then the rest. For a folder, wait until it has finished."""
-    _decide(target, trust, number, "start", why, now)
+    _decide(target, trust, number, "start", why, json_, now)
 
 
-def pause(target: Target, number: Number, why: Why = "paused from the command line", trust: Trust = "") -> None:
+@returns(contract.PAUSE_RUN)
+def pause(
+    target: TargetArgument,
+    number: Number,
+    why: Why = "paused from the command line",
+    trust: Trust = "",
+    json_: JsonOption = False,
+) -> None:
     """Pause a run until it is resumed."""
-    _decide(target, trust, number, "pause", why)
+    _decide(target, trust, number, "pause", why, json_)
 
 
+@returns(contract.RESUME_RUN)
 def resume(
-    target: Target, number: Number, why: Why = "resumed from the command line", trust: Trust = "", now: Now = None
+    target: TargetArgument,
+    number: Number,
+    why: Why = "resumed from the command line",
+    trust: Trust = "",
+    now: Now = None,
+    json_: JsonOption = False,
 ) -> None:
     """Resume a run that was paused or halted."""
-    _decide(target, trust, number, "resume", why, now)
+    _decide(target, trust, number, "resume", why, json_, now)
 
 
-def stop(target: Target, number: Number, why: Why = "stopped from the command line", trust: Trust = "") -> None:
+@returns(contract.STOP_RUN)
+def stop(
+    target: TargetArgument,
+    number: Number,
+    why: Why = "stopped from the command line",
+    trust: Trust = "",
+    json_: JsonOption = False,
+) -> None:
     """Stop a plan or run permanently."""
-    _decide(target, trust, number, "stop", why)
+    _decide(target, trust, number, "stop", why, json_)
 
 
 def _create_filters(
@@ -207,16 +262,20 @@ def _change(
     letters: list[str] | None,
     filters: dict[str, str] | None,
     why: str,
+    as_json: bool,
     **fields: object,
 ) -> None:
     from esrbridge.commands.dead import workflows
 
-    run_and_print(
-        workflows.change_selection(create_target(target, trust), operation, letters or [], filters, why, **fields)
-    )
+    change = workflows.change_selection(create_target(target, trust), operation, letters or [], filters, why, **fields)
+    text = RUN_TEXT if operation is contract.PLAN_RUN else "Updated {letters:failed record}."
+    print_result(run_async(change), text, as_json=as_json)
 
 
-def _decide(target: str, trust: str, number: int, action: str, why: str, now: datetime | None = None) -> None:
+def _decide(
+    target: str, trust: str, number: int, action: str, why: str, as_json: bool, now: datetime | None = None
+) -> None:
     from esrbridge.commands.dead import workflows
 
-    run_and_print(workflows.control_run(create_target(target, trust, now), number, action, why))
+    result = run_async(workflows.control_run(create_target(target, trust, now), number, action, why))
+    print_result(result, RUN_TEXT, as_json=as_json)

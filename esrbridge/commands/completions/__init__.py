@@ -1,1 +1,0 @@
-"""``esrbridge completions``: the status of each completion, and operators' decisions on them."""
