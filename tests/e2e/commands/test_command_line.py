@@ -14,7 +14,7 @@ import pytest
 import typer
 from typer.testing import Result
 
-from esrbridge.cli import app
+from esrbridge.cli import MENU, app
 from shared.db.releases import SERVICES
 from tests.e2e import story
 from tests.e2e.trusts import (
@@ -483,7 +483,7 @@ def test_every_command_has_help(path: tuple[str, ...]) -> None:
 def test_help_works_as_a_process_and_lists_the_commands() -> None:
     result = run_cli_process("--help")
 
-    assert [path[0] for path in COMMANDS if path[0] not in result.stdout] == []
+    assert [name for names in MENU.values() for name in names if name not in result.stdout] == []
 
 
 def _keys(value: Any, *, skip: bool = False) -> set[str]:

@@ -6,7 +6,7 @@ process that has imported everything.
 
 import pytest
 
-from esrbridge.cli import COMMANDS, GROUPS
+from esrbridge.cli import ALIASES, COMMANDS, GROUPS
 from tests.e2e import story
 from tests.e2e.trusts import (
     FILES_LMS,
@@ -72,5 +72,6 @@ def test_a_command_runs_in_a_new_process(folder, command, code, expected):
 
 
 def test_every_command_module_has_a_case():
-    modules = COMMANDS | GROUPS
-    assert {modules[command.split()[0]] for command, _, _ in CASES} == set(modules.values())
+    modules = {name: path.partition(".")[0] for name, path in (COMMANDS | GROUPS).items() if path}
+    names = [ALIASES.get(word := command.split()[0], word) for command, _, _ in CASES]
+    assert {modules[name] for name in names if name in modules} == set(modules.values())
