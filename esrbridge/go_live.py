@@ -118,6 +118,8 @@ class GoLive:
         async def work(session: Session) -> int:
             await session.call(contract.ROLL_BACK_STAGE, who=self.target.who, why=why, stage=stage)
             status = await self._follow(session, stage, why)
+            if not self.as_json:
+                typer.echo(report.describe_rollback(report.get_stage(status, stage)))
             if stage == "training" and status.plan and not status.plan.can_withdraw_training:
                 typer.echo(contract.CANNOT_WITHDRAW_NOTE, err=True)
             return SUCCESS if report.get_stage(status, stage).state == "not-approved" else ATTENTION

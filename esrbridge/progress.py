@@ -7,6 +7,7 @@ from rich.console import Console
 from rich.progress import BarColumn, MofNCompleteColumn, Progress, TaskID, TextColumn, TimeElapsedColumn
 
 from esrbridge.embedded import OnProgress
+from esrbridge.reports.batches import BATCH_NAME
 
 
 @contextmanager
@@ -20,12 +21,17 @@ def progress_bars(screen: Console, *, shown: bool) -> Iterator[OnProgress | None
         tasks: dict[tuple[str, str], TaskID] = {}
 
         def update(rows: list[tuple[str, str, int, int]]) -> None:
+            sums: dict[tuple[str, str], tuple[int, int]] = {}
             for vpd, name, done, total in rows:
+                key = (vpd, "from the LMS" if BATCH_NAME.fullmatch(name) else name)
+                done_before, total_before = sums.get(key, (0, 0))
+                sums[key] = (done_before + done, total_before + total)
+            for (vpd, name), (done, total) in sums.items():
                 task = tasks.get((vpd, name))
                 if task is None:
                     if done >= total:
                         continue  # finished by an earlier run
                     task = tasks[vpd, name] = bars.add_task(f"{vpd} {name}", total=total)
-                bars.update(task, completed=done)
+                bars.update(task, completed=done, total=total)
 
         yield update

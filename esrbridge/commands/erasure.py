@@ -53,6 +53,7 @@ def erase(
         bool, typer.Option("--force", help="Do not wait for their account's suspension or their completions.")
     ] = False,
     wait: Annotated[int, typer.Option("--wait", min=0, help="Seconds to wait for running services to finish.")] = 60,
+    reveal: Annotated[bool, typer.Option("--reveal", help="Show their name in the preview. This is audited.")] = False,
     json_: JsonOption = False,
     now: Now = None,
 ) -> None:
@@ -68,11 +69,15 @@ def erase(
             raise ConfigurationError("--yes needs a reason. Add --why, without the person's name")
     destination = create_target(target, trust, now)
 
+    identity: list[str] = []
+
     async def request(session: "Session") -> "ErasureReport | str":
         call, vpd, who = session.client.call, session.vpd, destination.who
         try:
             if not yes:
-                return await call(contract.PREVIEW_ERASURE.at(vpd), who=who, person_id=person)
+                preview = await call(contract.PREVIEW_ERASURE.at(vpd), who=who, person_id=person)
+                identity.extend([] if json_ else await _identify(session, person, reveal=reveal))
+                return preview
             report = await call(contract.ERASE_PERSON.at(vpd), who=who, why=why, person_id=person, force=force)
         except ServiceError as error:
             if error.status == HTTPStatus.SERVICE_UNAVAILABLE and isinstance(error.detail, str):
@@ -93,9 +98,33 @@ def erase(
     if json_:
         print_json(report.to_json())
     else:
-        print_lines(_describe_erasure(report, is_confirmed=yes))
+        heading, *lines = _describe_erasure(report, is_confirmed=yes)
+        print_lines([heading, *identity, *lines])
     is_blocked = not report.erased_on and (yes or report.refusals or report.waits)
     raise typer.Exit(ATTENTION if is_blocked or report.unfinished else SUCCESS)
+
+
+async def _identify(session: "Session", person_id: str, *, reveal: bool) -> list[str]:
+    """Return lines that say who a person is, so that a mistyped ID is noticed before it is too late."""
+    from shared.contracts.people import GET_PERSON
+    from shared.formats.positions import position_title
+    from shared.network.service_client import ServiceError
+
+    try:
+        person = await session.client.call(GET_PERSON.at(session.vpd, person_id), reveal=reveal)
+    except ServiceError as error:  # they are erased already, or the user may erase but not look people up
+        return [] if error.status == HTTPStatus.NOT_FOUND else [f"  Their details are not available: {error.sentence}"]
+    number = person.employee_number or person.applicant_number
+    details = (
+        f"{person.first_name} {person.last_name}".strip() if reveal else "",
+        number and f"number {number}",
+        person.hire_date and f"hired {person.hire_date}",
+        position_title(person.position_name),
+        person.organisation_name,
+    )
+    return [
+        f"  {', '.join(filter(None, details)) or 'No details'}.{'' if reveal else ' Add --reveal to see their name.'}"
+    ]
 
 
 async def _wait_for_services(session: "Session", report: "ErasureReport", seconds: float) -> "ErasureReport":

@@ -12,6 +12,7 @@ from esrbridge.commands.options import (
     Trust,
     Why,
     create_target,
+    is_terminal,
     print_json,
     print_result,
     returns,
@@ -47,8 +48,10 @@ def list_(
 ) -> None:
     """List received files, newest first, with the counts of their records' outcomes.
 
-    The cursor for --after is the last file's received_at, name and sha256, joined by ~.
+    On a terminal, the finished batches from the LMS share a line, unless you give --status. The cursor for --after
+    is the last file's received_at, name and sha256, joined by ~.
     """
+    from esrbridge.reports.batches import merge_batches
     from esrbridge.reports.next_steps import format_file_steps
 
     files = run_async(create_target(target, trust).read(contract.LIST_FILES, status=status, after=after, limit=limit))
@@ -56,7 +59,7 @@ def list_(
         print_json(files)
         return
     screen = Screen()
-    for file in files:
+    for file in merge_batches(files) if is_terminal() and not status else files:
         counts = ", ".join(
             f"{number} {group.replace('_', '-')}" for group, number in file["accounted"].items() if number
         )

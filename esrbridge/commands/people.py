@@ -41,9 +41,9 @@ _PERSON_TEXT: Final = Each(
     "[  Born: {birth_date}.][ NI number: {ni_number}.]",
     "[  Employee number: {employee_number}.][  Applicant number: {applicant_number}.]",
     "[  Hired: {hire_date}.][  Last day: {termination_date}.]",
-    "[  Post: {position_name}][, {organisation_name}][, {staff_group}]",
+    "[  Post: {position_name!p}][, {organisation_name}][, {staff_group}]",
     Each(
-        "  Assignment {assignment_number}[ (main){primary!x}][: {position_name}][, from {start}][, until {end}]"
+        "  Assignment {assignment_number}[ (main){primary!x}][: {position_name!p}][, from {start}][, until {end}]"
         "[, manager {manager_person_id}]",
         of="jobs",
     ),
@@ -51,6 +51,7 @@ _PERSON_TEXT: Final = Each(
     "[  Records of the same person: {same_human}]",
     Each("  Linked to person {person_id} of trust {vpd}: {purpose}, {state}", of="links"),
     Each("  From {file} line {line}: {entity} {key}", of="facts"),
+    "[Personal values are hidden. Add --reveal to see them.{request.is_masked!x}]",
 )
 
 
@@ -114,4 +115,5 @@ def show(
             raise ConfigurationError("no one in this trust has that person ID or employee number")
         return [await session.fetch_json(contract.GET_PERSON.at(match.person_id), reveal=reveal) for match in matches]
 
-    print_result(run_async(create_target(target, trust).run_reads(read)), _PERSON_TEXT, as_json=json_)
+    people = run_async(create_target(target, trust).run_reads(read))
+    print_result(people, _PERSON_TEXT, as_json=json_, request={"is_masked": not reveal})

@@ -3,10 +3,10 @@
 import shlex
 from collections.abc import Iterator, Sequence
 
-from esrbridge.reports.printable import make_printable
 from shared.common.counts import format_count
 from shared.contracts.approvals import DecidedHold, HeldChange, Hold, HoldDetails
 from shared.contracts.plan import MASK
+from shared.formats.cstf import format_competence_name
 
 
 def describe_holds(holds: Sequence[Hold], target: str, vpd: str) -> Iterator[str]:
@@ -52,7 +52,14 @@ def _format_command(action: str, target: str, hold_id: str, vpd: str) -> str:
 
 
 def _describe_change(change: HeldChange, *, has_key: bool) -> str:
-    values = " -> ".join(filter(None, (change.before, change.after)))
-    line = ": ".join(filter(None, (change.person_id and f"person {change.person_id}", change.subject, values)))
+    subject, after = format_competence_name(change.subject), change.after
+    # A repair names its fields in the subject, and again in each of its values.
+    code, _, fields = subject.partition(" ")
+    if all(f"{field}: " in change.before for field in fields.split(", ")):
+        subject = code
+    if after.count(": ") == 1 and change.before.startswith(field := after.partition(": ")[0] + ": "):
+        after = after.removeprefix(field)
+    values = " -> ".join(filter(None, (change.before, after)))
+    line = ": ".join(filter(None, (change.person_id and f"person {change.person_id}", subject, values)))
     key = f" [{change.key}]" if has_key and change.key != change.person_id else ""
-    return make_printable(f"{line}{key}{' (rejected)' if change.state == 'rejected' else ''}")
+    return f"{line}{key}{' (rejected)' if change.state == 'rejected' else ''}"

@@ -8,11 +8,19 @@ from esrbridge.reports.printable import make_printable
 from shared.common.counts import format_count
 from shared.contracts.choices import PlanStage
 from shared.contracts.plan import KIND_LABELS, MASK, STAGE_LABELS, Plan, PlanItem, PlanStatus, StageStatus
+from shared.formats.cstf import format_competence_name
 
 MAX_EXAMPLES: Final = 3
 
 _CHANGE_KINDS: Final = ("value", "job", "hierarchy")
 """Kinds of item whose ``before`` is replaced by their ``after``."""
+
+_REFUSALS: Final = {
+    "accounts": ("In the accounts stage, the LMS refused", "accounts waiting"),
+    "training": ("In the training stage, the LMS refused", "status"),
+    "completions": ("In the completions stage, ESR refused or the bridge could not send", "completions cases"),
+}
+"""Who refused each stage's records, and the command that shows them."""
 
 
 def get_stage(status: PlanStatus, stage: PlanStage) -> StageStatus:
@@ -51,6 +59,14 @@ def describe_refusal(plan: Plan, stage: PlanStage) -> str:
     return f"Nothing was approved, because the {stage} stage has changed: {kinds}. Review plan {plan.number} first."
 
 
+def describe_rollback(stage: StageStatus) -> str:
+    """Return what a rollback has done so far."""
+    if stage.state != "not-approved":
+        return f"The rollback of the {stage.stage} stage has started, and continues by itself."
+    kept = " New accounts are suspended, not deleted." if stage.stage == "accounts" else ""
+    return f"Rolled back the {stage.stage} stage. Nothing more is written for it until it is approved again.{kept}"
+
+
 def describe_status(status: PlanStatus, location: str, organisation: str) -> Iterator[str]:
     """Yield the lines that say how far each stage is, and what to do next."""
     yield from (f"{STAGE_LABELS[stage.stage]}: {_describe_stage(stage)}" for stage in status.stages)
@@ -62,8 +78,9 @@ def describe_status(status: PlanStatus, location: str, organisation: str) -> Ite
     if status.held_suspensions:
         suspensions = format_count(status.held_suspensions, "suspension is", "suspensions are")
         yield f"{suspensions} on hold.\n  next: esrbridge approvals list {location}"
-    if any(stage.refused for stage in status.stages):
-        yield "Some records were refused. 'esrbridge status' shows why."
+    for stage in filter(lambda stage: stage.refused, status.stages):
+        refused, command = _REFUSALS[stage.stage]
+        yield f"{refused} {format_count(stage.refused, 'record')}.\n  next: esrbridge {command} {location}"
     if status.is_fully_approved:
         yield "Every stage is approved. Set 'mode: live' for the trust in bridge.yaml."
     elif all(stage.state != "rolling-back" for stage in status.stages):
@@ -100,5 +117,6 @@ def _describe_item(item: PlanItem) -> str:
         change = f"{item.before} -> {item.after or '(empty)'}"
     else:
         change = " / ".join(filter(None, (item.before, item.after)))
-    line = ": ".join(filter(None, (item.person_id and f"person {item.person_id}", item.subject, change)))
+    subject = format_competence_name(item.subject)
+    line = ": ".join(filter(None, (item.person_id and f"person {item.person_id}", subject, change)))
     return make_printable(line)

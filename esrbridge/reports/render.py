@@ -13,13 +13,15 @@ from shared.common.clock import LONDON
 from shared.common.counts import format_count
 from shared.contracts.command import Details, Each, Table, Text
 from shared.formats.cstf import format_competence_name
+from shared.formats.positions import position_title
 
 MIN_WRAPPED_WIDTH: Final = 24
 """If a table's last column would be narrower than this, each row is printed as a block of lines instead."""
 
 _OPTIONAL: Final = re.compile(r"\[([^\[\]]*)\]")
-_TIMESTAMP: Final = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?([+-]\d\d:\d\d)?")
+_TIMESTAMP: Final = re.compile(r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+)?([+-]\d\d(:\d\d)?)?")
 _ACRONYMS: Final = re.compile(r"\b(id|esr|lms|ni|vpd|url)(?=s?\b)")
+_QUOTED_COMPETENCE: Final = re.compile(r"(?<=')[^'|]+\|[^|]+\|[^|]+\|(?=')")
 _NUMBER: Final = re.compile(r"[\d,]*")
 _GAP: Final = "  "
 
@@ -62,7 +64,7 @@ class Renderer:
                 continue
             for literal, value, _, noun, conversion in pieces:
                 text += literal + _format_field(value, noun or "", conversion)
-        return make_printable(text)
+        return make_printable(text).rstrip()
 
     def _render_rows(self, part: Table | Each, data: object) -> Iterator[str]:
         rows = self._look_up(part.of, data) or []
@@ -100,7 +102,7 @@ class Renderer:
     def _render_details(self, value: object, indent: str) -> Iterator[str]:
         if isinstance(value, list):
             for number, item in enumerate(value):
-                yield from [""] * bool(number)
+                yield from [""] * bool(number and _is_nested(item))
                 yield from self._render_details(item, indent)
         elif isinstance(value, Mapping):
             for key, item in value.items():
@@ -114,7 +116,10 @@ class Renderer:
 
 
 def _is_nested(value: object) -> bool:
-    return isinstance(value, Mapping) or (isinstance(value, list) and any(map(_is_nested, value)))
+    """Return whether a value needs lines of its own: an object, or a list of objects or sentences."""
+    if isinstance(value, list):
+        return any(_is_nested(item) or str(item).endswith(".") for item in value)
+    return isinstance(value, Mapping)
 
 
 def _format_label(key: str) -> str:
@@ -128,8 +133,15 @@ def _format_field(value: object, noun: str, conversion: str | None) -> str:
     if conversion == "x":
         return ""
     if conversion == "c":
-        return ", ".join(format_competence_name(str(name or "")) for name in _as_list(value))
+        return ", ".join(_format_competences(str(name or "")) for name in _as_list(value))
+    if conversion == "p":
+        return position_title(str(value or ""))
     return _format_value(value)
+
+
+def _format_competences(text: str) -> str:
+    """Format a competence's name, or the quoted names in a sentence."""
+    return format_competence_name(_QUOTED_COMPETENCE.sub(lambda match: format_competence_name(match[0]), text))
 
 
 def _as_list(value: object) -> list[object]:

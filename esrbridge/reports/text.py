@@ -8,6 +8,7 @@ from rich.box import SIMPLE_HEAD
 from rich.console import Console
 from rich.table import Table
 
+from esrbridge.reports.batches import merge_batches
 from esrbridge.reports.next_steps import FILE_STATUSES_BY_ISSUE_KIND, format_file_steps, next_step
 from esrbridge.reports.report import needs_attention
 from shared.accounting import WORDS
@@ -22,10 +23,29 @@ NAME_WIDTH: Final = 40
 MAX_DEAD_LETTERS_SHOWN: Final = 10
 MAX_FILES_WITH_STEPS: Final = 3
 
+# States whose own names would puzzle a trust manager. A noun has its plural after a slash.
+_PEOPLE_WORDS: Final = {
+    "employee": "employee/employees", "applicant": "applicant/applicants", "leaver": "leaver/leavers",
+    "non_staff": "non-staff", "unknown": "only mentioned by other records",
+}  # fmt: skip
+_ACCOUNT_WORDS: Final = {
+    "waiting": "waiting to be created", "none": "not needed", "refused": "refused by the LMS",
+    "handed-over": "handed over",
+}  # fmt: skip
+_TRAINING_WORDS: Final = {
+    "wanted": "waiting to be written", "delivered": "written", "refused": "refused by the LMS",
+    "withdrawing": "being withdrawn", "held": "waiting for approval to be withdrawn",
+}  # fmt: skip
+_COMPLETION_WORDS: Final = {
+    "waiting": "waiting to be sent", "written": "in a file that is not delivered yet", "sent": "not confirmed yet",
+    "held_by_esr": "already in ESR", "settled": "abandoned", "unsendable": "with a missing or invalid value",
+}  # fmt: skip
+
 
 def print_report(report: dict[str, Any], screen: Console, target: str) -> None:
     """Print the report as tables for a trust manager, with suggested commands for more detail."""
-    for vpd, trust in report["trusts"].items():
+    for vpd, reported in report["trusts"].items():
+        trust = reported | {"files": merge_batches(reported["files"])}
         _print_heading(f"Trust {vpd} {trust['name']}", screen)
         screen.print(_files_table(trust))
         screen.print()
@@ -64,10 +84,10 @@ def _print_trust_summary(trusts: dict[str, dict[str, Any]], screen: Console, tar
     _print_heading(f"{summary} attention.", screen)
     for vpd, trust in needing_attention.items():
         meanings = dict.fromkeys(issue["meaning"] for issue in trust["needs_somebody"])
-        screen.print(f"  {vpd}  {'; '.join(meanings) or 'processing is not finished'}", style="red", highlight=False)
+        screen.print(f"  {vpd}  {'; '.join(meanings) or 'processing is not finished'}", style="red")
     for vpd, trust in trusts.items():
         for issue in trust["needs_somebody"] if vpd not in needing_attention else ():
-            screen.print(f"  {vpd}  coming up: {issue['meaning']} ({issue['code']})", style="yellow", highlight=False)
+            screen.print(f"  {vpd}  coming up: {issue['meaning']} ({issue['code']})", style="yellow")
     if needing_attention:
         _print_next_step(f"esrbridge status {shlex.quote(target)} --trust {next(iter(needing_attention))}", screen)
 
@@ -78,7 +98,7 @@ def _print_heading(heading: str, screen: Console) -> None:
 
 
 def _print_next_step(command: str, screen: Console) -> None:
-    screen.print(f"    next: {command}", markup=False, highlight=False)
+    screen.print(f"    next: {command}")
 
 
 def print_service_report(report: dict[str, Any], screen: Console, target: str) -> None:
@@ -96,15 +116,13 @@ def print_service_report(report: dict[str, Any], screen: Console, target: str) -
 def _print_issues(vpd: str, trust: dict[str, Any], screen: Console, target: str) -> None:
     for open_issue in trust["needs_somebody"]:
         style = "yellow" if open_issue["what"] in ADVANCE_KINDS else "red"
-        screen.print(
-            f"  {_describe_issue(open_issue)} {open_issue['advice']} [{open_issue['what']}]", style=style, markup=False
-        )
+        screen.print(f"  {_describe_issue(open_issue)} {open_issue['advice']} [{open_issue['what']}]", style=style)
         for finding in trust.get("findings", ()) if open_issue["what"] == IssueKind.LMS_WAITS else ():
-            screen.print(f"    {finding['code']}: {finding['sentence']}", style="red", markup=False)
+            screen.print(f"    {finding['code']}: {finding['sentence']}", style="red")
         _print_steps_for_issue(open_issue, trust.get("files", ()), screen, target, vpd)
     for issue in trust.get("acknowledged", ()):  # older consoles omit this key
         note = f"  Acknowledged by {issue['who']}: {_describe_issue(issue)} Reason: {issue['why']} [{issue['what']}]"
-        screen.print(note, markup=False, highlight=False)
+        screen.print(note)
 
 
 def _print_steps_for_issue(
@@ -116,13 +134,13 @@ def _print_steps_for_issue(
     if 0 < len(affected) <= MAX_FILES_WITH_STEPS:
         for file in affected:
             for line in format_file_steps(file, files, target, vpd):
-                screen.print(line, markup=False, highlight=False, soft_wrap=True)
+                screen.print(line)
     elif command := next_step(issue["what"], target, vpd):
         _print_next_step(command, screen)
 
 
 def _describe_issue(issue: dict[str, Any]) -> str:
-    details = "; ".join(filter(None, (f"{issue['number']:,} in total" if issue["number"] > 1 else "", issue["code"])))
+    details = "; ".join(filter(None, (f"{issue['number']:,} affected" if issue["number"] > 1 else "", issue["code"])))
     return f"{issue['meaning'][:1].upper()}{issue['meaning'][1:]}{f' ({details})' if details else ''}."
 
 
@@ -130,10 +148,10 @@ def _print_warnings(trust: dict[str, Any], screen: Console) -> None:
     """Print warnings, late steps and absent people."""
     for file in trust["files"]:
         for warning in (fault for fault in file.get("faults", ()) if is_warning(fault["code"])):
-            screen.print(f"  {file['name']}: {warning['code']}: {warning['text']}", style="yellow", markup=False)
+            screen.print(f"  {file['name']}: {warning['code']}: {warning['text']}", style="yellow")
         if file.get("warned_records"):
             text = f"lines accepted with a warning: {file['warned_records']:,}. Run 'esrbridge validate' to list them"
-            screen.print(f"  {file['name']}: {text}", style="yellow", markup=False)
+            screen.print(f"  {file['name']}: {text}", style="yellow")
     for code, number in trust.get("account_warnings", {}).items():
         screen.print(f"  accounts with warning {code}: {number:,} ({AccountCode[code].meaning})", style="yellow")
     for step in trust["late_steps"]:
@@ -167,15 +185,18 @@ def _state_table(trust: dict[str, Any]) -> Table:
     table.add_column("what", style="bold")
     table.add_column("count")
     rows = (
-        ("People", trust["people"]),
-        ("LMS accounts", trust["accounts"]),
-        ("Certifications to the LMS", trust["certifications"]),
-        ("Evidence to the LMS", trust["evidence"]),
-        ("Completions to ESR", trust["completions"]),
-        ("Failed records", trust["dead_letters"]),
+        ("People", trust["people"], _PEOPLE_WORDS),
+        ("LMS accounts", trust["accounts"], _ACCOUNT_WORDS),
+        ("Certifications to the LMS", trust["certifications"], _TRAINING_WORDS),
+        ("Evidence to the LMS", trust["evidence"], _TRAINING_WORDS),
+        ("Completions to ESR", trust["completions"], _COMPLETION_WORDS),
+        ("Failed records", trust["dead_letters"], {code: f"with {code}" for code in trust["dead_letters"]}),
     )
-    for name, counts in rows:
-        summary = ", ".join(f"{number:,} {state.replace('_', ' ')}" for state, number in sorted(counts.items()))
+    for name, counts, words in rows:
+        summary = ", ".join(
+            format_count(number, *(words.get(state, state.replace("_", " ")).split("/") * 2)[:2])
+            for state, number in sorted(counts.items())
+        )
         table.add_row(name, summary or "none")
     latest = trust.get("reconciliation")
     table.add_row("Last LMS check", latest["summary"] if latest else "not verified yet")

@@ -401,7 +401,7 @@ COMMANDS: Final = (
                 "Match": "{matched}",
                 "Details": _ACCOUNT_NOTES,
             },
-            empty="No accounts are waiting or have that problem.",
+            empty="There are no such accounts.",
             more="--after {person_id}",
         ),
     ),

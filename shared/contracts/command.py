@@ -4,7 +4,8 @@ A contract lists its commands in ``COMMANDS``. The command line and ``docs/cli.m
 
 Text is made of parts. A string is a template for one line, over the response's JSON:
 
-* ``{later.from}`` is a value, ``{people:person/people}`` a count with its noun, and ``{name!c}`` a competence's name.
+* ``{later.from}`` is a value, ``{people:person/people}`` a count with its noun, and ``{people:,}`` one without.
+* ``{name!c}`` is a competence and ``{name!p}`` a position, each without ESR's pipes.
 * ``{request.day}`` is a value of the request, and ``{target}`` the user's ``TARGET --trust VPD``, for a next step.
 * ``[, from {later.from}]`` is left out if a value in it is missing, empty, zero or false. So is a line that ends up
   empty. ``{sure!x}`` prints nothing, and serves only as such a condition; ``{!x}`` tests the whole response.

@@ -1,5 +1,6 @@
 """HTTP contract of ``competency`` for training decisions. See also ``mappings`` and ``compliance``."""
 
+from collections.abc import Mapping
 from typing import Final
 
 from pydantic import Field
@@ -93,6 +94,25 @@ LIST_PARKED: Final = Operation(
     "competency", "GET", f"{TRUST}/parked", NoParameters, list[ParkedRecord], right=Right.SEE
 )
 
+_VERDICTS: Final = {
+    "certification": "Goes to the LMS as a certification.",
+    "evidence": "Goes to the LMS as evidence.",
+    "requirement": "A requirement of their post.",
+    "mirror": "ESR's copy of what it was sent.",
+    "to_esr": "Goes to ESR.",
+    "held_by_esr": "ESR already has it.",
+    "unmapped": "Not mapped, so it is not sent.",
+    "not_staff": "Not sent, because they are not staff.",
+    "parked_person": "Waits for ESR to send the person.",
+    "parked_competence": "Waits for ESR to send the competence.",
+    "removed": "Removed.",
+}
+
+
+def _describe_verdict(decision: Mapping[str, str]) -> list[str]:
+    return [f"  {_VERDICTS.get(decision['verdict'], decision['verdict'])}"]
+
+
 COMMANDS: Final = (
     Command(
         "mappings explain",
@@ -100,7 +120,8 @@ COMMANDS: Final = (
         "Explain the decisions and dates for all of a person's training.",
         (Argument("person_id", "ESR person ID."),),
         text=Each(
-            "[{competence_name!c}, ][certification {certification}, ]from {source}: {verdict}",
+            "[{competence_name!c}, ][certification {certification}, ]from {source}",
+            _describe_verdict,
             "[  Achieved {achieved_on}.][  Expires {expires_on}.][  Counts until {valid_until}.][  Due {due_on}.]",
             "[  {why}]",
             "[  {reason}]",

@@ -361,7 +361,7 @@ COMMANDS: Final = (
             _NAME,
             Argument("line", "Line number. The header is line 1.", name="NUMBER", kind=Annotated[int, Field(ge=1)]),
         ),
-        text="{file} line {line}: {fate}[, {code}][, rule {rule}][: {reason}]",
+        text="{file} line {line}: {reason} ({rule}[, {code}])",
     ),
     Command(
         "files request",

@@ -416,6 +416,7 @@ class IssueKind(StrEnum):
         meaning="the LMS rejected an account",
         advice="Fix the problem shown by the error code.",
         page="lms",
+        command=Command("accounts waiting", "outbound"),
         alert=Alert("AccountsRefused", by_code=True),
         topic=Topic.LMS,
         runbook="""

@@ -387,16 +387,7 @@ COMMANDS: Final = (
         (Option("limit", "Maximum warnings to list. All are counted."),),
         text=(
             Each("{key}: {value:record}", of="codes", empty="ESR and the LMS calculate the same dates."),
-            Table(
-                {
-                    "Person": "{person_id}",
-                    "Warning": "{warning}",
-                    "Achieved": "{achieved_on}",
-                    "Expires": "{expires_on}",
-                    "Certification": "{certification}",
-                },
-                of="warnings",
-            ),
+            Each("Person {person_id}[, {certification}][, achieved {achieved_on}]", "  {warning}", of="warnings"),
         ),
     ),
     Command(
@@ -423,7 +414,7 @@ COMMANDS: Final = (
         CHECK_DRAFT,
         "Check the draft, or the active mappings if there is none. The exit code is 1 if there are errors.",
         text=(
-            Each("{level} {code}[ in mapping {mappings}]: {sentence}", of="findings"),
+            Each("{level} {code}[ in mapping {mappings}]: {sentence!c}", of="findings"),
             "Version {version} has {errors:error}.",
         ),
         attention_if="errors",

@@ -470,7 +470,7 @@ COMMANDS: Final = (
                     "Name": "{name}",
                     "Number": "{employee_number}",
                     "State": "{state}",
-                    "Post": "{position}[, {organisation}]",
+                    "Post": "{position!p}[, {organisation}]",
                 },
                 of="people",
                 empty="Nobody matches.",

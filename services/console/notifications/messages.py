@@ -126,7 +126,7 @@ class MessageWriter:
     def _describe(self, issue: Issue) -> str:
         trust = f"{self._name(issue.vpd)}: " if self._vpd == HOSTING else ""
         meaning = issue.what.meaning[:1].upper() + issue.what.meaning[1:]
-        detail = "; ".join(filter(None, (f"{issue.number} in total" if issue.number > 1 else "", issue.code)))
+        detail = "; ".join(filter(None, (f"{issue.number} affected" if issue.number > 1 else "", issue.code)))
         return f"{trust}{meaning}{f' ({detail})' if detail else ''}."
 
     def _advise(self, issue: Issue) -> str:

@@ -69,7 +69,7 @@ def accounts_json(*arguments: str | Path) -> Any:
 def test_report_lists_pending_operator_decisions(folder: Path) -> None:
     trust = json.loads(run("status", folder, "--json", code=1))["trusts"][VPD]
     assert trust["operator"] == {"matches": 1, "suspensions": 7}
-    assert "over the trust's daily limit (7 in total)" in run("status", folder, code=1)
+    assert "over the trust's daily limit (7 affected)" in run("status", folder, code=1)
 
 
 def test_match_is_shown_masked_and_revealed_then_decided_and_undone(folder: Path) -> None:

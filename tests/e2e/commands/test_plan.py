@@ -96,5 +96,6 @@ async def test_commands_wait_for_a_running_service(database, passwords, rabbitmq
         assert (result["plan"]["state"], result["items"]) == ("ready", [])
         stage = ("--trust", VPD, "--stage", "accounts", "--why", "agreed")
         assert "Accounts: approved for everyone, done" in await address.run("apply", *stage)
-        assert "Accounts: not approved" in await address.run("rollback", *stage)
+        rolled_back = await address.run("rollback", *stage)
+        assert all(words in rolled_back for words in ("Accounts: not approved", "Rolled back the accounts stage"))
         assert (await service.client.get(f"/v1/trusts/{VPD}/plans/999/items")).status_code == 404

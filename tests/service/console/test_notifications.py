@@ -203,7 +203,7 @@ async def test_the_summary_has_date_result_and_figures_in_its_subject(rig, mailb
     without_issues, with_issue, unknown = (message.get_content() for message in mailbox.received_by(GOOD))
     assert "Records: 1,234, of which 1,231 applied and 3 failed." in without_issues
     assert "12 sent to ESR, 11 confirmed, 1 rejected." in without_issues
-    assert "(212 in total)" in with_issue
+    assert "(212 affected)" in with_issue
     assert "ingest did not respond" in unknown
     assert "Nothing needs attention" not in with_issue + unknown
 

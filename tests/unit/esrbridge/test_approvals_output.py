@@ -39,3 +39,19 @@ def test_pages_of_different_lists_are_not_shown_under_one_checksum(pages) -> Non
     pages["1"] = pages["1"].model_copy(update={"checksum": "other"})
     result = run_cli(*SHOW, code=2, env=TOKEN)
     assert (result.stdout, "changed while it was being read" in result.stderr) == ("", True)
+
+
+@pytest.mark.parametrize(
+    ("subject", "before", "after", "shown"),
+    [
+        ("account-changed city", "city: York", "city: Hull", "account-changed: city: York -> Hull"),
+        ("account-changed a, b", "a: 1; b: 2", "a: 3; b: 4", "account-changed: a: 1; b: 2 -> a: 3; b: 4"),
+        ("account-changed city", "***", "***", "account-changed city: *** -> ***"),
+        ("NHS|CSTF|Fire Safety - 2 Years|", "2026-03-01", "", "Fire Safety (2 years): 2026-03-01"),
+    ],
+)
+def test_change_names_its_field_or_competence_once(pages, subject, before, after, shown) -> None:
+    pages[""].changes[0] = (
+        pages[""].changes[0].model_copy(update={"subject": subject, "before": before, "after": after})
+    )
+    assert run_cli(*SHOW, env=TOKEN).stdout.splitlines()[1] == f"  person 901: {shown} [1]"

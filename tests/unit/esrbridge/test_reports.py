@@ -6,12 +6,12 @@ import shlex
 from typing import Any
 
 import pytest
-from rich.console import Console
 from typer.main import get_command
 
 from esrbridge.cli import app
 from esrbridge.folder import select_single_vpd, select_trusts
 from esrbridge.reports.next_steps import next_step
+from esrbridge.reports.screen import Screen
 from esrbridge.reports.text import print_report, print_service_report
 from esrbridge.targets.target import Target
 from shared.config import BridgeConfig, TrustConfig
@@ -33,7 +33,7 @@ NO_ISSUES: dict[str, Any] = {
 
 def printed(**trusts: dict[str, Any]) -> str:
     """Return the report for these trusts as printed on an 80-column terminal."""
-    screen = Console(file=io.StringIO(), width=80, soft_wrap=True)
+    screen = Screen(file=io.StringIO(), width=80)
     by_vpd = {vpd.removeprefix("t"): NO_ISSUES | trust for vpd, trust in trusts.items()}
     print_report({"trusts": by_vpd, "waiting_for": ""}, screen, FOLDER)
     assert isinstance(screen.file, io.StringIO)
@@ -69,7 +69,7 @@ def test_each_issue_is_followed_by_the_next_command() -> None:
 
 
 def test_next_command_names_the_running_service_to_call() -> None:
-    screen = Console(file=io.StringIO(), width=80, soft_wrap=True)
+    screen = Screen(file=io.StringIO(), width=80)
     issues = with_issue(IssueKind.SUSPENSIONS)["needs_somebody"] + with_issue(IssueKind.DEAD_LETTERS)["needs_somebody"]
     trusts = {
         "951": {"name": "Example Hospital", "needs_somebody": issues, "unread": ["people"]},
@@ -126,3 +126,17 @@ def test_missing_or_unknown_trust_lists_the_configured_ones() -> None:
         ConfigurationError, match=r"trust 999 not found in bridge\.yaml\. Configured trusts: 951, 952, "
     ):
         select_trusts(config, "999")
+
+
+def test_states_are_in_a_users_words_and_a_trusts_name_is_not_markup() -> None:
+    text = printed(t951={"name": "[/red] St :smile:", "certifications": {"wanted": 40}, "people": {"leaver": 2}})
+    assert all(words in text for words in ("Trust 951 [/red] St :smile:", "40 waiting to be written", "2 leavers"))
+
+
+def test_finished_polls_of_the_lms_share_a_line() -> None:
+    poll = {**FILE, "kind": "completions", "accounted": {"applied": 3}, "faults": [], "warned_records": 0}
+    polls = [{**poll, "name": f"api-totara-{number:032x}.csv"} for number in range(3)]
+    polls[2] |= {"status": "quarantined", "code": "L001", "accounted": {}}
+    text = printed(t951={"files": polls})
+    assert "LMS completions (2 batches) complete 6 6 applied" in " ".join(text.split())
+    assert [poll["name"] in text for poll in polls] == [False, False, True]

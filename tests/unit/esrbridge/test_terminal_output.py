@@ -14,11 +14,12 @@ import pytest
 from pydantic import BaseModel
 
 from esrbridge.cli import ALIASES, GROUPS, MENU
-from esrbridge.commands import options, people
+from esrbridge.commands import files, options, people
 from esrbridge.documents.cli_page import list_commands
 from esrbridge.reports.render import Renderer
 from shared.contracts import catalogue
 from shared.contracts.command import Details, Each, Table
+from shared.errors import ConfigurationError
 from shared.network.service_client import ServiceClient
 from tests.support.cli import run_cli
 
@@ -104,7 +105,7 @@ def run(monkeypatch, tmp_path):
             return operation.parse(build_example(operation.response, is_empty=is_empty))
 
         monkeypatch.setattr(ServiceClient, "call", call)
-        for module in (options, people):
+        for module in (files, options, people):
             monkeypatch.setattr(module, "is_terminal", lambda: is_terminal)
         words = [*name.split(), "http://127.0.0.1", "--trust", "999", *ARGUMENTS.get(name, ()), *extra]
         for parameter in COMMANDS[name].params[1:]:
@@ -215,3 +216,15 @@ def test_result_without_declared_text_is_printed_as_labelled_values():
     data = {"person_id": "1", "note": "", "jobs": [{"is_main": True, "codes": ["a", "b"]}], "lms": {"at": None}}
 
     assert render(Details(), data) == ["Person ID: 1", "Jobs:", "  Is main: yes", "  Codes: a, b"]
+
+
+def test_erasure_preview_says_who_the_person_is_and_names_them_only_on_request(run):
+    masked, revealed = (run("people erase", *flag, is_terminal=True).splitlines()[1] for flag in ([], ["--reveal"]))
+
+    assert masked.startswith(f"  number {SHOWN_TEXT}, hired ")
+    assert revealed.startswith(f"  {SHOWN_TEXT} {SHOWN_TEXT}, number ")
+
+
+def test_file_in_a_missing_folder_is_refused_under_its_own_name(tmp_path):
+    with pytest.raises(ConfigurationError, match=r"missing/plan\.xlsx: the folder .*missing does not exist"):
+        options.save_file(tmp_path / "missing" / "plan.xlsx", b"")

@@ -113,7 +113,7 @@ def test_notification_has_a_count_advice_and_a_link():
     config = BridgeConfig.model_validate({"trusts": [{"vpd": "991"}], "console": {"address": "https://bridge.example"}})
     text = MessageWriter(config, "991").write(Notification("alert", [LETTERS]), NOON.date(), {})
     assert text.title == "ESR Bridge, Trust 991: needs attention"
-    expected = "A record could not be applied (212 in total). Fix the cause, then replay the record."
+    expected = "A record could not be applied (212 affected). Fix the cause, then replay the record."
     assert text.lines == (f"{expected} https://bridge.example/trusts/991/dead-letters",)
 
 
