@@ -377,6 +377,17 @@ groups:
           summary: "Trust {{ $labels.vpd }}: a draft of the mappings needs approval ({{ $value }} in total)"
           description: "Preview it, then apply or discard it."
           runbook_url: docs/runbook.md#mappingdraftwaits
+      - alert: SubjectsDiffer
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="subjects-differ"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: a mapping in bridge.yaml joins different subjects, so untrained people may count as trained ({{ $value }} in total)"
+          description: "Correct the mapping, or acknowledge this issue if it is intended."
+          runbook_url: docs/runbook.md#subjectsdiffer
       - alert: RequirementsDraftWaits
         expr: >-
           max by (vpd) (esrbridge_attention{what="requirements-draft"}

@@ -8,7 +8,7 @@ from services.competency.mappings.commands import MappingCommands
 from shared.common.json_types import Json
 from shared.config.mappings import MappingSet, mappings_from_json
 from shared.contracts import competency, mappings
-from shared.contracts.base import Counts, Reason
+from shared.contracts.base import Counts
 from shared.db.engine import TrustReader
 from shared.platform.service.routing import Vpd, handle
 
@@ -50,9 +50,9 @@ def _add_decisions(router: APIRouter, reader: TrustReader) -> None:
 
 def _add_mappings(router: APIRouter, reader: TrustReader, commands: MappingCommands) -> None:
     @handle(router, mappings.GET_MAPPINGS)
-    async def get_mappings(vpd: Vpd) -> Json:
+    async def get_mappings(vpd: Vpd) -> mappings.Mappings:
         """Show the active mappings, the scheduled version and the draft."""
-        return await commands.show(vpd)
+        return mappings.Mappings.model_validate(await commands.show(vpd))
 
     @handle(router, mappings.GET_VERSION, responses={200: {"model": MappingSet}})
     async def get_version(vpd: Vpd, number: int) -> Json:
@@ -96,31 +96,31 @@ def _add_mappings(router: APIRouter, reader: TrustReader, commands: MappingComma
 
 def _add_draft(router: APIRouter, commands: MappingCommands) -> None:
     @handle(router, mappings.SAVE_DRAFT)
-    async def save_draft(vpd: Vpd, body: mappings.DraftRequest) -> Json:
+    async def save_draft(vpd: Vpd, body: mappings.DraftRequest) -> mappings.SavedDraft:
         """Create a draft, or replace the existing draft's content."""
-        return await commands.save_draft(vpd, mappings_from_json(body.content), body.who, body.why)
+        return await commands.save_draft(vpd, mappings_from_json(body.content), body.who, body.why, body.checksum)
 
     @handle(router, mappings.DISCARD_DRAFT)
-    async def discard_draft(vpd: Vpd, body: Reason) -> Json:
+    async def discard_draft(vpd: Vpd, body: mappings.VersionRequest) -> mappings.DiscardedDraft:
         """Discard the draft."""
-        return await commands.discard(vpd, body.who, body.why)
+        return await commands.discard(vpd, body.who, body.why, body.checksum)
 
     @handle(router, mappings.CHECK_DRAFT)
-    async def check_draft(vpd: Vpd) -> Json:
+    async def check_draft(vpd: Vpd) -> mappings.MappingCheck:
         """Validate the draft, or the active mappings if there is no draft."""
-        return await commands.check(vpd)
+        return mappings.MappingCheck.model_validate(await commands.check(vpd))
 
     @handle(router, mappings.PREVIEW_DRAFT)
-    async def preview_draft(vpd: Vpd, query: mappings.PreviewQuery) -> Json:
+    async def preview_draft(vpd: Vpd, query: mappings.PreviewQuery) -> mappings.Preview:
         """Show whose training would change if the draft were applied."""
-        return await commands.preview(vpd, query.limit)
+        return mappings.Preview.model_validate(await commands.preview(vpd, query.limit))
 
     @handle(router, mappings.APPLY_DRAFT)
-    async def apply_draft(vpd: Vpd, body: mappings.ApplyRequest) -> Json:
+    async def apply_draft(vpd: Vpd, body: mappings.ApplyMappingsRequest) -> mappings.AppliedVersion:
         """Apply the draft and re-derive the decisions of affected people."""
-        return await commands.apply(vpd, body.who, body.why, body.day)
+        return await commands.apply(vpd, body.who, body.why, body.day, body.checksum, confirmed=body.confirmed)
 
     @handle(router, mappings.UNDO_VERSION)
-    async def undo_version(vpd: Vpd, body: Reason) -> Json:
+    async def undo_version(vpd: Vpd, body: mappings.UndoMappingsRequest) -> mappings.UndoneVersion:
         """Revert to the previous version."""
-        return await commands.undo(vpd, body.who, body.why)
+        return await commands.undo(vpd, body.who, body.why, body.checksum, confirmed=body.confirmed)

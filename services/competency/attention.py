@@ -1,5 +1,6 @@
 """Reports mappings that block training records, and training that is missing from ESR or the LMS."""
 
+from collections import Counter
 from collections.abc import Sequence
 from datetime import datetime
 from typing import Final
@@ -7,6 +8,7 @@ from typing import Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.competency.mappings.name_matching import describe_subject_mismatch
 from services.competency.renewal.renewal_warnings import MAX_WRITE_ATTEMPTS, NOT_SHOWN_WARNING
 from services.competency.versioning.store import BRIDGE_YAML
 from shared.config import TrustConfig
@@ -22,7 +24,24 @@ async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig]
         "not_shown": NOT_SHOWN_WARNING,
     }
     rows = await connection.execute(_ISSUES, parameters)
-    return [Issue(row.vpd, IssueKind(row.what), row.number, since=row.since, latest=row.since) for row in rows]
+    issues = [Issue(row.vpd, IssueKind(row.what), row.number, since=row.since, latest=row.since) for row in rows]
+    if parameters["configured"]:
+        rows = await connection.execute(_CONFIGURED_NAMES, {"vpd": parameters["configured"]})
+        counts = Counter(row.vpd for row in rows if describe_subject_mismatch(row.competence, row.idnumber, row.name))
+        issues += [Issue(vpd, IssueKind.SUBJECTS_DIFFER, number) for vpd, number in counts.items()]
+    return issues
+
+
+# The mappings of bridge.yaml become active without a draft, so nobody has been asked to confirm their subjects.
+_CONFIGURED_NAMES: Final = text(f"""
+SELECT s.vpd, COALESCE(f.data ->> 'competence_name', m ->> 'competence', '') AS competence,
+    m ->> 'certification' AS idnumber,
+    COALESCE((SELECT c ->> 'name' FROM competency.listings l, jsonb_array_elements(l.certifications) c
+        WHERE l.vpd = s.vpd AND c -> 'idnumber' = m -> 'certification' LIMIT 1), '') AS name
+FROM competency.mapping_state s CROSS JOIN jsonb_array_elements(s.configured -> 'mappings') m
+LEFT JOIN competency.facts f ON (f.vpd, f.entity, f.key) = (s.vpd, 'competence', m ->> 'competence_id')
+WHERE s.vpd = ANY(CAST(:vpd AS text[])) AND s.version = {BRIDGE_YAML}
+""")  # noqa: S608 - made of constants
 
 
 # A trust that only syncs people needs no mappings, so report missing ones only once training has arrived.

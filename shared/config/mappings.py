@@ -238,6 +238,11 @@ class MappingCode(Code):
         "a competence that is not in the CSTF is sent to ESR",
         "Confirm that your ESR interface accepts it. Otherwise set the mapping to 'to-lms'.",
     )
+    MW10 = (
+        "MW10",
+        "the competence and the certification have different subjects, so untrained people would count as trained",
+        "Choose a certification of the same subject. Otherwise a new or wider mapping must be confirmed when applied.",
+    )
 
 
 def mappings_from_config(mappings: Sequence[Mapping]) -> MappingSet:

@@ -33,6 +33,19 @@ class IssueDecision(Reason):
     code: Annotated[str, Field(max_length=100)] | None = None
 
 
+class AcknowledgeRequest(IssueDecision):
+    """A request to acknowledge issues of one kind. If ``code`` is omitted, it applies to all issues of that kind."""
+
+    number: Annotated[
+        int | None,
+        Field(
+            ge=0,
+            description="The count that was shown. Nothing is acknowledged if an issue has grown beyond it.",
+            exclude_if=lambda number: number is None,
+        ),
+    ] = None
+
+
 class ExportRequest(Reason):
     """A request to export one person's data."""
 
@@ -154,7 +167,7 @@ ACKNOWLEDGE_ISSUE: Final = Operation(
     "console",
     "POST",
     f"{TRUST}/needs/acknowledge",
-    IssueDecision,
+    AcknowledgeRequest,
     Acknowledged,
     Audit("acknowledge", "{what}", stored_by_handler=True),
     right=Right.RESOLVE,

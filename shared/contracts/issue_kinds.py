@@ -704,6 +704,22 @@ class IssueKind(StrEnum):
         approver to [preview it](mapping.md#map-competences), then apply or discard it.
         """,
     )
+    SUBJECTS_DIFFER = Declaration(
+        "subjects-differ",
+        meaning="a mapping in bridge.yaml joins different subjects, so untrained people may count as trained",
+        advice="Correct the mapping, or acknowledge this issue if it is intended.",
+        page="mappings",
+        section="mappings",
+        command=Command("mappings check", "competency"),
+        alert=Alert("SubjectsDiffer"),
+        topic=Topic.TRAINING,
+        runbook="""
+        A mapping in `bridge.yaml` is active, although the names of its competence and its certification suggest
+        [different subjects](mapping.md#different-subjects). `mappings check` lists it as MW10. Correct it, and check
+        the training that it has already recorded, because ending a mapping takes nothing back. If the certification
+        does teach the subject, acknowledge the issue.
+        """,
+    )
     REQUIREMENTS_DRAFT = Declaration(
         "requirements-draft",
         meaning="a draft of the training requirements needs approval",

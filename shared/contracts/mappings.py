@@ -1,6 +1,7 @@
 """HTTP contract of ``competency`` for mappings between competences and certifications."""
 
 from datetime import date
+from operator import not_
 from typing import Annotated, Any, Final
 
 from pydantic import Field
@@ -9,6 +10,7 @@ from shared.contracts.base import (
     TRUST,
     Attributed,
     Counts,
+    Identifier,
     NoParameters,
     Reason,
     RequestModel,
@@ -27,16 +29,53 @@ MappingDocument = dict[str, Any]
 _Document = Annotated[MappingDocument, Field(description="A set of mappings, as described in docs/mapping.md.")]
 
 
-class DraftRequest(Reason):
+StateChecksum = Annotated[
+    str, Field(description="Changes with the active version, the scheduled version and the draft.")
+]
+
+
+class VersionRequest(Reason):
+    """A request to change the draft or the active version. With a checksum, it is refused if they have changed."""
+
+    checksum: Annotated[
+        Identifier | None,
+        Field(
+            description="The checksum that was shown. Nothing is done if anything has changed since.",
+            exclude_if=lambda checksum: checksum is None,
+        ),
+    ] = None
+
+
+class DraftRequest(VersionRequest):
     """A request to replace the draft's entire content."""
 
     content: _Document
 
 
-class ApplyRequest(Reason):
+class ApplyRequest(VersionRequest):
     """A request to apply the draft. ``day`` is the effective date and defaults to today."""
 
     day: date | None = None
+
+
+_SubjectsConfirmed = Annotated[
+    bool,
+    Field(
+        description="Go ahead although a mapping would join different subjects. A refusal names it.", exclude_if=not_
+    ),
+]
+
+
+class ApplyMappingsRequest(ApplyRequest):
+    """A request to apply the draft of the mappings. ``day`` is the effective date and defaults to today."""
+
+    confirmed: _SubjectsConfirmed = False
+
+
+class UndoMappingsRequest(VersionRequest):
+    """A request to restore the previous mappings, or to cancel a scheduled version."""
+
+    confirmed: _SubjectsConfirmed = False
 
 
 class PreviewQuery(RequestModel):
@@ -69,6 +108,7 @@ class Mappings(ResponseModel):
     in_force: _Document
     later: ScheduledVersion | None
     draft: Draft | None
+    checksum: StateChecksum = ""
 
 
 class MappingAction(Attributed):
@@ -181,6 +221,7 @@ class MappingFinding(ResponseModel):
     level: str
     mappings: list[int]
     sentence: str
+    needs_confirmation: bool = False
 
 
 class MappingCheck(ResponseModel):
@@ -224,6 +265,7 @@ class Preview(ResponseModel):
     people_looked_at: int
     people: dict[str, PreviewTotals]
     changes: list[PreviewChange]
+    checksum: StateChecksum = ""
 
 
 class AppliedVersion(ScheduledVersion):
@@ -279,7 +321,7 @@ DISCARD_DRAFT: Final = Operation(
     "competency",
     "POST",
     f"{_PATH}/discard",
-    Reason,
+    VersionRequest,
     DiscardedDraft,
     Audit("mappings: discard", "draft"),
     right=Right.DRAFT,
@@ -288,7 +330,7 @@ APPLY_DRAFT: Final = Operation(
     "competency",
     "POST",
     f"{_PATH}/apply",
-    ApplyRequest,
+    ApplyMappingsRequest,
     AppliedVersion,
     Audit("mappings: apply", "draft"),
     202,
@@ -298,7 +340,7 @@ UNDO_VERSION: Final = Operation(
     "competency",
     "POST",
     f"{_PATH}/undo",
-    Reason,
+    UndoMappingsRequest,
     UndoneVersion,
     Audit("mappings: undo", "mappings"),
     202,

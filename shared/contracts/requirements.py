@@ -5,7 +5,7 @@ from typing import Annotated, Any, Final
 
 from pydantic import Field
 
-from shared.contracts.base import MAX_BIGINT, TRUST, NoParameters, Reason, RequestModel, ResponseModel
+from shared.contracts.base import MAX_BIGINT, TRUST, NoParameters, RequestModel, ResponseModel
 from shared.contracts.command import Command, Option, Table
 from shared.contracts.mappings import (
     APPLIED_TEXT,
@@ -18,7 +18,9 @@ from shared.contracts.mappings import (
     Draft,
     MappingAction,
     ScheduledVersion,
+    StateChecksum,
     UndoneVersion,
+    VersionRequest,
 )
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.rights import Right
@@ -27,7 +29,7 @@ from shared.formats.cstf import format_competence_name
 _Document = Annotated[dict[str, Any], Field(description="Requirements, as described in docs/requirements.md.")]
 
 
-class RequirementsDraftRequest(Reason):
+class RequirementsDraftRequest(VersionRequest):
     """A request to replace the draft's entire content."""
 
     content: _Document
@@ -54,6 +56,7 @@ class RequirementVersions(ResponseModel):
     in_force: _Document
     later: ScheduledVersion | None
     draft: RequirementsDraft | None
+    checksum: StateChecksum = ""
 
 
 class SavedRequirements(ResponseModel):
@@ -151,6 +154,7 @@ class RequirementPreview(ResponseModel):
     before: RequirementTotals
     after: RequirementTotals
     changes: list[RequirementChange]
+    checksum: StateChecksum = ""
 
 
 _PATH: Final = f"{TRUST}/requirements"
@@ -182,7 +186,7 @@ DISCARD_DRAFT: Final = Operation(
     "competency",
     "POST",
     f"{_PATH}/discard",
-    Reason,
+    VersionRequest,
     DiscardedDraft,
     Audit("requirements: discard", "draft"),
     right=Right.DRAFT,
@@ -200,7 +204,7 @@ UNDO_VERSION: Final = Operation(
     "competency",
     "POST",
     f"{_PATH}/undo",
-    Reason,
+    VersionRequest,
     UndoneVersion,
     Audit("requirements: undo", "requirements"),
     right=Right.APPLY,

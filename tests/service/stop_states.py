@@ -51,6 +51,7 @@ STOP_STATES = {
     "training: `requirement`, `mirror`, `older`, `held_by_esr`, `withdrawn`, `removed`": "policy",
     "training: achieved on a future date": "retried",  # on that date
     "training: mapped to a certification that the LMS lacks": "certification-missing",
+    "training: mapped to another subject in the settings": "subjects-differ",
     "training: mapped in a draft only": "mapping-draft",
     "training: required in a draft only": "requirements-draft",
     "training: refused by the LMS": "learning-refused",  # retried daily

@@ -76,6 +76,7 @@ def erasure(requested, **task):
 OVERDUE_SITE = ("outbound.sites", {"code": "", "pending_since": LAST_WEEK})
 FULL_FILE = file("complete", mode="full", name="third", number=2026031400000003)
 PARKED_COMPLETION = {"origin": "lms", "stream": "lms", "fates": {"16": 9, "64": 1}}
+FIRE_AS_GOVERNANCE = {"competence": "NHS|CSTF|Fire Safety - 2 Years|", "certification": "IG-1Y"}
 OTHER_REFUSALS = [code for code in RecordCode if code not in ("B206", "B208", "B209", "B211", "B213")]
 
 # For each row of the page: cases, each a list of table rows, that put a trust into the state.
@@ -135,6 +136,9 @@ EXAMPLES = {
         for verdict in ("evidence", "unmapped")
     ],
     "training: `evidence`, `unmapped`, `not_for_esr`, `not_staff`": [[decision("evidence")], [decision("unmapped")]],
+    "training: mapped to another subject in the settings": [
+        [("competency.mapping_state", {"version": 0, "configured": {"mappings": [FIRE_AS_GOVERNANCE]}})]
+    ],
     "training: mapped in a draft only": [[("competency.mapping_versions", {"state": "draft"})]],
     "training: required in a draft only": [[("competency.requirement_versions", {"state": "draft"})]],
     "training: refused by the LMS": [[("outbound.deliveries", {"state": "refused", "code": "unknown-certification"})]],

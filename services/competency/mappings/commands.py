@@ -12,7 +12,7 @@ from services.competency.lms_certifications import load_certifications, load_com
 from services.competency.mappings.preview import MappingPreviewer, changed_rows
 from services.competency.mappings.proposal import build_proposal
 from services.competency.mappings.successors import propose_successors
-from services.competency.mappings.validation import validate_mappings
+from services.competency.mappings.validation import check_subjects, validate_mappings
 from services.competency.schema import MAPPING_VERSIONS
 from services.competency.translation.catalogue import Catalogue, competence_names
 from services.competency.versioning import mappings as versions
@@ -20,9 +20,11 @@ from services.competency.versioning.commands import SYSTEM_ACTOR, VersionCommand
 from services.competency.versioning.store import BRIDGE_YAML, MAPPINGS, ActiveVersion
 from shared.common.json_types import Json
 from shared.config.mappings import MappingSet, mappings_from_json, mappings_to_json
+from shared.contracts.mappings import SavedDraft
 from shared.db.facts import FactStore
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
+from shared.identity import HOW_TO_CONFIRM
 
 INITIAL_VERSION_AUDIT: Final = ("bridge.yaml", "the mappings from bridge.yaml, before the first version was applied")
 
@@ -38,16 +40,20 @@ class MappingCommands(VersionCommands[MappingSet]):
         self._deriver = deriver
         self._preview = MappingPreviewer(work, facts)
 
-    async def save_draft(self, vpd: str, mappings: MappingSet, who: str, why: str) -> dict[str, Any]:
+    async def save_draft(
+        self, vpd: str, mappings: MappingSet, who: str, why: str, checksum: str | None = None
+    ) -> SavedDraft:
         """Create a draft or replace its content. Nothing changes until it is applied."""
-        return {"version": await self.store_draft(vpd, mappings, who, why), "mappings": len(mappings.mappings)}
+        number = await self.store_draft(vpd, mappings, who, why, checksum)
+        return SavedDraft(version=number, mappings=len(mappings.mappings))
 
     async def check(self, vpd: str) -> dict[str, Any]:
         """Validate the draft, or the active mappings if there is no draft."""
         async with self._work.unit() as uow:
             mappings, number = await self._draft_or_active(uow, vpd)
             catalogue = await self._deriver.load_catalogue(uow, vpd, mappings)
-        findings = validate_mappings(catalogue, self._work.clock.today())
+            active = await self._load(uow, vpd, (await self.versions.get_active(uow.connection, vpd)).version)
+        findings = validate_mappings(catalogue, self._work.clock.today(), active.mappings)
         return {
             "version": number,
             "errors": sum(finding.is_error for finding in findings),
@@ -79,11 +85,12 @@ class MappingCommands(VersionCommands[MappingSet]):
     async def preview(self, vpd: str, limit: int) -> dict[str, Any]:
         """Return the people that applying the draft would affect, and how. Raises DecisionError if there is none."""
         async with self._work.unit() as uow:
+            checksum = await self._read_checksum(uow, vpd)
             status = await self.versions.get_active(uow.connection, vpd)
             now = await self._deriver.load_mappings(uow, vpd, status.version)
             draft = await self._require_draft(uow, vpd)
         changes = await self._preview.compare(vpd, now, mappings_from_json(draft.content), limit)
-        return {"version": draft.version, "in_place_of": status.version, **changes}
+        return {"version": draft.version, "in_place_of": status.version, **changes, "checksum": checksum}
 
     async def sync_configured(self, vpds: Collection[str]) -> int:
         """Store any changes to the mappings in ``bridge.yaml``. Return the number of trusts changed."""
@@ -132,6 +139,18 @@ class MappingCommands(VersionCommands[MappingSet]):
         if errors:
             raise DecisionError(
                 f"the draft has errors ({len(errors)}). The first is {errors[0].code} {errors[0].message}"
+            )
+
+    async def _require_confirmation(self, uow: UnitOfWork, vpd: str, old: int, new: int) -> None:
+        catalogue = await self._deriver.load_catalogue(uow, vpd, await self._load(uow, vpd, new))
+        active = await self._load(uow, vpd, old)
+        messages = [
+            finding.message for finding in check_subjects(catalogue, active.mappings) if finding.needs_confirmation
+        ]
+        if messages:
+            raise DecisionError(
+                f"{'; '.join(dict.fromkeys(messages))}. People would count as trained in a subject that they "
+                f"were not taught. Correct the mappings or, if this is intended, {HOW_TO_CONFIRM}"
             )
 
     async def _snapshot_configured(self, uow: UnitOfWork, vpd: str, status: ActiveVersion) -> int:

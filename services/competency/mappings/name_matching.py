@@ -13,6 +13,7 @@ from services.competency.compliance.targets import parse_levels
 from services.competency.renewal.periods import Period, PeriodUnit
 from services.competency.translation.catalogue import Definition
 from shared.errors import ConfigurationError
+from shared.formats.cstf import SUBJECT_TITLES, parse_core_skill, shorten_competence_name
 
 _SUBJECT_ALIASES: Final[Mapping[str, tuple[str, ...]]] = {
     "conflict_resolution": ("conflict",),
@@ -194,6 +195,23 @@ class CertificationMatcher:
         if len(same) != 1:
             return CertificationMatch(others=tuple(same))
         return CertificationMatch(same[0], sure=True, reason="Same name")
+
+
+def describe_subject_mismatch(competence: str, idnumber: str, name: str) -> str:
+    """Return a sentence if a competence and a certification have different subjects, or else an empty string.
+
+    A name that reveals no subject, such as *Induction day*, differs from nothing.
+    """
+    skill, title = parse_core_skill(competence), shorten_competence_name(competence)
+    in_esr = frozenset({skill.subject}) if skill else _find_subjects(_tokens(title))
+    in_lms = _parse_option(CertificationOption(idnumber, name)).subjects
+    if not in_esr or not in_lms or in_esr & in_lms:
+        return ""
+    return f"the subjects differ: '{title}' is {_list_subjects(in_esr)}, but '{idnumber}' is {_list_subjects(in_lms)}"
+
+
+def _list_subjects(subjects: Iterable[str]) -> str:
+    return " and ".join(SUBJECT_TITLES[subject].lower() for subject in sorted(subjects))
 
 
 def _parse_option(offer: CertificationOption) -> _ParsedOption:

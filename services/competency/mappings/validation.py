@@ -1,12 +1,13 @@
 """Finds errors and warnings in a trust's mappings. No I/O."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import date
 from itertools import combinations
 from typing import Any
 
+from services.competency.mappings.name_matching import describe_subject_mismatch
 from services.competency.mappings.successors import find_successions
 from services.competency.translation.catalogue import Catalogue, Definition, version_family
 from shared.config.mappings import MappingCode, MappingRow
@@ -22,6 +23,7 @@ class MappingFinding:
     code: MappingCode
     message: str
     rows: tuple[int, ...] = ()
+    needs_confirmation: bool = False
 
     @property
     def is_error(self) -> bool:
@@ -32,11 +34,17 @@ class MappingFinding:
         """Return the finding as JSON, with advice added to the message."""
         level = "error" if self.is_error else "warning"
         text = f"{self.message}. {self.code.advice}"
-        return {"code": str(self.code), "level": level, "mappings": list(self.rows), "sentence": text}
+        return {
+            "code": str(self.code),
+            "level": level,
+            "mappings": list(self.rows),
+            "sentence": text,
+            "needs_confirmation": self.needs_confirmation,
+        }
 
 
-def validate_mappings(catalogue: Catalogue, day: date) -> list[MappingFinding]:
-    """Return all findings on the business ``day``, errors first."""
+def validate_mappings(catalogue: Catalogue, day: date, active: Sequence[MappingRow] = ()) -> list[MappingFinding]:
+    """Return all findings on the business ``day``, errors and differing subjects first."""
     rows = [
         (number, row, catalogue.definition_for(row))
         for number, row in enumerate(catalogue.mapping_set.mappings, start=1)
@@ -48,12 +56,42 @@ def validate_mappings(catalogue: Catalogue, day: date) -> list[MappingFinding]:
         *_check_duplicate_versions(rows, catalogue),
         *_check_round_trips(rows),
         *_check_shared_certifications(rows),
+        *check_subjects(catalogue, active),
         *_check_coverage(rows, catalogue, day),
         *_check_scope(rows, catalogue),
         *_check_successors(catalogue),
         *_check_against_lms(rows, catalogue, day),
     ]
-    return sorted(findings, key=lambda finding: (not finding.is_error, finding.code, finding.rows))
+    return sorted(
+        findings,
+        key=lambda finding: (not finding.is_error, finding.code != MappingCode.MW10, finding.code, finding.rows),
+    )
+
+
+def check_subjects(catalogue: Catalogue, active: Sequence[MappingRow]) -> Iterator[MappingFinding]:
+    """Find mappings between different subjects.
+
+    One needs confirmation unless the ``active`` mappings already do all that it does, so that an unrelated edit is not
+    held up, but another direction or a longer period is.
+    """
+    for number, row in enumerate(catalogue.mapping_set.mappings, start=1):
+        definition, listed = catalogue.definition_for(row), (catalogue.listed or {}).get(row.certification)
+        competence = definition.competence_name if definition else row.competence
+        if message := describe_subject_mismatch(competence, row.certification, listed.name if listed else ""):
+            yield MappingFinding(MappingCode.MW10, message, (number,), not _is_covered(row, active, catalogue))
+
+
+def _is_covered(row: MappingRow, active: Sequence[MappingRow], catalogue: Catalogue) -> bool:
+    subject, (first, last) = _subject(row, catalogue.definition_for(row)), _span(row)
+    covering = [
+        other
+        for other in active
+        if (other.certification, _subject(other, catalogue.definition_for(other))) == (row.certification, subject)
+        and _span(other)[0] <= first
+        and last <= _span(other)[1]
+    ]
+    to_lms, to_esr = any(other.to_lms for other in covering), any(other.to_esr for other in covering)
+    return (to_lms or not row.to_lms) and (to_esr or not row.to_esr)
 
 
 def _check_definitions(rows: Iterable[NumberedRow]) -> Iterator[MappingFinding]:

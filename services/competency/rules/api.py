@@ -7,8 +7,7 @@ from shared.common.json_types import Json
 from shared.config.compliance import RequirementSet
 from shared.config.requirements import requirements_from_json
 from shared.contracts import requirements as contract
-from shared.contracts.base import Reason
-from shared.contracts.mappings import ApplyRequest
+from shared.contracts.mappings import AppliedVersion, ApplyRequest, DiscardedDraft, UndoneVersion, VersionRequest
 from shared.db.engine import TrustReader
 from shared.platform.service.routing import Vpd, handle
 
@@ -17,9 +16,9 @@ def add_requirement_routes(router: APIRouter, reader: TrustReader, commands: Req
     """Add the routes."""
 
     @handle(router, contract.GET_REQUIREMENTS)
-    async def get_requirements(vpd: Vpd) -> Json:
+    async def get_requirements(vpd: Vpd) -> contract.RequirementVersions:
         """Show the active requirements, the scheduled version and the draft."""
-        return await commands.show(vpd)
+        return contract.RequirementVersions.model_validate(await commands.show(vpd))
 
     @handle(router, contract.GET_VERSION, responses={200: {"model": RequirementSet}})
     async def get_requirements_version(vpd: Vpd, number: int) -> Json:
@@ -47,26 +46,29 @@ def add_requirement_routes(router: APIRouter, reader: TrustReader, commands: Req
 
 def _add_draft_routes(router: APIRouter, commands: RequirementCommands) -> None:
     @handle(router, contract.SAVE_DRAFT)
-    async def save_requirements_draft(vpd: Vpd, body: contract.RequirementsDraftRequest) -> Json:
+    async def save_requirements_draft(vpd: Vpd, body: contract.RequirementsDraftRequest) -> contract.SavedRequirements:
         """Create a draft of the requirements, or replace its content."""
-        return {"version": await commands.store_draft(vpd, requirements_from_json(body.content), body.who, body.why)}
+        number = await commands.store_draft(
+            vpd, requirements_from_json(body.content), body.who, body.why, body.checksum
+        )
+        return contract.SavedRequirements(version=number)
 
     @handle(router, contract.DISCARD_DRAFT)
-    async def discard_requirements_draft(vpd: Vpd, body: Reason) -> Json:
+    async def discard_requirements_draft(vpd: Vpd, body: VersionRequest) -> DiscardedDraft:
         """Discard the draft of the requirements."""
-        return await commands.discard(vpd, body.who, body.why)
+        return await commands.discard(vpd, body.who, body.why, body.checksum)
 
     @handle(router, contract.PREVIEW_DRAFT)
-    async def preview_requirements_draft(vpd: Vpd) -> Json:
+    async def preview_requirements_draft(vpd: Vpd) -> contract.RequirementPreview:
         """Show how applying the draft would change what people need."""
-        return await commands.preview(vpd)
+        return contract.RequirementPreview.model_validate(await commands.preview(vpd))
 
     @handle(router, contract.APPLY_DRAFT)
-    async def apply_requirements_draft(vpd: Vpd, body: ApplyRequest) -> Json:
+    async def apply_requirements_draft(vpd: Vpd, body: ApplyRequest) -> AppliedVersion:
         """Make the draft of the requirements active, today or on a later day."""
-        return await commands.apply(vpd, body.who, body.why, body.day)
+        return await commands.apply(vpd, body.who, body.why, body.day, body.checksum)
 
     @handle(router, contract.UNDO_VERSION)
-    async def undo_requirements_version(vpd: Vpd, body: Reason) -> Json:
+    async def undo_requirements_version(vpd: Vpd, body: VersionRequest) -> UndoneVersion:
         """Revert to the previous requirements, or cancel a scheduled version."""
-        return await commands.undo(vpd, body.who, body.why)
+        return await commands.undo(vpd, body.who, body.why, body.checksum)

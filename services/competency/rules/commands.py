@@ -19,6 +19,7 @@ from shared.common.json_types import Json
 from shared.config import BridgeConfig
 from shared.config.compliance import ComplianceSettings, RequirementSet
 from shared.config.requirements import RequirementCode
+from shared.contracts.mappings import AppliedVersion
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
 
@@ -33,13 +34,22 @@ class RequirementCommands(VersionCommands[RequirementSet]):
         super().__init__(work)
         self._config = config
 
-    async def apply(self, vpd: str, who: str, why: str, day: date | None = None) -> Json:
+    async def apply(
+        self,
+        vpd: str,
+        who: str,
+        why: str,
+        day: date | None = None,
+        checksum: str | None = None,
+        *,
+        confirmed: bool = False,
+    ) -> AppliedVersion:
         """Activate the draft. A past day is refused, because reports that were made since then would not change."""
         today = self._work.clock.today()
         if day is not None and day < today:
             raise DecisionError("the start date is in the past. Give today or a later day")
         affected = {"people": (await self.preview(vpd))["people"]} if day is not None and day > today else {}
-        return await super().apply(vpd, who, why, day) | affected
+        return (await super().apply(vpd, who, why, day, checksum, confirmed=confirmed)).model_copy(update=affected)
 
     async def check(self, vpd: str, number: int | None = None) -> Json:
         """Return each rule's effect and the warnings, for a version. By default the draft, or else the active one."""
@@ -69,11 +79,12 @@ class RequirementCommands(VersionCommands[RequirementSet]):
     async def preview(self, vpd: str) -> Json:
         """Return how applying the draft would change what people need. Raises DecisionError if there is none."""
         async with self._work.unit() as uow:
+            checksum = await self._read_checksum(uow, vpd)
             status = await self.versions.get_active(uow.connection, vpd)
             draft = await self._require_draft(uow, vpd)
             before, after = await self._load(uow, vpd, status.version), await self._load(uow, vpd, draft.version)
             changes = await self._compare(uow, vpd, before, after)
-        return {"version": draft.version, "in_place_of": status.version, **changes}
+        return {"version": draft.version, "in_place_of": status.version, **changes, "checksum": checksum}
 
     async def _load(self, uow: UnitOfWork, vpd: str, number: int) -> RequirementSet:
         return await load_version(uow.connection, vpd, self._config, number)

@@ -1,13 +1,20 @@
-"""The commands that mappings and requirements share: draft, discard, apply and undo. Each change is audited."""
+"""The commands that mappings and requirements share: draft, discard, apply and undo. Each change is audited.
 
+A command may be given the checksum that its user saw. It is compared while the trust's row is locked, so of two people
+who start from the same state only one succeeds.
+"""
+
+import hashlib
 from abc import ABC, abstractmethod
 from datetime import date
 from typing import Any, ClassVar, Final, Generic, TypeVar
 
+import msgspec
 from sqlalchemy import Row
 
 from services.competency.versioning.store import ActiveVersion, VersionStore
 from shared.common.json_types import Json
+from shared.contracts.mappings import AppliedVersion, DiscardedDraft, UndoneVersion
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
 
@@ -42,6 +49,9 @@ class VersionCommands(ABC, Generic[Content]):
     async def _on_activated(self, uow: UnitOfWork, vpd: str, before: Content, after: Content) -> int:
         """Act on a change of the active version. Return the number of people affected."""
 
+    async def _require_confirmation(self, uow: UnitOfWork, vpd: str, old: int, new: int) -> None:
+        """Raise DecisionError if version ``new`` may replace ``old`` only when the user confirms it."""
+
     async def show(self, vpd: str) -> Json:
         """Return the active content, the scheduled version and the draft."""
         async with self._work.unit() as uow:
@@ -54,6 +64,7 @@ class VersionCommands(ABC, Generic[Content]):
             "in_force": self._to_json(content),
             "later": scheduled,
             "draft": _draft_json(draft) if draft else None,
+            "checksum": _compute_checksum(status, self._to_json(content), draft),
         }
 
     async def get_version(self, vpd: str, number: int) -> Json:
@@ -61,53 +72,66 @@ class VersionCommands(ABC, Generic[Content]):
         async with self._work.unit() as uow:
             return self._to_json(await self._load(uow, vpd, number))
 
-    async def store_draft(self, vpd: str, content: Content, who: str, why: str) -> int:
+    async def store_draft(self, vpd: str, content: Content, who: str, why: str, checksum: str | None = None) -> int:
         """Create a draft or replace its content, and return its number. Nothing changes until it is applied."""
         _require_reason(who, why)
         async with self._work.unit() as uow:
-            status = await self.versions.lock_exclusive(uow.connection, vpd)
+            status = await self._lock_unchanged(uow, vpd, checksum)
             return await self._write_draft(uow, vpd, status, content, who, why)
 
-    async def discard(self, vpd: str, who: str, why: str) -> Json:
+    async def discard(self, vpd: str, who: str, why: str, checksum: str | None = None) -> DiscardedDraft:
         """Discard the draft. Raises DecisionError if there is none."""
         _require_reason(who, why)
         async with self._work.unit() as uow:
-            await self.versions.lock_exclusive(uow.connection, vpd)
+            await self._lock_unchanged(uow, vpd, checksum)
             draft = await self._require_draft(uow, vpd)
             await self.versions.update_version(uow.connection, vpd, draft.version, state="discarded")
             await self._audit(uow, vpd, "discard", draft.version, who, why)
-        return {"discarded": draft.version}
+        return DiscardedDraft(discarded=draft.version)
 
-    async def apply(self, vpd: str, who: str, why: str, day: date | None = None) -> Json:
+    async def apply(
+        self,
+        vpd: str,
+        who: str,
+        why: str,
+        day: date | None = None,
+        checksum: str | None = None,
+        *,
+        confirmed: bool = False,
+    ) -> AppliedVersion:
         """Activate the draft today or on a later ``day``.
 
-        Raises DecisionError if there is no draft, it is based on another version, or it has errors.
+        Raises DecisionError if there is no draft, or it is based on another version, has errors or needs confirmation.
         """
         _require_reason(who, why)
         clock = self._work.clock
         async with self._work.unit() as uow:
-            status = await self.versions.lock_exclusive(uow.connection, vpd)
+            status = await self._lock_unchanged(uow, vpd, checksum)
             draft = await self._require_draft(uow, vpd)
             if draft.base != status.version or status.next_version is not None:
                 raise DecisionError(
                     "another version has been applied since this draft was started. Create the draft again"
                 )
             before = await self._prepare_apply(uow, vpd, status, draft.content)
+            if not confirmed:
+                await self._require_confirmation(uow, vpd, before, draft.version)
             await self.versions.update_version(
                 uow.connection, vpd, draft.version, state="applied", before=before, who=who, why=why, at=clock.now()
             )
             await self._audit(uow, vpd, "apply", draft.version, who, why)
             if day is not None and day > clock.today():
                 await self.versions.set_active(uow.connection, vpd, ActiveVersion(before, draft.version, day))
-                return {"version": draft.version, "from": day.isoformat(), "people": 0}
+                return AppliedVersion.model_validate({"version": draft.version, "from": day, "people": 0})
             people = await self._activate(uow, vpd, before, draft.version)
-        return {"version": draft.version, "from": clock.today().isoformat(), "people": people}
+        return AppliedVersion.model_validate({"version": draft.version, "from": clock.today(), "people": people})
 
-    async def undo(self, vpd: str, who: str, why: str) -> Json:
+    async def undo(
+        self, vpd: str, who: str, why: str, checksum: str | None = None, *, confirmed: bool = False
+    ) -> UndoneVersion:
         """Restore the previous version or cancel a scheduled one. Raises DecisionError if there is neither."""
         _require_reason(who, why)
         async with self._work.unit() as uow:
-            status = await self.versions.lock_exclusive(uow.connection, vpd)
+            status = await self._lock_unchanged(uow, vpd, checksum)
             undone, people = status.next_version or status.version, 0
             if status.next_version is not None:
                 await self.versions.set_active(uow.connection, vpd, ActiveVersion(status.version))
@@ -118,9 +142,11 @@ class VersionCommands(ABC, Generic[Content]):
                 if row is None or row.before is None:
                     raise DecisionError("there is no previous version")
                 restored = row.before
+                if not confirmed:
+                    await self._require_confirmation(uow, vpd, status.version, restored)
                 people = await self._activate(uow, vpd, status.version, restored)
             await self._audit(uow, vpd, "undo", undone, who, why)
-        return {"undone": undone, "version": restored, "people": people}
+        return UndoneVersion(undone=undone, version=restored, people=people)
 
     async def activate_scheduled(self, vpd: str) -> None:
         """Activate the scheduled version if it is due."""
@@ -131,6 +157,19 @@ class VersionCommands(ABC, Generic[Content]):
                 return  # another replica already activated it
             await self._activate(uow, vpd, status.version, number)
             await self._audit(uow, vpd, "begin", number, SYSTEM_ACTOR, f"scheduled for {status.next_on}")
+
+    async def _lock_unchanged(self, uow: UnitOfWork, vpd: str, checksum: str | None) -> ActiveVersion:
+        """Lock the trust's versions. Raises DecisionError if a checksum is given and they no longer have it."""
+        status = await self.versions.lock_exclusive(uow.connection, vpd)
+        if checksum is not None and checksum != await self._read_checksum(uow, vpd):
+            raise DecisionError(f"someone else has changed the {self.noun}. Check them, then try again")
+        return status
+
+    async def _read_checksum(self, uow: UnitOfWork, vpd: str) -> str:
+        """Return the current checksum. A preview reads it first, so that a change made meanwhile is not covered."""
+        status = await self.versions.get_active(uow.connection, vpd)
+        active = self._to_json(await self._load(uow, vpd, status.version))
+        return _compute_checksum(status, active, await self.versions.get_draft(uow.connection, vpd))
 
     async def _write_draft(
         self, uow: UnitOfWork, vpd: str, status: ActiveVersion, content: Content, who: str, why: str
@@ -163,6 +202,12 @@ class VersionCommands(ABC, Generic[Content]):
 
     async def _audit(self, uow: UnitOfWork, vpd: str, action: str, number: int, who: str, why: str) -> None:
         await self.versions.record_action(uow.connection, vpd, action, number, who, why, self._work.clock.now())
+
+
+def _compute_checksum(status: ActiveVersion, active: Json, draft: Row[Any] | None) -> str:
+    # The active content is included because version 0 is bridge.yaml, which changes without a new number.
+    state = (status, active, (draft.version, draft.content) if draft else None)
+    return hashlib.sha256(msgspec.json.encode(state, order="sorted")).hexdigest()[:16]
 
 
 def _draft_json(row: Row[Any]) -> Json:

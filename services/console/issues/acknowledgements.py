@@ -100,15 +100,19 @@ async def acknowledge(
     who: str,
     why: str,
     now: datetime,
+    shown_number: int | None = None,
 ) -> list[Acknowledgement]:
     """Acknowledge a trust's issues of the given kind.
 
-    If ``code`` is None, match any code. Raises DecisionError if no issue matches or no reason is given.
+    If ``code`` is None, match any code. Raises DecisionError if no issue matches, one has grown beyond
+    ``shown_number``, or no reason is given.
     """
     matching = [issue for issue in issues if issue.what is what and code in (None, issue.code)]
     if not matching:
         listed = ", ".join(dict.fromkeys(f"{issue.what} {issue.code}".strip() for issue in issues))
         raise DecisionError(f"no matching issue needs attention in this trust. Current issues: {listed or 'none'}")
+    if shown_number is not None and any(issue.number > shown_number for issue in matching):
+        raise DecisionError("this issue has got worse since you saw it. Check it again before you acknowledge it")
     created = [Acknowledgement(m.vpd, what, m.code, m.number, m.latest, who, why, now) for m in matching]
     for acknowledgement in created:
         await _audit(connection, acknowledgement, "acknowledge", who, why)

@@ -53,12 +53,12 @@ def make_attention_router(context: Context, client: ServiceClient, read_own_issu
         return describe(await collect(vpd), vpd)
 
     @handle(router, contract.ACKNOWLEDGE_ISSUE)
-    async def acknowledge(vpd: Vpd, decision: contract.IssueDecision) -> dict[str, Any]:
+    async def acknowledge(vpd: Vpd, decision: contract.AcknowledgeRequest) -> dict[str, Any]:
         """Acknowledge an issue. It will need attention again if it gets worse."""
         issues, now = (await collect(vpd)).of(vpd), context.work.clock.now()
         async with context.work.engine.begin() as connection:
             created = await acknowledgements.acknowledge(
-                connection, issues, decision.what, decision.code, decision.who, decision.why, now
+                connection, issues, decision.what, decision.code, decision.who, decision.why, now, decision.number
             )
         return {"acknowledged": [item.as_json() for item in created]}
 

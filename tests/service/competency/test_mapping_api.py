@@ -3,6 +3,7 @@
 import json
 from pathlib import Path
 from typing import Any
+from unittest.mock import ANY
 
 import pytest
 import yaml
@@ -25,7 +26,7 @@ async def test_mappings_are_drafted_checked_refused_and_discarded_by_http(serve:
             assert response.status_code == status, response.text
             return response.json()
 
-        empty = {"version": 0, "in_force": {}, "later": None, "draft": None}
+        empty = {"version": 0, "in_force": {}, "later": None, "draft": None, "checksum": ANY}
         assert await call("GET", "") == empty
         assert await call("POST", "/draft", json={**REASON, "content": CONTENT}) == {"version": 1, "mappings": 1}
         assert (await call("GET", ""))["draft"]["content"] == CONTENT

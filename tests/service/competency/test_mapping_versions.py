@@ -246,7 +246,7 @@ async def test_draft_changes_nothing_and_its_preview_matches_applying_it(
         ]
         assert (await rig.decisions(), rig.pop_event_names()) == (INITIAL_DECISIONS, [])
         applied = await rig.competency.mapping_commands.apply(VPD, "sam", "agreed by the board")
-        assert (applied["version"], applied["people"]) == (1, 2)
+        assert (applied.version, applied.people) == (1, 2)
         await rig.run_until_idle()
         assert await rig.decisions() == DECISIONS_WITH_SAFEGUARDING
         assert rig.pop_event_names() == ["CertificationCompleted", "CompetenceAchieved", "TrainingHistoryChanged"]
@@ -262,7 +262,7 @@ async def test_undo_restores_bridge_yaml_and_withdraws_nothing_from_esr(
         rig.pop_event_names()
         undone = await rig.competency.mapping_commands.undo(VPD, "kim", "too early")
         await rig.run_until_idle()
-        assert (undone["undone"], undone["people"]) == (1, 2)
+        assert (undone.undone, undone.people) == (1, 2)
         assert await rig.decisions() == [*INITIAL_DECISIONS[:5], "3 to_esr SGA"]
         assert rig.pop_event_names() == ["EvidenceRecorded"]
         with pytest.raises(DecisionError, match="there is no previous version"):
@@ -401,7 +401,7 @@ async def test_affected_people_are_rederived_in_bounded_batches(
     monkeypatch.setattr("services.competency.handlers.REDERIVE_BATCH_SIZE", 1)
     async with running_rig(database, passwords) as rig:
         await save_draft(rig, MappingSet())
-        assert (await rig.competency.mapping_commands.apply(VPD, "sam", "start anew"))["people"] == 3
+        assert (await rig.competency.mapping_commands.apply(VPD, "sam", "start anew")).people == 3
         assert [await rig.competency.tick() for _ in range(4)] == [1, 1, 1, 0]
         async with rig.reader.trust(VPD) as connection:
             assert await summary.count_by_verdict(connection, VPD) == {"evidence": 5, "unmapped": 1}

@@ -67,7 +67,6 @@ async def test_errors_give_row_and_column_and_change_nothing(site: ConsoleRig) -
     assert "no row contains the required headings" in (await upload(site, b"a,b\n1,2\n")).text
     assert "Select a spreadsheet" in (await upload(site, b"")).text
     assert (await upload(site, header, why="")).status_code == 422
-    assert (await upload(site, header, seen="another")).status_code == 409
     assert (await upload(site, b"PK\x03\x04 broken")).status_code == 422
     assert site.posted == []
 

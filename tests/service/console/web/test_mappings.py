@@ -11,7 +11,7 @@ from hypothesis import example, given
 from hypothesis import strategies as st
 
 from services.console.web.pages.mappings.effects import describe_effects
-from services.console.web.pages.mappings.lines import FIELDS, content_hash, form_values, read_form, with_row
+from services.console.web.pages.mappings.lines import FIELDS, form_values, read_form, with_row
 from services.console.web.uploads import Upload, parse_form
 from shared.config.mappings import Acceptance, MappingRow, mappings_from_json, mappings_from_yaml, mappings_to_json
 from shared.contracts.mappings import PreviewTotals
@@ -35,7 +35,7 @@ DRAFT_VERSION = {
     "at": "2026-03-03T10:00:00+00:00",
     "content": CONTENT,
 }
-OVERVIEW = {"version": 3, "in_force": ACTIVE, "later": None, "draft": DRAFT_VERSION}
+OVERVIEW = {"version": 3, "in_force": ACTIVE, "later": None, "draft": DRAFT_VERSION, "checksum": "c1"}
 FINDING = {"code": "ME02", "level": "error", "mappings": [2], "sentence": "Mapped twice. Remove one."}
 CHANGE = {
     "direction": "to-lms", "competence_id": "3100002", "competence": "Safeguarding", "certification": "SGA1",
@@ -261,7 +261,6 @@ async def test_adding_editing_or_removing_a_mapping_keeps_the_others(site: Conso
         ({"direction": "up"}, "direction"),
         ({"certification": "a\u0085b"}, "certification"),
         ({"why": " "}, "line-why"),
-        ({"seen": "of another draft"}, "line-why"),
     ],
 )
 async def test_invalid_mapping_shows_a_field_error_and_keeps_the_input(
@@ -303,7 +302,6 @@ async def test_yaml_upload_becomes_the_draft_or_shows_its_errors(site: ConsoleRi
         refused = await upload(invalid)
         assert (refused.status_code, "must be a text file or an Excel workbook" in refused.text) == (400, True)
     assert (await upload(b"{}", why=" ")).status_code == 422
-    assert (await upload(b"{}", seen="of another draft")).status_code == 409
     assert (await upload(b"#" * 1_100_000)).status_code == 413
     assert (await upload(b"{}", csrf="made up")).status_code == 403
     assert len(site.posted) == post_count
@@ -359,7 +357,7 @@ async def test_proposal_gives_reasons_and_ticked_rows_become_the_draft(site: Con
     assert posted_draft(site)["mappings"][2:] == [{"competence_id": "3100004", "certification": "CR2"}, new]
     post_count = len(site.posted)
     for wrong, place in (
-        ({"take-3100004": "on"}, "as-1"), ({"why": ""}, "why"), ({"seen": "another"}, "why"),
+        ({"take-3100004": "on"}, "as-1"), ({"why": ""}, "why"),
     ):  # fmt: skip
         response = await site.form(PROPOSAL, PROPOSAL, **form | wrong)
         assert (response.status_code, f'href="#{place}"' in response.text) == (422, True)
@@ -388,23 +386,22 @@ async def test_viewed_draft_is_applied_today_or_on_a_given_date(site: ConsoleRig
     for day, expected_day in (("", None), ("2026-04-01", "2026-04-01"), ("1/4/2026", "2026-04-01")):
         response = await site.form(DRAFT, f"{MAPPINGS_PAGE}/apply", why="agreed", seen=seen, day=day)
         assert response.headers["location"] == f"{MAPPINGS_PAGE}?done=apply"
-        payload = {"who": "person-1", "why": "agreed", "day": expected_day}
+        payload = {"who": "person-1", "why": "agreed", "day": expected_day, "checksum": "c1"}
         assert site.posted[-1] == ("competency/mappings/apply", payload)
     assert (await site.audit_events())[-1] == ("991", "person-1", "mappings: apply", "", "agreed")
     post_count = len(site.posted)
-    for wrong, status in (({"why": ""}, 422), ({"day": "soon"}, 422), ({"seen": "another"}, 409)):
+    for wrong, status in (({"why": ""}, 422), ({"day": "soon"}, 422)):
         response = await site.form(DRAFT, f"{MAPPINGS_PAGE}/apply", **({"why": "agreed", "seen": seen} | wrong))
         assert response.status_code == status
     assert len(site.posted) == post_count
 
 
-async def test_undo_applies_only_to_the_viewed_version(site: ConsoleRig) -> None:
+async def test_undo_needs_a_reason_and_can_cancel_a_scheduled_version(site: ConsoleRig) -> None:
     assert (await site.form(MAPPINGS_PAGE, f"{MAPPINGS_PAGE}/undo", why="wrong", seen="3")).headers[
         "location"
     ] == f"{MAPPINGS_PAGE}?done=undo"
-    assert (await site.form(MAPPINGS_PAGE, f"{MAPPINGS_PAGE}/undo", why="wrong", seen="2")).status_code == 409
     assert (await site.form(MAPPINGS_PAGE, f"{MAPPINGS_PAGE}/undo", why="", seen="3")).status_code == 422
-    assert site.posted == [("competency/mappings/undo", {"who": "person-1", "why": "wrong"})]
+    assert site.posted == [("competency/mappings/undo", {"who": "person-1", "why": "wrong", "checksum": "3"})]
     site.responses["competency/mappings"] = OVERVIEW | {"later": {"version": 4, "from": "2026-04-01"}}
     body = await get_page(site, MAPPINGS_PAGE)
     assert ("Cancel version 4" in body, "will become active on 1 April 2026" in body) == (True, True)
@@ -463,7 +460,9 @@ async def test_draft_lifecycle_against_the_real_service(serve: Serve, site: Cons
         body = await get_page(site, MAPPINGS_PAGE)
         assert ("person-1 applied" in body, "Active mappings: version 1" in body) == (True, True)
         await get_page(site, f"{MAPPINGS_PAGE}/versions/1")
-        undone = await site.form(MAPPINGS_PAGE, f"{MAPPINGS_PAGE}/undo", why="a test", seen="1")
+        undone = await site.form(
+            MAPPINGS_PAGE, f"{MAPPINGS_PAGE}/undo", why="a test", seen=await seen_hash(site, MAPPINGS_PAGE)
+        )
         assert undone.headers["location"] == f"{MAPPINGS_PAGE}?done=undo"
         assert "person-1 rolled back" in await get_page(site, MAPPINGS_PAGE)
 
@@ -495,7 +494,6 @@ def test_a_change_of_one_mapping_leaves_the_others_as_they_were(held: list[Mappi
         changed = mappings_from_json(with_row(content, number, new)).mappings
         assert changed == (*held[: number - 1], new, *held[number:])
         assert len(mappings_from_json(with_row(content, number, None)).mappings) == len(held) - 1
-    assert content_hash(content) == content_hash(dict(reversed(content.items())))
 
 
 TEXTS = st.text(st.characters(exclude_categories=["Cs"], exclude_characters="\0"))

@@ -52,6 +52,54 @@ def findings_for(*rows: dict[str, Any], **overrides: Any) -> list[tuple[str, tup
 COVERED = (row(FIRE, "FIRE"), row(SAFE, "SGA"))
 
 
+def certification(idnumber: str, name: str) -> ListedCertification:
+    return ListedCertification(idnumber=idnumber, name=name, renewal="", active_period="", window_period="")
+
+
+@pytest.mark.parametrize(
+    ("competence", "idnumber", "name", "differs"),
+    [
+        ("NHS|CSTF|Fire Safety - 2 Years|", "C17", "Information Governance", True),
+        ("NHS|CSTF|Fire Safety - 2 Years|", "IG-1Y", "", True),
+        ("NHS|CSTF|Safeguarding Adults - Level 1 - 3 Years|", "C17", "Safeguarding Children 1", True),
+        ("999|LOCAL|Fire Warden|", "IG-1Y", "", True),
+        ("NHS|CSTF|Fire Safety - 2 Years|", "IG-1Y", "Fire safety", False),
+        ("NHS|CSTF|Fire Safety - 2 Years|", "C17", "Fire and information governance day", False),
+        ("NHS|CSTF|Fire Safety - 2 Years|", "C17", "Induction day", False),
+        ("NHS|CSTF|Infection Prevention and Control - Level 1|", "C17", "Infection prevention", False),
+        ("999|LOCAL|Cooking|", "FIRE", "", False),
+    ],
+)
+def test_subjects_differ_only_if_both_names_reveal_them(
+    competence: str, idnumber: str, name: str, differs: bool
+) -> None:
+    found = findings_for(
+        row("1", idnumber), known=[definition("1", competence)], listed=[certification(idnumber, name)]
+    )
+    assert (("MW10", (1,)) in found) is differs
+
+
+@pytest.mark.parametrize(
+    ("draft", "needs_confirmation"),
+    [
+        (row(FIRE, "IG", "to-lms", until="2026-12-31"), False),
+        (row(FIRE, "IG", "to-lms", until="2026-06-30"), False),
+        (row(NEWER, "IG", "to-lms", until="2026-12-31"), False),
+        (row(FIRE, "IG", "to-lms"), True),
+        (row(FIRE, "IG", "both", until="2026-12-31"), True),
+        (row(FIRE, "SGA", "to-lms", until="2026-12-31"), True),
+        (row(SAFE, "IG", "to-lms", until="2026-12-31"), True),
+    ],
+)
+def test_an_active_mismatch_needs_confirmation_only_if_it_widens(
+    draft: dict[str, Any], needs_confirmation: bool
+) -> None:
+    active = catalogue(row(FIRE, "IG", "to-lms", until="2026-12-31")).mapping_set.mappings
+    known = [*KNOWN, definition(NEWER, "NHS|CSTF|Fire Safety - 1 Year|", "2026-01-01")]
+    first, *_ = validate_mappings(catalogue(draft, known=known), TODAY, active)
+    assert (first.code, first.needs_confirmation) == ("MW10", needs_confirmation)
+
+
 def test_mappings_that_cover_every_subject_have_no_findings() -> None:
     assert findings_for(*COVERED) == []
 

@@ -1,6 +1,6 @@
 """Pages for editing the draft mappings, line by line or as a whole file."""
 
-from typing import Final
+from typing import Final, NamedTuple
 
 from starlette.responses import RedirectResponse, Response
 
@@ -17,7 +17,6 @@ from services.console.web.pages.mappings.lines import (
     DIRECTIONS,
     EXPIRIES,
     FIELDS,
-    content_hash,
     form_values,
     read_form,
     with_row,
@@ -36,101 +35,110 @@ from shared.contracts import mappings
 from shared.errors import DecisionError
 from shared.network.service_client import RefusedError
 
-CONFLICT_MESSAGE: Final = "Someone else has changed the mappings. Check them, then try again"
 NEW: Final = "new"
 
 
-async def fetch_current(context: PageRequest) -> tuple[Json, int]:
-    """Return the draft's content and version, or the active mappings and 0 if there is no draft."""
-    response = await fetch(context, mappings.GET_MAPPINGS.at(context.vpd))
-    if response.draft:
-        return response.draft.content, response.draft.version
-    return response.in_force, 0
+class EditableMappings(NamedTuple):
+    """The draft's content and version, or the active mappings and 0 if there is no draft."""
+
+    content: Json
+    number: int
+    checksum: str
+    """Carried by forms as ``seen``, so that the service can refuse a change that is based on older content."""
+
+
+async def fetch_current(context: PageRequest) -> EditableMappings:
+    """Return what an edit starts from."""
+    state = await fetch(context, mappings.GET_MAPPINGS.at(context.vpd))
+    if state.draft:
+        return EditableMappings(state.draft.content, state.draft.version, state.checksum)
+    return EditableMappings(state.in_force, 0, state.checksum)
 
 
 async def show_line(context: PageRequest) -> Response:
     """Show one draft mapping as a form. A new one can be prefilled from an unmapped item."""
-    content, _ = await fetch_current(context)
+    content, _, checksum = await fetch_current(context)
     number, row = _find_row(context, content)
     blank = dict.fromkeys(FIELDS, "") | {"direction": "both", "expiry": "lms"}
     prefilled = {name: context.query_param(name) for name in ("competence_id", "competence", "certification")}
     return await _render_form(
-        context, number, form_values(row) if row else blank | prefilled, content_hash(content), preselect=row is None
+        context, number, form_values(row) if row else blank | prefilled, checksum, preselect=row is None
     )
 
 
 async def save(context: PageRequest) -> Response:
     """Add or update a mapping in the draft."""
-    content, _ = await fetch_current(context)
+    content = (await fetch_current(context)).content
     number, before = _find_row(context, content)
     values = {name: form_field(context, name, 700) for name in FIELDS}
     row, problem = read_form(_preserve_competence_naming(values, before, await fetch_names(context)), before)
     why = form_reason(context)
     if problem is None and not why:
         problem = ("line-why", REASON_REQUIRED_MESSAGE)
-    if problem is None and content_hash(content) != form_field(context, "seen"):
-        problem = ("line-why", CONFLICT_MESSAGE)
+    # The form keeps its checksum after a conflict, because the mapping with this number may be another one by now.
+    seen = form_field(context, "seen")
     if problem is not None or row is None:
-        return await _render_form(context, number, values, form_field(context, "seen"), 422, problem)
+        return await _render_form(context, number, values, seen, 422, problem)
     try:
-        await save_draft(context, with_row(content, number, row), why)
+        await save_draft(context, with_row(content, number, row), why, seen)
     except RefusedError as error:
-        return await _render_form(context, number, values, content_hash(content), 409, ("line-why", error.sentence))
+        return await _render_form(context, number, values, seen, 409, ("line-why", error.sentence))
     return RedirectResponse(context.path("mappings", "draft", done="draft"), 303)
 
 
 async def remove(context: PageRequest) -> Response:
     """Remove one mapping from the draft."""
-    content, _ = await fetch_current(context)
+    content = (await fetch_current(context)).content
     number, row = _find_row(context, content)
     if row is None:
         raise PageError(404, "This mapping is not in the draft.")
     why = form_reason(context)
-    problem = None if why else ("remove-why", REASON_REQUIRED_MESSAGE)
-    if problem is None and content_hash(content) != form_field(context, "seen"):
-        problem = ("remove-why", CONFLICT_MESSAGE)
-    if problem is not None:
-        return await _render_form(context, number, form_values(row), form_field(context, "seen"), 422, problem)
+    seen = form_field(context, "seen")
+    if not why:
+        return await _render_form(context, number, form_values(row), seen, 422, ("remove-why", REASON_REQUIRED_MESSAGE))
     try:
-        await save_draft(context, with_row(content, number, None), why)
+        await save_draft(context, with_row(content, number, None), why, seen)
     except RefusedError as error:
-        return await _render_form(
-            context, number, form_values(row), content_hash(content), 409, ("remove-why", error.sentence)
-        )
+        return await _render_form(context, number, form_values(row), seen, 409, ("remove-why", error.sentence))
     return RedirectResponse(context.path("mappings", "draft", done="draft"), 303)
 
 
 async def show_yaml(context: PageRequest) -> Response:
     """Show the whole draft as YAML, to edit or replace by upload."""
-    content, number = await fetch_current(context)
-    return _render_yaml(context, mappings_to_yaml(mappings_from_json(content)), number, content_hash(content))
+    content, number, checksum = await fetch_current(context)
+    return _render_yaml(context, mappings_to_yaml(mappings_from_json(content)), number, checksum)
 
 
 async def save_yaml(context: PageRequest) -> Response:
     """Save an uploaded file, or the text entered on the page, as the draft."""
     text = context.form.get("file", "")[:MAX_TEXT_FORM_BYTES]
     text = text if text.strip() else context.form.get("content", "").replace("\r\n", "\n")
-    content, number = await fetch_current(context)
-    why, fingerprint = form_reason(context), form_field(context, "seen")
+    _, number, checksum = await fetch_current(context)
+    why, seen = form_reason(context), form_field(context, "seen")
     try:
         mapping_set = mappings_from_yaml(text)
     except DecisionError as error:
         message = error.sentence[:1].upper() + error.sentence[1:]
-        return _render_yaml(context, text, number, fingerprint, 422, ("yaml-content", message))
+        return _render_yaml(context, text, number, seen, 422, ("yaml-content", message))
     if not why:
-        return _render_yaml(context, text, number, fingerprint, 422, ("yaml-why", REASON_REQUIRED_MESSAGE))
-    if content_hash(content) != fingerprint:
-        return _render_yaml(context, text, number, content_hash(content), 409, ("yaml-why", CONFLICT_MESSAGE))
+        return _render_yaml(context, text, number, seen, 422, ("yaml-why", REASON_REQUIRED_MESSAGE))
     try:
-        await save_draft(context, mappings_to_json(mapping_set), why)
+        await save_draft(context, mappings_to_json(mapping_set), why, seen)
     except RefusedError as error:
-        return _render_yaml(context, text, number, fingerprint, 409, ("yaml-content", error.sentence))
+        return _render_yaml(context, text, number, checksum, 409, ("yaml-content", error.sentence))
     return RedirectResponse(context.path("mappings", "draft", done="draft"), 303)
 
 
-async def save_draft(context: PageRequest, content: Json, why: str) -> None:
-    """Save this content as the draft. Raises RefusedError."""
-    await call_action(context, mappings.SAVE_DRAFT.at(context.vpd), who=context.caller.who, why=why, content=content)
+async def save_draft(context: PageRequest, content: Json, why: str, checksum: str) -> None:
+    """Save this content as the draft. Raises RefusedError, for example if the checksum is out of date."""
+    await call_action(
+        context,
+        mappings.SAVE_DRAFT.at(context.vpd),
+        who=context.caller.who,
+        why=why,
+        content=content,
+        checksum=checksum,
+    )
 
 
 def _find_row(context: PageRequest, content: Json) -> tuple[int, MappingRow | None]:
@@ -163,7 +171,7 @@ async def _render_form(
     context: PageRequest,
     number: int,
     values: dict[str, str],
-    fingerprint: str,
+    seen: str,
     status: int = 200,
     problem: tuple[str, str] | None = None,
     *,
@@ -180,7 +188,7 @@ async def _render_form(
         number=number,
         line=str(number) if number else NEW,
         values=values | {"competence_id": key or values["competence"], "certification": chosen},
-        seen=fingerprint,
+        seen=seen,
         directions=DIRECTIONS,
         expiries=EXPIRIES,
         competences=display_names.competence_choices,
@@ -193,10 +201,10 @@ def _render_yaml(
     context: PageRequest,
     text: str,
     number: int,
-    fingerprint: str,
+    seen: str,
     status: int = 200,
     problem: tuple[str, str] | None = None,
 ) -> Response:
     return context.page(
-        "mappings/yaml.html", status, trust=context.trust, text=text, number=number, seen=fingerprint, problem=problem
+        "mappings/yaml.html", status, trust=context.trust, text=text, number=number, seen=seen, problem=problem
     )

@@ -1,10 +1,8 @@
 """Converts a mapping to and from form fields, and validates them."""
 
-import hashlib
 import re
 from typing import Final
 
-import msgspec
 from pydantic import ValidationError
 
 from services.console.web.form_dates import DATE_FORMAT_MESSAGE, parse_form_date
@@ -105,8 +103,3 @@ def with_row(content: Json, number: int, row: MappingRow | None) -> Json:
 def without_mappings(content: Json) -> MappingSet:
     """Return everything in the content except the mappings."""
     return mappings_from_json({name: value for name, value in content.items() if name != "mappings"})
-
-
-def content_hash(content: Json) -> str:
-    """Return a hash of the content, which forms carry to detect concurrent changes."""
-    return hashlib.sha256(msgspec.json.encode(content, order="sorted")).hexdigest()[:24]

@@ -13,8 +13,7 @@ from services.console.web.page_helpers import (
     form_field,
     form_reason,
 )
-from services.console.web.pages.mappings.draft import CONFLICT_MESSAGE, fetch_current, save_draft
-from services.console.web.pages.mappings.lines import content_hash
+from services.console.web.pages.mappings.draft import fetch_current, save_draft
 from services.console.web.pages.mappings.naming import Choice, choices
 from shared.config.mappings import MappingRow, mappings_from_json, mappings_to_json
 from shared.contracts import mappings
@@ -44,12 +43,10 @@ async def show(context: PageRequest) -> Response:
 async def accept(context: PageRequest) -> Response:
     """Add the ticked mappings to the draft and redirect to the preview."""
     proposal = await fetch(context, mappings.GET_PROPOSAL.at(context.vpd))
-    content, _ = await fetch_current(context)
+    content = (await fetch_current(context)).content
     rows = _build_rows(proposal, context.form)
     chosen = [row for row in rows if row.ticked]
     problem = _validate(rows, form_reason(context))
-    if problem is None and content_hash(content) != form_field(context, "seen"):
-        problem = ("why", CONFLICT_MESSAGE)
     if problem is not None:
         return await _render(context, 422, problem)
     existing = mappings_from_json(content)
@@ -68,6 +65,7 @@ async def accept(context: PageRequest) -> Response:
             context,
             mappings_to_json(existing.model_copy(update={"mappings": (*existing.mappings, *new)})),
             form_reason(context),
+            form_field(context, "seen"),
         )
     except RefusedError as error:
         return await _render(context, 409, ("why", error.sentence))
@@ -76,7 +74,7 @@ async def accept(context: PageRequest) -> Response:
 
 async def _render(context: PageRequest, status: int = 200, problem: Problem | None = None) -> Response:
     proposal = await fetch(context, mappings.GET_PROPOSAL.at(context.vpd))
-    content, number = await fetch_current(context)
+    _, number, checksum = await fetch_current(context)
     rows = _build_rows(proposal, context.form)
     return context.page(
         "mappings/proposal.html",
@@ -87,7 +85,7 @@ async def _render(context: PageRequest, status: int = 200, problem: Problem | No
         certifications=choices(proposal.certifications),
         listed=proposal.listed,
         number=number,
-        seen=content_hash(content),
+        seen=checksum,
         why=form_reason(context) if context.form else DEFAULT_REASON,
         problem=problem,
     )

@@ -16,8 +16,7 @@ from services.console.web.page_helpers import (
     form_reason,
 )
 from services.console.web.pages.mappings import sheet
-from services.console.web.pages.mappings.draft import CONFLICT_MESSAGE, fetch_current, save_draft
-from services.console.web.pages.mappings.lines import content_hash
+from services.console.web.pages.mappings.draft import fetch_current, save_draft
 from services.console.web.pages.mappings.naming import choices, fetch_names
 from shared.config.mappings import mappings_from_json, mappings_to_json
 from shared.contracts.mappings import GET_PROPOSAL
@@ -33,14 +32,14 @@ async def show(context: PageRequest) -> Response:
 
 
 async def _render(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
-    content, number = await fetch_current(context)
-    variables: dict[str, Any] = {"number": number, "seen": content_hash(content), "problem": problem}
+    _, number, checksum = await fetch_current(context)
+    variables: dict[str, Any] = {"number": number, "seen": checksum, "problem": problem}
     return context.page("mappings/spreadsheet.html", status, trust=context.trust, **variables)
 
 
 async def download(context: PageRequest) -> Response:
     """Download the draft or active mappings, with proposals for unmapped competences."""
-    content, _ = await fetch_current(context)
+    content = (await fetch_current(context)).content
     proposal, display_names = await fetch(context, GET_PROPOSAL.at(context.vpd)), await fetch_names(context)
     certification_rows = [[label] for _, label in choices(proposal.certifications)]
     lists: dict[str, Any] = {
@@ -60,20 +59,21 @@ async def download(context: PageRequest) -> Response:
 async def upload(context: PageRequest) -> Response:
     """Save an uploaded spreadsheet as the draft. Redirect to the preview, or to the draft if there are warnings."""
     file = context.files.get("file", uploads.Upload()).content
-    content, _ = await fetch_current(context)
+    content = (await fetch_current(context)).content
     if not file.strip():
         return await _render(context, 422, ("file", "Select a spreadsheet"))
     if not form_reason(context):
         return await _render(context, 422, ("why", REASON_REQUIRED_MESSAGE))
-    if content_hash(content) != form_field(context, "seen"):
-        return await _render(context, 409, ("why", CONFLICT_MESSAGE))
     try:
         mapping_set, warnings = await asyncio.to_thread(
             sheet.read_with_warnings, file, mappings_from_json(content), await fetch_names(context)
         )
         note = f" ({'; '.join(warnings)[:MAX_NOTE_CHARACTERS]})" if warnings else ""
         await save_draft(
-            context, mappings_to_json(mapping_set), form_reason(context)[: MAX_REASON_LENGTH - len(note)] + note
+            context,
+            mappings_to_json(mapping_set),
+            form_reason(context)[: MAX_REASON_LENGTH - len(note)] + note,
+            form_field(context, "seen"),
         )
     except sheet.SheetError as error:
         return await _render(context, 422, ("file", f"Nothing was changed: {error}"))

@@ -15,12 +15,13 @@ from services.console.web.page_helpers import (
     fetch_optional,
     form_field,
     form_reason,
+    read_confirmation,
 )
 from services.console.web.pages.mappings import draft as mapping_edit
 from services.console.web.pages.mappings import proposal, spreadsheet
-from services.console.web.pages.mappings.draft import CONFLICT_MESSAGE, fetch_current, save_draft
+from services.console.web.pages.mappings.draft import fetch_current, save_draft
 from services.console.web.pages.mappings.effects import describe_effects
-from services.console.web.pages.mappings.lines import content_hash, table_rows, without_mappings
+from services.console.web.pages.mappings.lines import table_rows, without_mappings
 from services.console.web.pages.mappings.naming import fetch_names
 from shared.common.json_types import Json
 from shared.config.mappings import MappingRow, mappings_from_json, mappings_to_yaml
@@ -101,13 +102,13 @@ def _covers(row: MappingRow, missing: mappings.UnmappedTraining) -> bool:
 
 async def start_draft(context: PageRequest) -> Response:
     """Start a draft from the active mappings. An existing draft is left unchanged."""
-    content, number = await fetch_current(context)
+    content, number, checksum = await fetch_current(context)
     why = form_reason(context)
     if not number and not why:
         return await _render_overview(context, 422, problem=("begin-why", REASON_REQUIRED_MESSAGE))
     try:
         if not number:
-            await save_draft(context, content, why)
+            await save_draft(context, content, why, checksum)
     except RefusedError as error:
         return await _render_overview(context, 409, problem=("begin-why", error.sentence))
     return RedirectResponse(context.path("mappings", "draft"), 303)
@@ -136,7 +137,7 @@ async def _render_draft(context: PageRequest, status: int = 200, **extra: Any) -
         rest=mappings_to_yaml(without_mappings(content)),
         names=display_names,
         check=check,
-        seen=content_hash(content),
+        seen=state.checksum,
         today=context.site.clock.today().strftime("%d/%m/%Y"),
         **variables,
     )
@@ -148,8 +149,8 @@ async def preview(context: PageRequest) -> Response:
         result = await fetch(context, mappings.PREVIEW_DRAFT.at(context.vpd), limit=PREVIEW_SAMPLE_SIZE)
     except RefusedError as error:
         raise PageError(404, error.sentence) from None
-    (content, _), check, display_names = await asyncio.gather(
-        fetch_current(context), fetch_optional(context, mappings.CHECK_DRAFT.at(context.vpd)), fetch_names(context)
+    check, display_names = await asyncio.gather(
+        fetch_optional(context, mappings.CHECK_DRAFT.at(context.vpd)), fetch_names(context)
     )
     return context.page(
         "mappings/preview.html",
@@ -158,7 +159,7 @@ async def preview(context: PageRequest) -> Response:
         effect=describe_effects(result.people),
         names=display_names,
         check=check,
-        seen=content_hash(content),
+        seen=result.checksum,
         today=context.site.clock.today().strftime("%d/%m/%Y"),
     )
 
@@ -187,7 +188,7 @@ async def download(context: PageRequest) -> Response:
         if number:
             content = await fetch(context, mappings.GET_VERSION.at(context.vpd, number))
         else:
-            content = (await fetch_current(context))[0]
+            content = (await fetch_current(context)).content
     except RefusedError as error:
         raise PageError(404, error.sentence) from None
     name = f"mappings-{context.vpd}{f'-{number}' if number.isdecimal() else ''}.yaml"
@@ -203,21 +204,13 @@ async def apply(context: PageRequest) -> Response:
         return await _render_draft(context, 422, problem=("apply-day", f"{DATE_FORMAT_MESSAGE}, or leave it blank"))
     if not why:
         return await _render_draft(context, 422, problem=("apply-why", REASON_REQUIRED_MESSAGE))
-    content, number = await fetch_current(context)
-    if not number or content_hash(content) != form_field(context, "seen"):
-        return await _render_draft(context, 409, problem=("apply-why", CONFLICT_MESSAGE))
-    return await _run_action(
-        context,
-        "apply",
-        {"why": why, "day": day.isoformat() if day else None},
-        f"version {number}",
-        _render_draft,
-        "apply-why",
-    )
+    fields = {"why": why, "day": day.isoformat() if day else None, **read_confirmation(context, "subjects")}
+    subject = f"version {(await fetch_current(context)).number}"
+    return await _run_action(context, "apply", fields, subject, _render_draft, "apply-why")
 
 
 async def discard(context: PageRequest) -> Response:
-    """Discard the draft."""
+    """Discard the draft, only if it is unchanged since the user saw it."""
     why = form_reason(context)
     if not why:
         return await _render_draft(context, 422, problem=("discard-why", REASON_REQUIRED_MESSAGE))
@@ -226,16 +219,15 @@ async def discard(context: PageRequest) -> Response:
 
 async def undo(context: PageRequest) -> Response:
     """Roll back to the previous version or cancel a scheduled one, only from the version the user saw."""
-    why, seen = form_reason(context), form_field(context, "seen", 20)
+    why = form_reason(context)
     if not why:
         return await _render_overview(context, 422, problem=("undo-why", REASON_REQUIRED_MESSAGE))
     state = await fetch(context, mappings.GET_MAPPINGS.at(context.vpd))
-    latest_version = str((state.later or state).version)
-    if latest_version != seen:
-        return await _render_overview(
-            context, 409, problem=("undo-why", "A different version is now active. Check it, then try again")
-        )
-    return await _run_action(context, "undo", {"why": why}, f"version {latest_version}", _render_overview, "undo-why")
+    fields, subject = (
+        {"why": why, **read_confirmation(context, "subjects")},
+        f"version {(state.later or state).version}",
+    )
+    return await _run_action(context, "undo", fields, subject, _render_overview, "undo-why")
 
 
 _ACTIONS: Final[dict[str, AnyOperation]] = {
@@ -255,7 +247,7 @@ async def _run_action(
 ) -> Response:
     operation = audit_as(_ACTIONS[action].at(context.vpd), f"mappings: {action}", subject)
     try:
-        await call_action(context, operation, who=context.caller.who, **fields)
+        await call_action(context, operation, who=context.caller.who, checksum=form_field(context, "seen"), **fields)
     except RefusedError as error:
         return await _render_error(context, page, (field_id, error.sentence))
     return RedirectResponse(context.path("mappings", done=action), 303)

@@ -11,8 +11,6 @@ from shared.contracts.issues import IssueKind
 from shared.contracts.rights import Right
 from shared.errors import DecisionError
 
-CONFLICT_MESSAGE: Final = "This issue has got worse since you opened the page. Check it again before you acknowledge it"
-
 
 async def show(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
     """Show an issue with a form to acknowledge it or withdraw its acknowledgement."""
@@ -39,16 +37,16 @@ async def decide(context: PageRequest) -> Response:
         return await show(context, 422, ("why", REASON_REQUIRED_MESSAGE))
     what, displayed_count = IssueKind(context.request.path_params["what"]), parse_number(context.form.get("number", ""))
     issues = (await context.site.fetch_issues([context.trust])).of(context.vpd)
-    if any(issue.cause == (context.vpd, what, code) and issue.number > displayed_count for issue in issues):
-        return await show(context, 409, ("why", CONFLICT_MESSAGE))
     try:
         async with context.site.work.engine.begin() as connection:
             if context.form.get("undo"):
                 await acknowledgements.withdraw(connection, context.vpd, what, code, who, why)
             else:
-                await acknowledgements.acknowledge(connection, issues, what, code, who, why, context.site.clock.now())
-    except DecisionError:
-        return await show(context, 409, ("why", "Another operator has just done this"))
+                await acknowledgements.acknowledge(
+                    connection, issues, what, code, who, why, context.site.clock.now(), displayed_count
+                )
+    except DecisionError as error:
+        return await show(context, 409, ("why", error.sentence[:1].upper() + error.sentence[1:]))
     return RedirectResponse(context.path("tonight"), 303)
 
 

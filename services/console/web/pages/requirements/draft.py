@@ -7,14 +7,12 @@ from starlette.responses import RedirectResponse, Response
 
 from services.console.web.context import PageError, PageRequest
 from services.console.web.page_helpers import call_action, fetch, form_field, parse_number
-from services.console.web.pages.mappings.lines import content_hash
 from shared.common.json_types import Json
 from shared.config.compliance import RequirementSet
 from shared.config.requirements import requirements_from_json
 from shared.contracts import requirements as contract
 from shared.network.service_client import RefusedError
 
-CONFLICT_MESSAGE: Final = "Someone else has changed the requirements. Check them, then try again"
 NEW: Final = "new"
 
 
@@ -33,8 +31,6 @@ class EditableRequirements:
 
     state: contract.RequirementVersions
     content: RequirementSet
-    fingerprint: str
-    """Carried by forms, to detect a change by someone else."""
 
     @property
     def version(self) -> int:
@@ -50,20 +46,24 @@ async def fetch_editable(context: PageRequest) -> EditableRequirements:
     """Return what an edit starts from."""
     state = await fetch(context, contract.GET_REQUIREMENTS.at(context.vpd))
     document = state.draft.content if state.draft else state.in_force
-    return EditableRequirements(state, requirements_from_json(document, stored=True), content_hash(document))
-
-
-def require_unchanged(context: PageRequest, editable: EditableRequirements, field: str) -> None:
-    """Raise FormError if the form was shown for other content."""
-    if form_field(context, "seen") != editable.fingerprint:
-        raise FormError(field, CONFLICT_MESSAGE, 409)
+    return EditableRequirements(state, requirements_from_json(document, stored=True))
 
 
 async def save_draft(context: PageRequest, document: Json, change: str, field: str, **params: str) -> Response:
-    """Save the draft with a description of the change, and redirect to it. Raises FormError."""
+    """Save the draft with a description of the change, and redirect to it.
+
+    Raises FormError, for example if the form was shown for other content.
+    """
     try:
         operation = contract.SAVE_DRAFT.at(context.vpd)
-        await call_action(context, operation, who=context.caller.who, why=change[:1000], content=document)
+        await call_action(
+            context,
+            operation,
+            who=context.caller.who,
+            why=change[:1000],
+            content=document,
+            checksum=form_field(context, "seen"),
+        )
     except RefusedError as error:
         raise FormError(field, error.sentence[:1].upper() + error.sentence[1:], 409) from None
     return RedirectResponse(context.path("requirements", "draft", done="draft", **params), 303)

@@ -13,7 +13,6 @@ from services.console.web.pages.requirements.draft import (
     fetch_editable,
     read_item_number,
     read_ticked,
-    require_unchanged,
     save_draft,
 )
 from shared.common.json_types import Json
@@ -54,7 +53,6 @@ async def save(context: PageRequest) -> Response:
         "includes": [name.strip() for name in form_field(context, "includes").split(",") if name.strip()],
     }
     try:
-        require_unchanged(context, editable, "title")
         if number and form_field(context, "action") == "remove":
             change = f"Removed a level of {levels.pop(number - 1)['title']}"
         else:
@@ -132,6 +130,6 @@ async def _render(
         titles=[(title, "") for title in sorted(choices.subjects.values())],
         all_of=_list_options(choices.competences, level["all_of"]),
         any_of=_list_options(choices.competences, level["any_of"]),
-        seen=form_field(context, "seen") if error and number else editable.fingerprint,
+        seen=form_field(context, "seen") if error and number else editable.state.checksum,
         problem=error.problem if error else None,
     )

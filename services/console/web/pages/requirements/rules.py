@@ -14,7 +14,6 @@ from services.console.web.pages.requirements.draft import (
     fetch_editable,
     read_item_number,
     read_ticked,
-    require_unchanged,
     save_draft,
 )
 from shared.common.json_types import Json
@@ -53,7 +52,6 @@ async def save(context: PageRequest) -> Response:
     audience = {field: values for field in AUDIENCE_FIELDS if (values := read_ticked(context, field))}
     training, applies_to = _parse_training(form_field(context, "training", 2000)), form_field(context, "applies_to")
     try:
-        require_unchanged(context, editable, "training")
         if number and form_field(context, "action") == "remove":
             _remove(rules, number)
             return await save_draft(context, document, f"Removed rule {number}", "training")
@@ -132,6 +130,6 @@ async def _render(
             for field, label in AUDIENCE_LABELS.items()
         ],
         # After a conflict, the rule with this number may be another one, so only a new rule can be sent again.
-        seen=form_field(context, "seen") if error and number else editable.fingerprint,
+        seen=form_field(context, "seen") if error and number else editable.state.checksum,
         problem=error.problem if error else None,
     )

@@ -19,7 +19,7 @@ from services.console.web.page_helpers import (
     parse_number,
 )
 from services.console.web.pages.requirements import levels, rules
-from services.console.web.pages.requirements.draft import FormError, fetch_editable, require_unchanged, save_draft
+from services.console.web.pages.requirements.draft import FormError, fetch_editable, save_draft
 from shared.common.json_types import Json
 from shared.config.compliance import AUDIENCE_FIELDS, ComplianceRule, EsrRequirements
 from shared.config.requirements import requirements_from_json
@@ -56,7 +56,7 @@ async def show_draft(context: PageRequest, error: FormError | None = None) -> Re
     state = editable.state
     variables = await _describe(context, editable.version, editable.content.to_json())
     saved = parse_number(context.query_param("rule"))
-    return _render(context, "draft", error, state=state, seen=editable.fingerprint, saved=saved, **variables)
+    return _render(context, "draft", error, state=state, seen=editable.state.checksum, saved=saved, **variables)
 
 
 async def show_version(context: PageRequest, error: FormError | None = None) -> Response:
@@ -64,13 +64,12 @@ async def show_version(context: PageRequest, error: FormError | None = None) -> 
     number, document = await _fetch_version(context)
     editable = await fetch_editable(context)
     variables = await _describe(context, number, document)
-    return _render(context, "version", error, state=editable.state, seen=editable.fingerprint, **variables)
+    return _render(context, "version", error, state=editable.state, seen=editable.state.checksum, **variables)
 
 
 async def copy_version(context: PageRequest) -> Response:
     """Make a version's content the draft."""
     number, document = await _fetch_version(context)
-    require_unchanged(context, await fetch_editable(context), "copy")
     return await save_draft(context, document, f"Copied version {number}", "copy")
 
 
@@ -84,20 +83,17 @@ async def _fetch_version(context: PageRequest) -> tuple[int, Json]:
 
 async def show_preview(context: PageRequest, error: FormError | None = None) -> Response:
     """Show what applying the draft would change."""
-    # The fingerprint is read first: if the draft changes meanwhile, applying it is refused.
-    editable = await fetch_editable(context)
     try:
         preview = await fetch(context, contract.PREVIEW_DRAFT.at(context.vpd))
     except RefusedError:
         raise PageError(404, "There is no draft. It may have been applied or discarded.") from None
     check = await fetch(context, contract.CHECK.at(context.vpd), version=preview.version)
-    return _render(context, "preview", error, preview=preview, check=check, seen=editable.fingerprint)
+    return _render(context, "preview", error, preview=preview, check=check, seen=preview.checksum)
 
 
 async def save_options(context: PageRequest) -> Response:
     """Set how the rules combine with ESR's requirements, and whether higher levels count."""
     editable, mode = await fetch_editable(context), form_field(context, "esr_requirements")
-    require_unchanged(context, editable, "esr_requirements")
     if mode not in get_args(EsrRequirements):
         raise FormError("esr_requirements", "Choose how the rules combine with ESR's requirements")
     options = {"esr_requirements": mode, "higher_levels": form_field(context, "higher_levels") == "yes"}
@@ -112,22 +108,18 @@ async def apply(context: PageRequest) -> Response:
         raise FormError("apply-day", f"{DATE_FORMAT_MESSAGE}, or leave it blank")
     if day and day < context.site.clock.today():
         raise FormError("apply-day", "The start date must be today or later")
-    require_unchanged(context, editable, "apply-why")
     return await _run_action(context, "apply", contract.APPLY_DRAFT, editable.version, {"day": day})
 
 
 async def discard(context: PageRequest) -> Response:
     """Discard the draft, only if it is unchanged since the user saw it."""
     editable = await fetch_editable(context)
-    require_unchanged(context, editable, "discard-why")
     return await _run_action(context, "discard", contract.DISCARD_DRAFT, editable.version, {})
 
 
 async def undo(context: PageRequest) -> Response:
     """Roll back to the previous version or cancel a scheduled one, only from the version the user saw."""
     state = await fetch(context, contract.GET_REQUIREMENTS.at(context.vpd))
-    if form_field(context, "seen") != str((state.later or state).version):
-        raise FormError("undo-why", "A different version is now active. Check it, then try again", 409)
     return await _run_action(context, "undo", contract.UNDO_VERSION, (state.later or state).version, {})
 
 
@@ -138,7 +130,9 @@ async def _run_action(
         raise FormError(f"{action}-why", REASON_REQUIRED_MESSAGE)
     try:
         audited = audit_as(operation.at(context.vpd), f"requirements: {action}", f"version {version}")
-        await call_action(context, audited, who=context.caller.who, why=why, **fields)
+        await call_action(
+            context, audited, who=context.caller.who, why=why, checksum=form_field(context, "seen"), **fields
+        )
     except RefusedError as error:
         raise FormError(f"{action}-why", error.sentence[:1].upper() + error.sentence[1:], 409) from None
     return RedirectResponse(context.path("requirements", done=action), 303)
