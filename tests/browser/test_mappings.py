@@ -87,6 +87,22 @@ def test_mappings_forms_show_validation_errors(browser: Browser, axe: str, mappe
         checker.check("mapping-yaml-wrong")
 
 
+def test_different_subjects_are_confirmed_on_the_preview(browser: Browser, axe: str, mapped: RunningConsole) -> None:
+    sentence = "the subjects differ: 'Fire Safety - 2 Years' is fire safety, but 'IG-1Y' is information governance."
+    finding = {"code": "MW10", "level": "warning", "mappings": [1], "sentence": sentence, "needs_confirmation": True}
+    mapped.site.responses["competency/mappings/check"] = {"version": 4, "errors": 0, "findings": [finding]}
+    with open_console_page(browser, axe, mapped) as checker:
+        sign_in(mapped, checker.page.context, "approver")
+        page = checker.page
+        page.goto(f"{MAPPINGS_PAGE}/preview")
+        checker.check("mapping-preview-subjects")
+        page.get_by_label("I have checked").check()
+        page.get_by_label("Reason for applying").fill("one module teaches both")
+        page.get_by_role("button", name="Apply", exact=True).click()
+        expect(page.get_by_text("The draft has been applied.")).to_be_visible()
+    assert mapped.site.posted[-1][1]["confirmed"] is True
+
+
 def test_missing_mapping_is_added_and_applied_by_keyboard(browser: Browser, axe: str, mapped: RunningConsole) -> None:
     with open_console_page(browser, axe, mapped) as checker:
         sign_in(mapped, checker.page.context, "learning manager", "approver")
