@@ -36,6 +36,9 @@ def acknowledge(
     code: Annotated[
         str | None, typer.Option(help="Only the issue with this code. Default: all issues of this kind.")
     ] = None,
+    number: Annotated[
+        int | None, typer.Option(min=0, help="The count that you saw. If it has grown, nothing is acknowledged.")
+    ] = None,
     undo: Annotated[bool, typer.Option("--undo", help="Undo the acknowledgement.")] = False,
     trust: Trust = "",
     now: Now = None,
@@ -54,9 +57,12 @@ def acknowledge(
         create_target(target, trust, now),
         contract.UNACKNOWLEDGE_ISSUE if undo else contract.ACKNOWLEDGE_ISSUE,
     )
+    shown = {} if undo or number is None else {"number": number}
     result = run_async(
         destination.run_actions(
-            lambda session: session.fetch_json(operation, who=destination.who, why=why, what=IssueKind(kind), code=code)
+            lambda session: session.fetch_json(
+                operation, who=destination.who, why=why, what=IssueKind(kind), code=code, **shown
+            )
         )
     )
     print_result(result, _TEXT, as_json=json_)

@@ -29,6 +29,9 @@ if TYPE_CHECKING:
 
 app = typer.Typer()
 
+Checksum = Annotated[
+    str | None, typer.Option(help="The checksum that was shown. Nothing is done if anything has changed since.")
+]
 _SAVED_TEXT: Final = (
     "Saved the draft as version {version}, with {mappings:mapping}.",
     "next: esrbridge mappings preview {target}",
@@ -53,7 +56,7 @@ def export_(
 
     async def read(session: "Session") -> "MappingSet":
         if version is None:
-            return await _read_editable(session)
+            return (await _read_editable(session))[0]
         return mappings_from_json(await session.call(contract.GET_VERSION.at(version)))
 
     mappings = run_async(create_target(target, trust).run_reads(read))
@@ -69,6 +72,7 @@ def import_(
     target: TargetArgument,
     file: Annotated[Path, typer.Argument(help="A YAML file, as printed by export.")],
     why: Why,
+    checksum: Checksum = None,
     trust: Trust = "",
     json_: JsonOption = False,
 ) -> None:
@@ -82,7 +86,9 @@ def import_(
         except NotTextError:
             raise ConfigurationError(f"{file} is not a text file. Save it as UTF-8") from None
     destination = create_target(target, trust)
-    saving = destination.act(contract.SAVE_DRAFT, who=destination.who, why=why, content=mappings_to_json(mappings))
+    saving = destination.act(
+        contract.SAVE_DRAFT, who=destination.who, why=why, content=mappings_to_json(mappings), checksum=checksum
+    )
     print_result(run_async(saving), _SAVED_TEXT, as_json=json_, target=destination)
 
 
@@ -151,10 +157,10 @@ def _edit_draft(
     destination = create_target(target, trust)
 
     async def work(session: "Session") -> object:
-        current = await _read_editable(session)
+        current, checksum = await _read_editable(session)
         draft = current.model_copy(update={"mappings": tuple(change(list(current.mappings)))})
         result = await session.fetch_json(
-            contract.SAVE_DRAFT, who=destination.who, why=why, content=mappings_to_json(draft)
+            contract.SAVE_DRAFT, who=destination.who, why=why, content=mappings_to_json(draft), checksum=checksum
         )
         await session.wait_until_idle()
         return result
@@ -162,9 +168,9 @@ def _edit_draft(
     print_result(run_async(destination.run_actions(work)), _SAVED_TEXT, as_json=as_json, target=destination)
 
 
-async def _read_editable(session: "Session") -> "MappingSet":
-    """Return the draft mappings, falling back to the active ones."""
+async def _read_editable(session: "Session") -> tuple["MappingSet", str]:
+    """Return the draft mappings, falling back to the active ones, and the checksum to save an edit with."""
     from shared.config.mappings import mappings_from_json
 
     mappings = await session.call(contract.GET_MAPPINGS)
-    return mappings_from_json(mappings.draft.content if mappings.draft else mappings.in_force)
+    return mappings_from_json(mappings.draft.content if mappings.draft else mappings.in_force), mappings.checksum

@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
+from esrbridge.commands.mappings import Checksum
 from esrbridge.commands.options import (
     JsonOption,
     TargetArgument,
@@ -59,6 +60,7 @@ def import_(
     target: TargetArgument,
     file: Annotated[Path, typer.Argument(help="A YAML file, as printed by export.")],
     why: Why,
+    checksum: Checksum = None,
     trust: Trust = "",
     json_: JsonOption = False,
 ) -> None:
@@ -72,6 +74,8 @@ def import_(
         except NotTextError:
             raise ConfigurationError(f"{file} is not a text file. Save it as UTF-8") from None
     destination = create_target(target, trust)
-    saved = run_async(destination.act(contract.SAVE_DRAFT, who=destination.who, why=why, content=content))
+    saved = run_async(
+        destination.act(contract.SAVE_DRAFT, who=destination.who, why=why, content=content, checksum=checksum)
+    )
     text = ("Saved the draft as version {version}.", "next: esrbridge requirements preview {target}")
     print_result(saved, text, as_json=json_, target=destination)

@@ -360,6 +360,8 @@ _MAPPING_TEXT: Final = (
     "[, until {until}][, expiry {expiry}][ {period}][, accepts {accept}]"
 )
 
+_CONFIRM: Final = Option("confirmed", "Go ahead although a mapping joins different subjects.", name="--confirm")
+
 COMMANDS: Final = (
     Command(
         "mappings definitions",
@@ -441,6 +443,7 @@ COMMANDS: Final = (
             Each(_MAPPING_TEXT, of="in_force.mappings", empty="Nothing is mapped."),
             "[The draft is version {draft.version}, changed by {draft.who} on {draft.at}: {draft.why}]",
             Each(_MAPPING_TEXT, of="draft.content.mappings"),
+            "[Checksum: {checksum}]",
             "With the rules for dates and renewals: esrbridge mappings export {target}",
         ),
     ),
@@ -456,7 +459,11 @@ COMMANDS: Final = (
         CHECK_DRAFT,
         "Check the draft, or the active mappings if there is none. The exit code is 1 if there are errors.",
         text=(
-            Each("{level} {code}[ in mapping {mappings}]: {sentence!c}", of="findings"),
+            Each(
+                "{level} {code}[ in mapping {mappings}]: {sentence!c}",
+                "[  Applying it needs --confirm.{needs_confirmation!x}]",
+                of="findings",
+            ),
             "Version {version} has {errors:error}.",
         ),
         attention_if="errors",
@@ -476,6 +483,7 @@ COMMANDS: Final = (
                 empty="Nobody's training would change.",
             ),
             Each("In all, {key}: {value.gain:,} gain and {value.lose:,} lose training.", of="people"),
+            "[next: esrbridge mappings apply {target} --checksum {checksum} --why REASON]",
         ),
     ),
     Command(
@@ -485,13 +493,14 @@ COMMANDS: Final = (
 
         The training of the people affected is translated again.
         """,
-        (Option("day", "Business day on which it becomes active.", name="--from"),),
+        (Option("day", "Business day on which it becomes active.", name="--from"), _CONFIRM),
         text=APPLIED_TEXT,
     ),
     Command(
         "mappings undo",
         UNDO_VERSION,
         "Go back to the previous version, or cancel one that is not active yet.",
+        (_CONFIRM,),
         text=UNDONE_TEXT,
     ),
 )

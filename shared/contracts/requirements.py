@@ -259,6 +259,7 @@ COMMANDS: Final = (
                 },
                 of="changes",
             ),
+            "[next: esrbridge requirements apply {target} --checksum {checksum} --why REASON]",
         ),
     ),
     Command(

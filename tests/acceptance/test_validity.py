@@ -11,7 +11,7 @@ def test_training_that_has_expired_by_the_trusts_period_is_valid_nowhere(trust):
     trust.run_nights()
     local_period = {"competence_id": FIRE, "certification": "FIRE", "expiry": "local", "period": "1 year"}
     shorter_in_lms = {"competence_id": SAFEGUARDING, "certification": "RESUS"}
-    trust.apply_mappings(mappings=[local_period, shorter_in_lms])
+    trust.apply_mappings("--confirm", mappings=[local_period, shorter_in_lms])
     expired, recent = trust.employ(), trust.employ()
     for competence in (FIRE, SAFEGUARDING):
         trust.esr.add(expired, competence, trust.ago(500))

@@ -122,12 +122,12 @@ class Trust:
             options = (*options, "--trust", self.vpd)
         return run_command(self.folder, self.clock.now(), command, *options, code=code)
 
-    def apply_mappings(self, **content: object) -> None:
+    def apply_mappings(self, *options: str, **content: object) -> None:
         """Apply a version of the mappings. By default it has those of ``bridge.yaml``."""
         draft = self.folder.parent / "mappings.yaml"
         draft.write_text(yaml.safe_dump({"mappings": self.settings["mappings"]} | content), encoding="utf-8")
         self.run("mappings import", draft, "--why", "agreed")
-        self.run("mappings apply", "--why", "agreed")
+        self.run("mappings apply", "--why", "agreed", *options)
 
     def valid_until(self, person: str, competence_id: str) -> date | None:
         """Return the last day on which the compliance report counts a person as trained, unless it has passed."""

@@ -108,3 +108,17 @@ def test_imported_draft_with_errors_fails_the_check_and_is_not_applied(folder: P
     assert "mapping not found. Mappings in the draft: 1" in run(
         "mappings", "remove", str(folder), "2", "--why", "none", code=2
     )
+
+
+def test_cli_applies_different_subjects_only_with_the_checksum_shown_and_a_confirmation(folder: Path) -> None:
+    def mappings(command: str, *options: str, code: int = 0) -> str:
+        return run("mappings", command, str(folder), *options, code=code)
+
+    stale = json.loads(mappings("show"))["checksum"]
+    fire = "NHS|CSTF|Fire Safety - 2 Years|"
+    mappings("add", "--competence", fire, "--certification", "IG-1Y", "--why", "a slip")
+    assert "the subjects differ" in mappings("check")
+    checksum = json.loads(mappings("preview"))["checksum"]
+    assert "add --confirm" in mappings("apply", "--checksum", checksum, "--why", "agreed", code=2)
+    assert "someone else" in mappings("apply", "--checksum", stale, "--confirm", "--why", "agreed", code=2).lower()
+    assert json.loads(mappings("apply", "--checksum", checksum, "--confirm", "--why", "agreed"))["version"] == 1

@@ -105,6 +105,9 @@ def test_unmatched_confirmation_fails_a_folder_only_until_acknowledged(tmp_path)
     arguments = (str(tmp_path), "--now", "2026-03-02T06:00")
     assert "[answers-odd]" in run_cli("once", *arguments, code=1).stdout
     assert "answers-odd" in run_cli("acknowledge", *arguments, "duplicates", "--why", "test", code=2).stderr
+    assert (
+        "got worse" in run_cli("acknowledge", *arguments, "answers-odd", "--number", "0", "--why", "x", code=2).stderr
+    )
 
     run_cli("acknowledge", *arguments, "answers-odd", "--why", "sent before the restore", code=0)
 
