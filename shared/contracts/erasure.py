@@ -104,6 +104,9 @@ class EraseRequest(Reason, PersonQuery):
     """A request to erase a person. ``force`` overrides the waits, but never a refusal."""
 
     force: bool = False
+    checksum: str = Field(
+        default="", max_length=64, description="The preview's. If given, nobody is erased unless it still matches."
+    )
 
 
 class ReadmitRequest(Reason, PersonQuery):
@@ -127,6 +130,8 @@ class ErasureReport(ErasureProgress):
     refusals: list[str]
     waits: list[str]
     remains: list[str]
+    checksum: str = ""
+    """Changes with the records that would be erased, and with the waits."""
 
 
 class RetentionQuery(RequestModel):

@@ -9,7 +9,7 @@ from tests.e2e.help_desk_trust import PASSWORD, serve_help_desk_trust
 
 
 def test_a_surname_leads_to_the_reason_in_three_clicks(browser: Browser, axe: str, tmp_path: Path) -> None:
-    with serve_help_desk_trust(tmp_path) as url, open_page(browser, axe, url, viewport=DESKTOP) as checker:
+    with serve_help_desk_trust(tmp_path) as trust, open_page(browser, axe, trust.url, viewport=DESKTOP) as checker:
         page = checker.page
         page.goto("/")
         page.fill("#account", "operator")

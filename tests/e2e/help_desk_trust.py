@@ -2,11 +2,13 @@
 
 import asyncio
 import threading
-from collections.abc import Iterator
+from collections.abc import Coroutine, Iterator
 from concurrent.futures import Future
 from contextlib import contextmanager
+from dataclasses import dataclass
 from datetime import date, datetime
 from pathlib import Path
+from typing import Any
 
 import uvicorn
 import yaml
@@ -139,12 +141,24 @@ def write_config(folder: Path) -> Path:
     return path
 
 
+@dataclass(frozen=True, slots=True)
+class ServedTrust:
+    """The console's URL, and a bridge that works only when it is told to."""
+
+    url: str
+    bridge: Bridge
+    loop: asyncio.AbstractEventLoop
+
+    def run(self, coroutine: Coroutine[Any, Any, Any]) -> Any:
+        return asyncio.run_coroutine_threadsafe(coroutine, self.loop).result(TIMEOUT_SECONDS)
+
+
 @contextmanager
-def serve_help_desk_trust(folder: Path) -> Iterator[str]:
-    """Run the story, and serve the console with the demo's accounts from a thread. Yield its URL."""
+def serve_help_desk_trust(folder: Path) -> Iterator[ServedTrust]:
+    """Run the story, and serve the console with the demo's accounts from a thread."""
     config, clock = load_config(write_config(folder)), FixedClock(datetime.fromisoformat(story.NOW))
     [port] = free_ports(1)
-    started: Future[uvicorn.Server] = Future()
+    started: Future[tuple[uvicorn.Server, ServedTrust]] = Future()
 
     async def serve() -> None:
         try:
@@ -152,17 +166,19 @@ def serve_help_desk_trust(folder: Path) -> Iterator[str]:
                 await run_story(bridge, folder)
                 pages = create_console_app(bridge, clock, DemoAccounts(config, PASSWORD))
                 server = uvicorn.Server(uvicorn.Config(pages, "127.0.0.1", port, log_config=None, lifespan="off"))
-                started.set_result(server)
+                started.set_result(
+                    (server, ServedTrust(f"http://127.0.0.1:{port}", bridge, asyncio.get_running_loop()))
+                )
                 await server.serve()
         except Exception as error:  # noqa: BLE001 - raised in the thread that waits
             started.set_exception(error)
 
     thread = threading.Thread(target=asyncio.run, args=[serve()], daemon=True)
     thread.start()
-    server = started.result(4 * TIMEOUT_SECONDS)
+    server, served = started.result(4 * TIMEOUT_SECONDS)
     try:
         wait_for_port(port)
-        yield f"http://127.0.0.1:{port}"
+        yield served
     finally:
         server.should_exit = True
         thread.join(TIMEOUT_SECONDS)

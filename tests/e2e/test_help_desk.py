@@ -20,7 +20,7 @@ FIRE, RESUSCITATION, CONFLICT = "Fire safety", "Resuscitation, level 2", "Confli
 @pytest.fixture(scope="module")
 def url(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
     with serve_help_desk_trust(tmp_path_factory.mktemp("help-desk")) as served:
-        yield served
+        yield served.url
 
 
 @contextmanager

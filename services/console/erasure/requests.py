@@ -1,6 +1,8 @@
 """Previews and registers erasures. Each service then does its own part; see ``shared.platform.erasure``."""
 
 import asyncio
+import hashlib
+import json
 from collections.abc import Mapping, Sequence
 from datetime import UTC, date, datetime
 from typing import Final
@@ -49,6 +51,11 @@ class ErasureRequests:
         self._client = client
         self._is_embedded = is_embedded
 
+    @property
+    def remains(self) -> tuple[str, ...]:
+        """The data that every erasure leaves."""
+        return ALWAYS_REMAINS if self._is_embedded else (*ALWAYS_REMAINS, *SERVER_REMAINS)
+
     async def preview(self, vpd: str, person_id: str) -> tuple[PersonRecords, ErasureReport]:
         """Return a person's records and what erasing them would do. Raises DecisionError if nothing is stored."""
         person = await self._client.call(contract.GET_RECORDS.at(vpd), person_id=person_id)
@@ -77,7 +84,8 @@ class ErasureRequests:
             rows=rows,
             refusals=[STILL_ACTIVE] if is_active else refusals,
             waits=[] if is_active else waits,
-            remains=[*remains, *ALWAYS_REMAINS, *(() if self._is_embedded else SERVER_REMAINS)],
+            remains=[*remains, *self.remains],
+            checksum=hashlib.sha256(json.dumps([person_ids, waits]).encode()).hexdigest()[:32],
         )
 
     async def erase(self, vpd: str, request: contract.EraseRequest) -> ErasureReport:
@@ -87,6 +95,8 @@ class ErasureRequests:
         person, report = await self.preview(vpd, request.person_id)
         if report.refusals:
             raise DecisionError(f"not erased: {'; '.join(report.refusals)}")
+        if request.checksum and request.checksum != report.checksum:
+            raise DecisionError("not erased: the person's records have changed since the preview. Check them again")
         if report.waits and not request.force:
             raise DecisionError(
                 f"not erased: {'; '.join(report.waits)}. Try again later, or use --force to leave that undone"
@@ -162,6 +172,13 @@ class ErasureRequests:
                 await connection.execute(
                     insert(AUDIT_EVENTS).values(entry | {"subject": hash_staff_number(key, vpd, person_id)})
                 )
+
+    async def find_erased(self, vpd: str, person_hash: str) -> str:
+        """Return the erased person ID that has this keyed hash; empty if there is none."""
+        async with self._work.reading() as connection:
+            key = await store.get_staff_key(connection, vpd)
+            person_ids = await register.list_erased(connection, vpd)
+        return next((erased for erased in person_ids if hash_staff_number(key, vpd, erased) == person_hash), "")
 
     async def get_progress(self, vpd: str, person_id: str) -> ErasureProgress:
         """Return whether a person is erased, and which services have not finished."""

@@ -28,7 +28,7 @@ from services.console.web.pages.mappings import versions as mappings
 from services.console.web.pages.oversight import audit, settings
 from services.console.web.pages.overview import acknowledge, menu, resync, tonight
 from services.console.web.pages.people import duplicates, training
-from services.console.web.pages.privacy import subject_access
+from services.console.web.pages.privacy import erasure, subject_access
 from services.console.web.pages.requirements import versions as requirements
 from services.console.web.pages.starters import report as starters
 from shared.common.transient_errors import get_error_code, get_sqlstate, is_transient
@@ -45,7 +45,7 @@ PAGES: Final[Mapping[tuple[str, str], Page]] = {
         *(sign_in, tonight, menu, acknowledge, resync, audit, settings),
         *(arrivals, full_file, upload, letters, runs, completions),
         *(inbox, upcoming, plan, matches, reconciliation, lms),
-        *(training, duplicates, subject_access),
+        *(training, duplicates, subject_access, erasure),
         *(compliance, starters, mappings, requirements),
     )
     for route, page in module.PAGES.items()

@@ -87,9 +87,14 @@ class ConsoleContext:
             return await collect_issues(self.client, own_issues, connection, trusts)
 
     @property
+    def is_embedded(self) -> bool:
+        """Whether this is a folder's console."""
+        return self.demo is not None or self.links is not None
+
+    @property
     def secure(self) -> bool:
         """Whether cookies are HTTPS-only. A folder's console runs on localhost, where some browsers need plain HTTP."""
-        return self.demo is None and self.links is None
+        return not self.is_embedded
 
     def cookie_name(self, name: str) -> str:
         """Return a cookie's full name. The prefix makes browsers reject a cookie set by another host."""

@@ -58,6 +58,7 @@ MENU: Final = (
     MenuEntry("reconciliation", "Reconciliation", "Differences between the bridge and the LMS."),
     MenuEntry("duplicates", "Duplicates", "ESR records that may be the same person."),
     MenuEntry("person", "Subject access", "Everything that is stored about one person."),
+    MenuEntry("erasure", "Erase a person", "Erase someone who has left, or readmit them."),
     MenuEntry("audit", "Audit", "Who did what, and when.", ("auditor",)),
     MenuEntry("settings", "Settings", "The trust's settings.", ("auditor",)),
 )

@@ -73,6 +73,11 @@ async def find(connection: AsyncConnection, keys: Iterable[PersonKey]) -> dict[P
     return {(row.vpd, row.given): Tombstone(*row[2:]) for row in rows}
 
 
+async def list_erased(connection: AsyncConnection, vpd: str) -> list[str]:
+    """Return the person IDs that are erased in a trust."""
+    return list(await connection.scalars(select(ERASED_PEOPLE.c.person_id).where(ERASED_PEOPLE.c.vpd == vpd)))
+
+
 def has_tasks(service: str = "") -> str:
     """Return the SQL condition that a service, or any, has an erasure to do or to repeat."""
     return has_rows(TASKS.fullname, f"'{service}' IN ('', service)")

@@ -49,6 +49,16 @@ async def person_audit_events(site: ConsoleRig) -> list[tuple[str, str, str, str
     ]
 
 
+@pytest.mark.parametrize("form", ["page", "html"])
+async def test_export_opens_with_a_summary_and_keeps_every_value(site: ConsoleRig, form: str) -> None:
+    response = await site.form(PAGE, f"{PAGE}/file", person=ID, why="request 12", **{"as": form})
+
+    summary, _, detail = response.text.partition(">Complete data<")
+
+    assert all(text in summary for text in (NAME, "Your training", "has set no time limit"))
+    assert ("=1+1" in summary, "=1+1" in detail, "<details" in detail) == (False, True, form == "page")
+
+
 async def test_lookup_shows_no_values(site: ConsoleRig) -> None:
     response = await site.form(PAGE, PAGE, number="E77")
     assert response.status_code == 200

@@ -9,6 +9,7 @@ from services.console.web.page_helpers import fetch, form_field, load_person_has
 from shared.contracts import people
 
 MAX_RESULTS: Final = 30
+TEXT_REQUIRED_MESSAGE: Final = "Enter a name, an email address or a number"
 
 
 async def show_form(context: PageRequest) -> Response:
@@ -20,13 +21,20 @@ async def find(context: PageRequest) -> Response:
     """Show the people who match, best match first."""
     text = form_field(context, "text", people.MAX_SEARCH_LENGTH)
     if not text:
-        return _render(context, 422, problem=("text", "Enter a name, an email address or a number"))
-    operation = people.FIND_PEOPLE.at(context.vpd)
-    matches = await fetch(context, operation, text=text, within=format_scope(context), limit=MAX_RESULTS)
-    await record_action(context, operation, {}, "done")
+        return _render(context, 422, problem=("text", TEXT_REQUIRED_MESSAGE))
+    matches = await find_people(context, text)
     hash_person = await load_person_hasher(context)
     found = [(person, context.path("people", hash_person(person.person_id))) for person in matches.people]
     return _render(context, 200, text=text, found=found, total=matches.total)
+
+
+async def find_people(context: PageRequest, text: str) -> people.PersonMatches:
+    """Return the best matches in the user's organisations, and audit the search."""
+    operation = people.FIND_PEOPLE.at(context.vpd)
+    context.require(operation.right)
+    matches = await fetch(context, operation, text=text, within=format_scope(context), limit=MAX_RESULTS)
+    await record_action(context, operation, {}, "done")
+    return matches
 
 
 def format_scope(context: PageRequest) -> str:

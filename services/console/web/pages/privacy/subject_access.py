@@ -13,6 +13,7 @@ from services.console.web.formatting import explain_code_field
 from services.console.web.page_helpers import (
     load_person_hasher,
 )
+from services.console.web.pages.privacy.export_summary import summarise_for_person
 from shared.contracts import common
 from shared.contracts.people import SEARCH_PEOPLE
 from shared.contracts.rights import Right
@@ -138,7 +139,7 @@ def _created_at(export: dict[str, Any]) -> datetime:
 
 
 def _display_export(export: dict[str, Any]) -> dict[str, Any]:
-    """Return the export with each row as a list of name, value and, for a code, its meaning."""
+    """Return the export with its summary, and each row as a list of name, value and, for a code, its meaning."""
 
     def display_section(service: str, section: dict[str, Any]) -> dict[str, Any]:
         rows = (
@@ -154,7 +155,7 @@ def _display_export(export: dict[str, Any]) -> dict[str, Any]:
         }
         for service in export["services"]
     ]
-    return export | {"services": services}
+    return export | {"services": services, "summary": summarise_for_person(export)}
 
 
 def _render(

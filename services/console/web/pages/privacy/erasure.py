@@ -1,0 +1,230 @@
+"""The pages that erase a person: find, preview, confirm, follow and readmit.
+
+Person IDs are posted. Only the page of an erasure that has begun has a URL, with the keyed hash that audits use.
+"""
+
+from typing import Final
+
+from starlette.responses import RedirectResponse, Response
+
+from services.console.erasure.requests import ErasureRequests
+from services.console.web.context import Page, PageError, PageRequest
+from services.console.web.page_helpers import (
+    REASON_REQUIRED_MESSAGE,
+    form_field,
+    form_reason,
+    load_person_hasher,
+    record_action,
+)
+from services.console.web.pages.people import search
+from shared.contracts import erasure as contract
+from shared.contracts import people
+from shared.contracts.erasure import ErasureReport
+from shared.contracts.people import PersonProfile
+from shared.errors import DecisionError
+from shared.formats.names import split_name
+from shared.network.service_client import NotFoundError, ServiceError
+
+MAX_ID_LENGTH: Final = 60
+MAX_WHO_LENGTH: Final = 100
+STORES: Final = {
+    "people": "Personal and employment details",
+    "competency": "Training records",
+    "outbound": "Copies of their LMS account, and of what was sent to the LMS and ESR",
+    "confirmations": "ESR's confirmations of their training",
+    "ingest": "Notes of which files listed them",
+    "console": "Failed records, with their edits and notes",
+}
+"""The data that each service erases."""
+
+Problem = tuple[str, str]
+
+
+async def show_form(context: PageRequest) -> Response:
+    """Show the search form."""
+    return _render_search(context)
+
+
+async def find(context: PageRequest) -> Response:
+    """List the people who match, and an erased person with that ID."""
+    text = form_field(context, "text", people.MAX_SEARCH_LENGTH)
+    if not text:
+        return _render_search(context, 422, problem=("text", search.TEXT_REQUIRED_MESSAGE))
+    matches = await search.find_people(context, text)
+    person_id = text.removeprefix(f"{context.vpd}-")[:MAX_ID_LENGTH]
+    progress = await _open_requests(context).get_progress(context.vpd, person_id)
+    return _render_search(
+        context,
+        text=text,
+        found=matches.people,
+        total=matches.total,
+        person_id=person_id,
+        erased_on=progress.erased_on,
+        erasure_url=await _build_progress_url(context, person_id),
+    )
+
+
+async def preview(context: PageRequest) -> Response:
+    """Show who would be erased, what would go and what would remain."""
+    report, person = await _load_preview(context)
+    if report.erased_on:
+        return RedirectResponse(await _build_progress_url(context, report.person_ids[0]), 303)
+    return _render_preview(context, report, person)
+
+
+async def erase(context: PageRequest) -> Response:
+    """Erase the person who was previewed, if the user has typed their name."""
+    context.require(contract.ERASE_PERSON.right)
+    report, person = await _load_preview(context)
+    progress_url = await _build_progress_url(context, report.person_ids[0])
+    if report.erased_on:  # the form was sent twice
+        return RedirectResponse(progress_url, 303)
+    if problem := _check_confirmation(context, report, person):
+        return _render_preview(context, report, person, 422, problem)
+    request = contract.EraseRequest(
+        who=context.caller.who[:MAX_WHO_LENGTH],
+        why=form_reason(context),
+        person_id=report.person_ids[0],
+        force=bool(form_field(context, "force")),
+        checksum=form_field(context, "checksum") or "missing",
+    )
+    operation = contract.ERASE_PERSON.at(context.vpd)
+    try:
+        await _open_requests(context).erase(context.vpd, request)
+    except DecisionError as error:
+        await record_action(context, operation, dict(request), "refused")
+        return _render_preview(context, report, person, 409, ("why", error.sentence))
+    except ServiceError as error:
+        await record_action(context, operation, dict(request), "no answer")
+        raise _unavailable_error(error) from None
+    return RedirectResponse(progress_url, 303)
+
+
+async def show_progress(context: PageRequest, status: int = 200, problem: Problem | None = None) -> Response:
+    """Show which services have erased the person."""
+    context.require(contract.GET_PROGRESS.right)
+    requests, key = _open_requests(context), str(context.request.path_params["person"])
+    person_id = await requests.find_erased(context.vpd, key)
+    if not person_id and "HX-Request" in context.request.headers:
+        return Response(headers={"HX-Refresh": "true"})  # htmx would ignore an error, and go on showing progress
+    if not person_id:
+        raise PageError(404, "This person is not erased. They may have been readmitted, or have come back to work.")
+    progress = await requests.get_progress(context.vpd, person_id)
+    return context.page(
+        "privacy/erasure_progress.html",
+        status,
+        trust=context.trust,
+        key=key,
+        person_id=person_id,
+        progress=progress,
+        stores=STORES,
+        remains=requests.remains,
+        live=bool(progress.unfinished) and context.query_param("updates") != "off",
+        problem=problem,
+    )
+
+
+async def readmit(context: PageRequest) -> Response:
+    """Accept records under an erased person's ID again."""
+    operation, requests = contract.READMIT_PERSON.at(context.vpd), _open_requests(context)
+    context.require(operation.right)
+    person_id = await requests.find_erased(context.vpd, str(context.request.path_params["person"]))
+    if not person_id or not form_reason(context):
+        return await show_progress(context, 422, ("why", REASON_REQUIRED_MESSAGE))
+    fields = {"person_id": person_id, "why": form_reason(context)}
+    try:
+        await requests.readmit(context.vpd, person_id)
+    except DecisionError as error:
+        await record_action(context, operation, fields, "refused")
+        raise PageError(409, error.sentence) from None
+    await record_action(context, operation, fields, "done")
+    return RedirectResponse(context.path("erasure", done="readmitted"), 303)
+
+
+def _check_confirmation(context: PageRequest, report: ErasureReport, person: PersonProfile | None) -> Problem | None:
+    name, typed = split_name(person.name) if person else (), form_field(context, "name", 400)
+    if name and "".join(split_name(typed)) != "".join(name):
+        return "name", "The name you entered is not this person's. Check that you have the right person"
+    if not name and typed.casefold() != report.person_ids[0].casefold():
+        return "name", "The person ID you entered is not this person's. Check that you have the right person"
+    if report.waits and not form_field(context, "force"):
+        return "force", "Select the box to erase without waiting, or come back later"
+    if not form_reason(context):
+        return "why", REASON_REQUIRED_MESSAGE
+    if name and name[-1] in split_name(form_reason(context)):
+        return "why", "The reason stays in the audit trail, so leave the person's name out of it"
+    return None
+
+
+async def _load_preview(context: PageRequest) -> tuple[ErasureReport, PersonProfile | None]:
+    """Return the preview for the form's person, with their profile if they have one, and audit it."""
+    operation, person_id = contract.PREVIEW_ERASURE.at(context.vpd), form_field(context, "person", MAX_ID_LENGTH + 1)
+    context.require(operation.right)
+    not_found = PageError(404, "No data is stored under this person ID. Go back and search by name.")
+    if not 0 < len(person_id) <= MAX_ID_LENGTH:
+        raise not_found
+    try:
+        _, report = await _open_requests(context).preview(context.vpd, person_id)
+        person = await _fetch_profile(context, report.person_ids[0])
+    except DecisionError:
+        await record_action(context, operation, {"person_id": person_id}, "refused")
+        raise not_found from None
+    except ServiceError as error:
+        raise _unavailable_error(error) from None
+    await record_action(context, operation, {"person_id": person_id}, "done")
+    return report, person
+
+
+async def _fetch_profile(context: PageRequest, person_id: str) -> PersonProfile | None:
+    try:
+        return await context.site.client.call(people.GET_PROFILE.at(context.vpd, person_id))
+    except NotFoundError:
+        return None
+
+
+def _open_requests(context: PageRequest) -> ErasureRequests:
+    return ErasureRequests(context.site.work, context.site.client, is_embedded=context.site.is_embedded)
+
+
+async def _build_progress_url(context: PageRequest, person_id: str) -> str:
+    return context.path("erasure", (await load_person_hasher(context))(person_id))
+
+
+def _unavailable_error(error: ServiceError) -> PageError:
+    return PageError(503, f"The {error.service} service did not respond, so nothing was erased. Try again in a moment.")
+
+
+def _render_search(context: PageRequest, status: int = 200, **variables: object) -> Response:
+    defaults = {"text": "", "found": [], "total": 0, "erased_on": None, "problem": None}
+    return context.page("privacy/erasure_search.html", status, trust=context.trust, **defaults | variables)
+
+
+def _render_preview(
+    context: PageRequest,
+    report: ErasureReport,
+    person: PersonProfile | None,
+    status: int = 200,
+    problem: Problem | None = None,
+) -> Response:
+    return context.page(
+        "privacy/erasure_preview.html",
+        status,
+        trust=context.trust,
+        report=report,
+        person=person,
+        has_name=bool(person and split_name(person.name)),
+        stores=STORES,
+        problem=problem,
+    )
+
+
+_BASE_PATH: Final = "/trusts/{vpd}/erasure"
+_RIGHT: Final = contract.ERASE_PERSON.right
+PAGES: Final = {
+    ("GET", _BASE_PATH): Page(show_form, _RIGHT),
+    ("POST", _BASE_PATH): Page(find, _RIGHT),
+    ("POST", f"{_BASE_PATH}/preview"): Page(preview, _RIGHT),
+    ("POST", f"{_BASE_PATH}/confirm"): Page(erase, _RIGHT),
+    ("GET", f"{_BASE_PATH}/{{person}}"): Page(show_progress, _RIGHT),
+    ("POST", f"{_BASE_PATH}/{{person}}/readmit"): Page(readmit, contract.READMIT_PERSON.right),
+}
