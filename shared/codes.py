@@ -69,7 +69,11 @@ class LmsCode(Code):
         "dates have the month before the day",
         "Write dates as 31/01/2026 or 2026-01-31, or add their format to the profile (docs/lms-files.md).",
     )
-    L101 = ("L101", "a mandatory column is empty", "Fill in the column in the LMS, or edit the record and replay it.")
+    L101 = (
+        "L101",
+        "a mandatory column is empty",
+        "Fill in the column at its source, or edit the record and replay it.",
+    )
     L102 = (
         "L102",
         "the user's ID number is not in the format '<trust>-<person ID>' for this trust",
@@ -86,7 +90,7 @@ class LmsCode(Code):
     L104 = (
         "L104",
         "a value is longer than 255 characters",
-        "Shorten the value in the LMS, or edit the record and replay it.",
+        "Correct the value at its source, or edit the record and replay it.",
     )
     L105 = (
         "L105",

@@ -146,12 +146,12 @@ class RecordCode(Code):
     R102 = (
         "R102",
         "A field is too long",
-        "If the value is correct, increase the length in the profile. Otherwise shorten it. Then replay the record.",
+        "If the value is correct, increase the length in the profile. Otherwise correct it. Then replay the record.",
     )
     R103 = (
         "R103",
         "A field is not a valid date",
-        "Correct the date, then replay the record. Type it like 31/03/2026, or leave it empty if there is no end date.",
+        "Correct the date, then replay the record. Type it like 31/03/2026.",
     )
     R104 = (
         "R104",

@@ -5,6 +5,7 @@ from collections.abc import Callable, Mapping
 from datetime import date, datetime
 from typing import Any, Final
 
+from services.console.dead_letters.wording import describe_column, describe_kind
 from services.console.web.navigation import MENU
 from shared.accounting import WORDS
 from shared.codes import Code, CompletionCode, ConfirmationCode, LmsCode, MessageCode
@@ -24,6 +25,7 @@ _CODE_TYPES: Final[tuple[type[Code], ...]] = (
     ConfirmationCode,
     CompletionCode,
 )
+_BATCH_NAME: Final = re.compile(r"(api|moodle)-([a-z]+-)*[0-9a-f]{32}\.csv")
 _ACRONYMS: Final = frozenset({"esr", "lms", "url", "vpd"})
 _COMMAND: Final = re.compile(r" \(`esrbridge [^`]+`\)")
 """Matches a command in brackets, which pages omit because they have a button for it."""
@@ -82,6 +84,16 @@ def result_label(group: str) -> str:
     return capitalise_first(WORDS.get(group, humanise(group)))
 
 
+def is_lms_batch(name: str) -> bool:
+    """Whether the bridge made this file from what an LMS posted, or from one reading of it."""
+    return bool(_BATCH_NAME.fullmatch(name))
+
+
+def format_file_name(name: str) -> str:
+    """Return a file's name, or words for a batch from the LMS, whose name is only a digest."""
+    return "Completions from the LMS" if is_lms_batch(name) else name
+
+
 def code_meaning(code: str) -> str:
     """Return a code's meaning, or an empty string for an unknown code."""
     return _CODES[code].meaning if code in _CODES else ""
@@ -129,6 +141,9 @@ FILTERS: Final[dict[str, Callable[..., Any]]] = {
     "menu": menu_label,
     "result": result_label,
     "sentence": capitalise_first,
+    "file_title": format_file_name,
+    "record_kind": describe_kind,
+    "column_name": describe_column,
     "meaning": code_meaning,
     "advice": code_advice,
     "of_completion": explain_completion_code,

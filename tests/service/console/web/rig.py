@@ -191,11 +191,16 @@ class ConsoleRig:
             return [(row.vpd, row.who, row.deed, row.column, row.why) for row in rows]
 
     async def add_dead_letter(
-        self, number: int = 1, vpd: str = "991", code: str = "R103", kind: str = "element.upsert"
+        self,
+        number: int = 1,
+        vpd: str = "991",
+        code: str = "R103",
+        kind: str = "element.upsert",
+        fields: Mapping[str, str] = FIELDS,
     ) -> str:
         """Store a dead letter and return its ID."""
         message = Message(
-            exchange="", type=kind, message_id=f"letter-{number}", vpd=vpd, body=records.encode(FIELDS),
+            exchange="", type=kind, message_id=f"letter-{number}", vpd=vpd, body=records.encode(dict(fields)),
             stream="feed", file=FILE.replace("991", vpd), file_no=3, line=number, code=code,
             reason="date_from is not a valid date", queue="competency.records",
         )  # fmt: skip

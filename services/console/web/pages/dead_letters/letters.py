@@ -1,6 +1,7 @@
 """Pages that list dead letters, show one and act on it."""
 
 from collections.abc import Awaitable, Callable, Mapping
+from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any, Final, cast
 
@@ -16,10 +17,16 @@ from services.console.domain import DeadLetterError
 from services.console.schema import AUDIT_EVENTS
 from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.form_dates import DATE_FORMAT_MESSAGE
+from services.console.web.page_helpers import load_person_hasher, record_action
+from services.console.web.pages.dead_letters.explanation import Explanation, explain_record
+from shared.codes import LmsCode
 from shared.common.clock import LONDON
+from shared.contracts import people
 from shared.contracts.choices import DeadLetterState
+from shared.contracts.operation import Audit
 from shared.contracts.rights import Right
 from shared.formats.parsing.dates import parse_datetime
+from shared.network.service_client import RefusedError, ServiceError
 
 PAGE_SIZE: Final = 50
 STATES: Final[tuple[DeadLetterState, ...]] = ("open", "replayed", "resolved", "discarded")
@@ -37,6 +44,16 @@ SUCCESS_MESSAGES: Final = {
 SEARCH_FIELDS: Final = ("code", "cause", "file", "line", "assignee", "staff_hash")
 """The search fields passed on when records are selected for a replay plan."""
 _LINE_DIGITS_LIMIT: Final = 10
+_VIEW_OWNER: Final = replace(people.GET_PROFILE, audit=Audit("viewed a person's failed record", people=("person_id",)))
+
+
+@dataclass(frozen=True, slots=True)
+class Owner:
+    """The person whom a record is about, as far as the user may know. ``note`` says why there is no name."""
+
+    name: str = ""
+    url: str = ""
+    note: str = ""
 
 
 async def list_dead_letters(context: PageRequest) -> Response:
@@ -121,7 +138,7 @@ async def _render_list(
 
 
 async def show(context: PageRequest) -> Response:
-    """Show a dead letter with its values masked."""
+    """Show whose a dead letter is, what it was for and what is wrong. Its other values are masked."""
     return await _render_detail(context, done=SUCCESS_MESSAGES.get(context.query_param("done"), ""))
 
 
@@ -241,17 +258,51 @@ async def _render_detail(context: PageRequest, status: int = 200, **extra: Any) 
     schemas = RecordValidator(context.site.config)
     async with context.site.reader.trust(context.vpd) as connection:
         edits = views.to_edit_history(row, await store.list_edits(connection, context.vpd, row.id), reveal=False)
+    message = store.decode_current(row)
+    explanation = explain_record(message, row.code, row.reason, schemas.check(message), is_edited=bool(row.edits))
+    # An automatic refresh replaces only the status, so it reads and audits nothing personal.
+    is_refresh = "HX-Request" in context.request.headers
+    owner = Owner() if is_refresh else await _find_owner(context, explanation, row.code)
+    shows_values = context.may(Right.REVEAL) and not is_refresh
+    if owner.name or (shows_values and any(wrong.value for wrong in explanation.wrong)):
+        await record_action(context, _VIEW_OWNER.at(context.vpd, explanation.person_id), {}, "done")
     variables = {"problem": None, "shown": {}, "column": "", "done": ""} | extra
     return context.page(
         "dead_letters/letter.html",
         status,
         trust=context.trust,
         letter=views.to_detail(row, reveal=False, schemas=schemas),
+        explanation=explanation,
+        owner=owner,
+        shows_values=shows_values,
         edits=edits,
         history=await _load_history(context, row.id),
         live=row.state == "replayed" and context.query_param("updates") != "off",
         **variables,
     )
+
+
+async def _find_owner(context: PageRequest, explanation: Explanation, code: str) -> Owner:
+    if not (explanation.person_id or explanation.name):
+        return Owner()
+    if not context.may(_VIEW_OWNER.right):
+        return Owner(note="Your role does not show names")
+    organisations = context.organisations_for(_VIEW_OWNER.right)
+    # A name in the record itself cannot be placed in an organisation.
+    own_name = "" if organisations else explanation.name
+    unknown = Owner(own_name, note="Not someone in your organisations" if organisations else "Not known to the bridge")
+    # With these codes, the ID is known to be someone else's.
+    if not explanation.person_id or code in (LmsCode.L201, LmsCode.L202):
+        return unknown
+    operation = _VIEW_OWNER.at(context.vpd, explanation.person_id)
+    try:
+        person = await context.site.client.call(operation, within=",".join(organisations or ()))
+    except RefusedError:  # not found, or the ID is malformed
+        return unknown
+    except ServiceError:
+        return Owner(own_name, note="The people service did not respond")
+    url = context.path("people", (await load_person_hasher(context))(person.person_id))
+    return Owner(person.name or own_name, url, "ESR has not sent their details")
 
 
 async def _load_history(context: PageRequest, letter_id: str) -> list[dict[str, Any]]:
