@@ -14,7 +14,7 @@ from shared.platform.service.routing import Vpd, handle, reject_nul_characters
 
 
 async def collect_starters(
-    client: ServiceClient, vpd: str, query: StartersQuery, today: date, *, reveal: bool
+    client: ServiceClient, vpd: str, query: StartersQuery, today: date, *, reveal: bool, attention_first: bool = False
 ) -> StartersReport:
     """Return the report. Raises ServiceError, unless it is only ``outbound`` that fails."""
     first, last = resolve_period(query.first, query.last, today)
@@ -41,6 +41,7 @@ async def collect_starters(
         reveal=reveal,
         other_starts=other_starts,
         accounts=accounts,
+        attention_first=attention_first,
     )
 
 

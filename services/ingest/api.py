@@ -41,7 +41,8 @@ def _add_files(router: APIRouter, reader: TrustReader, work: UnitOfWorkFactory) 
 
         To get the next page, set ``after`` to the last file's ``<received_at>~<name>~<sha256>``. To get the previous
         page, set ``before`` to the same value for the first file. Set ``unsettled`` to list only files that are waiting
-        or in progress, and ``requests=false`` to exclude batches sent over HTTP.
+        or in progress, and ``requests=false`` to exclude batches sent over HTTP. ``folders=false`` lists only those
+        batches.
         """
         async with reader.trust(vpd) as connection:
             try:

@@ -30,12 +30,13 @@ async def page(
     status: FileStatus | None = None,
     unsettled: bool = False,
     requests: bool = True,
+    folders: bool = True,
 ) -> list[dict[str, Any]]:
     """Return a page of files, newest first. ``after`` and ``before`` take a cursor from ``cursor_for``.
 
     ``unsettled`` selects only files that are waiting or in progress. Without ``requests``, the files that the bridge
-    builds from LMS requests and responses are omitted; there may be thousands a day. Raises ValueError for an invalid
-    cursor.
+    builds from LMS requests and responses are omitted; there may be thousands a day. Without ``folders``, only those
+    are listed. Raises ValueError for an invalid cursor.
     """
     conditions: list[ColumnElement[bool] | TextClause] = [FILES.c.vpd == vpd]
     if after:
@@ -46,6 +47,8 @@ async def page(
         conditions.append(FILES.c.status.in_(PENDING_STATUSES))
     if not requests:
         conditions.append(text(OF_FOLDERS))
+    if not folders:
+        conditions.append(text(f"NOT ({OF_FOLDERS})"))
     if before:
         conditions.append(tuple_(*_SORT_KEY) > tuple_(*_parse_cursor(before)))
     order = _SORT_KEY if before else [column.desc() for column in _SORT_KEY]

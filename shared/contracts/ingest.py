@@ -31,12 +31,13 @@ class FileQuery(RequestModel):
 
     ``after`` and ``before`` are ``<received_at>~<name>~<sha256>`` of the adjacent page's last and first file
     respectively. Set ``unsettled`` to list only files that are waiting or in progress. Set ``requests=false`` to
-    exclude HTTP batches.
+    exclude HTTP batches, or ``folders=false`` to list only those.
     """
 
     status: FileStatus | None = None
     unsettled: bool = False
     requests: bool = True
+    folders: bool = True
     after: Cursor = ""
     before: Cursor = ""
     limit: Limit = DEFAULT_PAGE_SIZE

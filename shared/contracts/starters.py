@@ -27,6 +27,8 @@ PeriodDay = Annotated[date, Field(ge=EARLIEST_DAY, le=LATEST_DAY)]
 AccountStatus = Literal[
     "ready", "waiting", "refused", "needs_decision", "suspended", "other_trust", "on_first_day", "left", "unknown"
 ]  # fmt: skip
+BLOCKED_ACCOUNTS: Final[tuple[AccountStatus, ...]] = ("refused", "needs_decision", "suspended")
+"""The statuses in which a starter cannot log in until someone acts."""
 TrainingResult = Literal["accepted", "not_required", "not_accepted", "expired", "undated", "undefined"]
 Gap = Literal["none_brought", "not_accepted", "expired", "other_level", "incomplete"]
 
@@ -109,6 +111,8 @@ class ReportRequest(PeriodQuery):
     reveal: bool = False
     other_starts: list[OtherStart] = Field(default_factory=list)
     accounts: dict[str, AccountStatus] | None = None
+    attention_first: bool = False
+    """Whether to list first those whose account is blocked, then those with training to do. Otherwise by day."""
 
 
 class BroughtTraining(ResponseModel):

@@ -16,7 +16,7 @@ from services.competency.domain import Decision, PersonState, decide
 from services.competency.starters import totals
 from services.competency.starters.assessment import Assessment, StarterAssessor
 from services.competency.starters.selection import Start, select_starts
-from services.competency.starters.views import to_starter
+from services.competency.starters.views import sort_by_attention, to_starter
 from services.competency.versioning import mappings as versions
 from shared.common.clock import Clock
 from shared.common.json_types import Json
@@ -65,7 +65,8 @@ class _Reporter:
         assessor = StarterAssessor(requirements, today)
         assessments = await self._assess(connection, vpd, assessor, [*starts, *undated[: request.limit]])
         counted, apart = assessments[: len(starts)], assessments[len(starts) :]
-        listed = counted[request.offset : request.offset + request.limit]
+        ordered = sort_by_attention(counted, request.accounts) if request.attention_first else counted
+        listed = ordered[request.offset : request.offset + request.limit]
         managers = None
         if request.reveal:
             keys = {item.start.person.manager_person_id for item in (*listed, *apart)}

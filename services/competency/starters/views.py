@@ -1,13 +1,26 @@
 """Converts an assessment to a row of the list of starters. No I/O."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 
 from services.competency.compliance.staff import Individual
 from services.competency.compliance.status import NEVER_EXPIRES
 from services.competency.starters.assessment import Assessment
 from shared.common.json_types import Json
-from shared.contracts.starters import AccountStatus
+from shared.contracts.starters import BLOCKED_ACCOUNTS, AccountStatus
 from shared.formats.cstf import shorten_competence_name
+
+
+def sort_by_attention(
+    assessments: Sequence[Assessment], accounts: Mapping[str, AccountStatus] | None
+) -> list[Assessment]:
+    """Return those whose account is blocked, then those with training to do, then the rest. Each keeps its order."""
+
+    def rank(item: Assessment) -> int:
+        if item.start.find_account(accounts) in BLOCKED_ACCOUNTS:
+            return 0
+        return 1 if not item.start.has_left and any(need.gap and not need.done_on for need in item.needs) else 2
+
+    return sorted(assessments, key=rank)
 
 
 def to_starter(

@@ -114,6 +114,7 @@ async def test_files_from_api_requests_can_be_excluded(ingest: FilesApi) -> None
     by_request = (f"api-{'0' * 32}.csv", f"moodle-{'0' * 32}.csv")
     await ingest.add_files(*(row(name, 1) for name in by_request), row("api.DAT"))
     assert await ingest.names(requests="false") == ["api.DAT"]
+    assert sorted(await ingest.names(folders="false")) == list(by_request)
     assert len(await ingest.names()) == 3
 
 

@@ -37,13 +37,13 @@ async def get_text(site: ConsoleRig, path: str, status: int = 200) -> str:
 async def test_tonight_shows_when_nothing_needs_attention(site: ConsoleRig) -> None:
     body = await get_text(site, "/trusts/991/tonight")
     assert "There are no issues. You do not need to do anything." in body
-    assert "app-part--act" not in body
+    assert "app-check--act" not in body
 
 
 async def test_unavailable_service_turns_only_its_section_red(site: ConsoleRig) -> None:
     site.responses["confirmations/completions/nights"] = 503
     body = await get_text(site, "/trusts/991/tonight")
-    assert body.count("app-part--act") == 1
+    assert body.count("app-check--act") == 1
     assert "the confirmations service did not respond" in body
 
 
@@ -96,6 +96,34 @@ async def test_files_are_listed_the_newest_first_in_pages(site: ConsoleRig) -> N
     site.responses[f"ingest/files?before={cursor(117)}"] = many[:2]
     top = await get_text(site, f"/trusts/991/files?before={cursor(117)}")
     assert ("file-119.csv" in top, "file-070.csv" in top, paging_links(top)) == (True, True, (False, True))
+
+
+async def test_lms_batches_share_one_line_unless_they_need_an_operator(site: ConsoleRig) -> None:
+    (file,) = site.responses["ingest/files"]
+    batches = [file | {"name": f"api-totara-{number:032x}.csv"} for number in range(3)]
+    site.responses |= {
+        "ingest/files?folders=false&status=held": [],
+        "ingest/files?folders=false&status=quarantined": [batches[2] | {"status": "quarantined"}],
+        "ingest/files?folders=false": batches[:2],
+        "ingest/files?requests=false": [file],
+        "ingest/files": [*batches, file],
+    }
+
+    body = await get_text(site, "/trusts/991/files")
+
+    assert ("Completions from the LMS</a> last arrived" in body, ">api-totara" in body) == (True, False)
+    assert re.findall(r'href="/trusts/991/files/([^"]+)"', body) == [batches[2]["name"], FILE]
+    assert (await get_text(site, "/trusts/991/files?source=lms")).count("/files/api-totara-") == 2
+
+    site.responses["ingest/files?unsettled=true"] = [batch | {"status": "split"} for batch in batches]
+    site.responses.pop("ingest/files?requests=false")
+    site.responses["ingest/files"] = [file]
+    assert "Completions from the LMS</span>: 9 of 9 lines" in await get_text(site, "/trusts/991/tonight")
+
+
+async def test_lms_page_counts_in_a_users_words(site: ConsoleRig) -> None:
+    site.responses["outbound/outbound/summary"] = {"certification": {"wanted": 40, "delivered": 2}}
+    assert "40 waiting to be written, 2 written" in await get_text(site, "/trusts/991/lms")
 
 
 async def test_invalid_file_list_query_is_not_found(site: ConsoleRig) -> None:
@@ -165,7 +193,7 @@ async def test_dead_letters_are_grouped_by_cause_and_paginated(site: ConsoleRig)
     for number in range(1, 61):
         await site.add_dead_letter(number, code="R103" if number > 1 else "R104")
     first = await get_text(site, "/trusts/991/dead-letters")
-    assert "R103, element.upsert" in first
+    assert "R103, internal message (element.upsert)" in first
     assert "Next page" in first
     after = await get_text(site, "/trusts/991/dead-letters?state=open&after=letter-50")
     assert ("letter-60" in after, "letter-49" in after, "First page" in after) == (True, False, True)
@@ -241,14 +269,14 @@ def selected_option(body: str, select_id: str) -> str:
 async def test_edit_form_preselects_the_invalid_column_after_any_reveal(site: ConsoleRig) -> None:
     await site.add_dead_letter(kind="competency_element.upsert")
     body = await get_text(site, LETTER_PAGE)
-    (invalid_column, *_) = re.findall(r"R\d+, column (\w+)", body)
-    assert (selected_option(body, "edit-column"), selected_option(body, "reveal-column")) == (invalid_column, "")
+    invalid_column = "last_name"  # the first error: a training record has no such column
+    assert (selected_option(body, "edit-column"), selected_option(body, "reveal-column")) == (invalid_column,) * 2
     revealed_body = (
-        await site.form(LETTER_PAGE, f"{LETTER_PAGE}/reveal", column="last_name", why="a caller asks")
+        await site.form(LETTER_PAGE, f"{LETTER_PAGE}/reveal", column="person_id", why="a caller asks")
     ).text
     assert (selected_option(revealed_body, "edit-column"), selected_option(revealed_body, "reveal-column")) == (
         invalid_column,
-        "last_name",
+        "person_id",
     )
 
 

@@ -54,6 +54,19 @@ async def test_manager_who_is_also_a_viewer_gets_no_other_names(site: ConsoleRig
     assert "&lt;b&gt;Ada" in page
 
 
+async def test_page_lists_ten_with_blocked_accounts_first_and_the_download_keeps_its_order(site: ConsoleRig) -> None:
+    figures = {"starters": 25, "accounts": {"ready": 22, "refused": 1, "needs_decision": 2}}
+    site.responses["POST competency/starters/report"] = REPORT | {"figures": figures, "starters": [STARTER] * 15}
+    await site.sign_in("learning manager")
+
+    page = (await site.browser.get(f"{PAGE}?page=2")).text
+    await site.browser.get(f"{PAGE}/download?format=csv")
+
+    assert (page.count('class="app-starter"'), "Page 2 of 3" in page) == (10, True)
+    assert "3 starters cannot log in" in page
+    assert [(body["offset"], body["attention_first"]) for _, body in site.posted] == [(10, True), (0, False)]
+
+
 async def test_page_works_without_outbound_but_not_without_people(site: ConsoleRig) -> None:
     await site.sign_in("learning manager")
     site.responses["outbound/starters/accounts"] = 500

@@ -2,6 +2,7 @@
 
 from datetime import date, timedelta
 
+import msgspec
 import pytest
 
 from services.competency.compliance.holdings import Holding
@@ -10,7 +11,7 @@ from services.competency.compliance.staff import EVERYONE, Individual
 from services.competency.domain import Decision, Definition
 from services.competency.starters.assessment import StarterAssessor
 from services.competency.starters.selection import Start, select_starts
-from services.competency.starters.views import to_starter
+from services.competency.starters.views import sort_by_attention, to_starter
 from services.competency.translation.provenance import Provenance
 from shared.config.compliance import ComplianceSettings
 from shared.contracts.starters import OtherStart
@@ -127,3 +128,12 @@ def test_merged_records_share_an_account_and_an_outage_is_not_a_missing_account(
 
     assert start.find_account({"1": "ready", "2": "suspended"}) == "ready"
     assert start.find_account(None) == "unknown"
+
+
+def test_blocked_accounts_come_first_and_then_training_to_do():
+    trained, untrained = assess(record("2", -100, 900)), assess()
+    blocked = msgspec.structs.replace(trained, start=Start(Individual("2", "2", (), person_ids=("2",))))
+
+    ordered = sort_by_attention([trained, untrained, blocked], {"1": "ready", "2": "refused"})
+
+    assert ordered == [blocked, untrained, trained]

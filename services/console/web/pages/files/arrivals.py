@@ -1,5 +1,6 @@
 """Pages that list received files and show the outcome of a file or one of its lines."""
 
+import asyncio
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import date
@@ -8,6 +9,7 @@ from typing import Any, Final, TypeVar
 from starlette.responses import RedirectResponse, Response
 
 from services.console.web.context import Page, PageError, PageRequest
+from services.console.web.formatting import is_lms_batch
 from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
     call_action,
@@ -29,6 +31,7 @@ from shared.network.service_client import NotFoundError, RefusedError, ServiceEr
 Result = TypeVar("Result")
 
 PAGE_SIZE: Final = 50
+MAX_STOPPED_BATCHES: Final = 5
 MAX_LINE_NUMBER: Final = 2_000_000_000
 STATUS_STYLES: Final = {
     "complete": ("green", "Complete"),
@@ -80,23 +83,31 @@ class FileView:
 
 
 async def list_files(context: PageRequest) -> Response:
-    """List files, newest first, with cursors for the older and newer pages."""
+    """List files, newest first, with cursors for the older and newer pages.
+
+    The LMS is read many times a day, so its batches share one line unless a status or ``source=lms`` is chosen.
+    """
     status, after, before = context.query_param("status"), context.query_param("after"), context.query_param("before")
     if status not in ("", *STATUSES):
         raise PageError(404, "This status does not exist.")
     filters = {"status": status, "after": after, "before": "" if after else before}
-    files = await _fetch_page(context, {name: value for name, value in filters.items() if value})
+    source = "lms" if context.query_param("source") == "lms" else ""
+    scope = {"folders": False} if source else {} if status else {"requests": False}
+    files = await _fetch_page(context, {name: value for name, value in filters.items() if value} | scope)
     if filters["before"] and len(files) <= PAGE_SIZE:  # back at the first page, which should be full
         filters["before"] = ""
-        files = await _fetch_page(context, {"status": status} if status else {})
+        files = await _fetch_page(context, ({"status": status} if status else {}) | scope)
     more = len(files) > PAGE_SIZE
     shown = files[-PAGE_SIZE:] if filters["before"] else files[:PAGE_SIZE]
     newer = more if filters["before"] else bool(after)
     older = True if filters["before"] else more
+    latest_batch, stopped_batches = (None, []) if source or status or newer else await _fetch_batches(context)
     return context.page(
         "files/files.html",
         trust=context.trust,
-        files=[FileView(file) for file in shown],
+        files=[FileView(file) for file in (*stopped_batches, *shown)],
+        latest_batch=FileView(latest_batch) if latest_batch else None,
+        source=source,
         chosen=status,
         statuses=STATUSES,
         newer=file_cursor(shown[0]) if newer and shown else "",
@@ -105,9 +116,25 @@ async def list_files(context: PageRequest) -> Response:
     )
 
 
-async def _fetch_page(context: PageRequest, filters: dict[str, Any]) -> list[ingest.FileSummary]:
+async def _fetch_batches(context: PageRequest) -> tuple[ingest.FileSummary | None, list[ingest.FileSummary]]:
+    """Return the LMS's latest batch, and those that wait for an operator, which one line would hide."""
+    pages = await asyncio.gather(
+        _fetch_page(context, {"folders": False}, 1),
+        *(
+            _fetch_page(context, {"folders": False, "status": status}, MAX_STOPPED_BATCHES)
+            for status in ("quarantined", "held")
+        ),
+    )
+    # During an upgrade, an older ingest service ignores the filter.
+    latest, quarantined, held = ([file for file in page if is_lms_batch(file.name)] for page in pages)
+    return next(iter(latest), None), quarantined + held
+
+
+async def _fetch_page(
+    context: PageRequest, filters: dict[str, Any], limit: int = PAGE_SIZE + 1
+) -> list[ingest.FileSummary]:
     try:
-        return await context.site.client.call(ingest.LIST_FILES.at(context.vpd), limit=PAGE_SIZE + 1, **filters)
+        return await context.site.client.call(ingest.LIST_FILES.at(context.vpd), limit=limit, **filters)
     except RefusedError:
         raise PageError(404, "This page of the list does not exist.") from None
     except ServiceError:

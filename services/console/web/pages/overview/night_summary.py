@@ -112,6 +112,11 @@ def summarise_night(data: NightData) -> list[SummarySection]:
     ]
 
 
+def sort_by_state(parts: Sequence[SummarySection]) -> list[SummarySection]:
+    """Return the sections that need attention first, and those without issues last."""
+    return sorted(parts, key=lambda part: _RANK[part.state])
+
+
 def worst_state(parts: Sequence[SummarySection]) -> State:
     """Return the most severe state among the sections."""
     return min((part.state for part in parts), key=_RANK.__getitem__, default="good")
@@ -151,13 +156,9 @@ def summarise_files(files: Sequence[FileSummary], issues: Sequence[Issue], today
     if not files:
         return SummarySection("files", title, "act", "No files have been received for this trust yet.", page="files")
     tonight = latest_files(files, today)
-    running = [
-        FileProgress(file.name, count_finished_lines(file), file.records)
-        for file in tonight
-        if file.status in RUNNING_STATUSES
-    ]
+    running = _list_progress([file for file in tonight if file.status in RUNNING_STATUSES])
     held = [file for file in tonight if file.status == "held"]
-    notes = [f"{file.name} is on hold ({file.code})." for file in held]
+    notes = [f"{formatting.format_file_name(file.name)} is on hold ({file.code})." for file in held]
     facts = [("Files on the latest day", len(tonight)), ("In progress", len(running)), ("On hold", len(held))]
     if issues:
         return SummarySection("files", title, "act", describe_issues(issues), facts, "files", running, notes)
@@ -287,6 +288,17 @@ def describe_issues(issues: Sequence[Issue]) -> str:
     return " ".join(
         f"{formatting.capitalise_first(what.meaning)}." for what in dict.fromkeys(issue.what for issue in issues)
     )
+
+
+def _list_progress(files: Sequence[FileSummary]) -> list[FileProgress]:
+    """Return each file's progress, with the LMS's batches added up as one."""
+    by_title: dict[str, list[FileSummary]] = {}
+    for file in files:
+        by_title.setdefault(formatting.format_file_name(file.name), []).append(file)
+    return [
+        FileProgress(title, sum(map(count_finished_lines, group)), sum(file.records for file in group))
+        for title, group in by_title.items()
+    ]
 
 
 def _part_if_needed(key: str, title: str, data: NightData, page: str) -> list[SummarySection]:

@@ -22,6 +22,7 @@ from services.console.web.pages.overview.night_summary import (
     NightData,
     file_cursor,
     received_date,
+    sort_by_state,
     summarise_night,
     worst_state,
 )
@@ -100,7 +101,8 @@ async def tonight(context: PageRequest) -> Response:
     return context.page(
         "overview/tonight.html",
         trust=context.trust,
-        parts=parts,
+        parts=sort_by_state(parts),
+        problems=[part for part in parts if part.state == "act" and not data.of(part.key)],
         state=worst_state(parts),
         issues=[issue for issue in data.issues if not issue.is_transient(data.now)],
         acknowledged=data.acknowledged,

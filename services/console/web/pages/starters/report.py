@@ -17,7 +17,9 @@ from shared.contracts.rights import Right
 from shared.contracts.starters import StartersQuery, StartersReport, resolve_period
 from shared.network.service_client import NotFoundError, ServiceError
 
-PAGE_SIZE: Final = 50
+PAGE_SIZE: Final = 10
+MAX_UNDATED: Final = 50
+"""The request's limit, which also applies to the folded list of applicants without a start date."""
 MAX_PAGE: Final = 9999
 
 Period = tuple[date, date]
@@ -46,7 +48,9 @@ async def show(context: PageRequest) -> Response:
     page = max(parse_number(context.query_param("page"), MAX_PAGE), 1)
     listed = None
     if context.may(Right.NAMED_LISTS):
-        listed = await _fetch(context, period, Right.NAMED_LISTS, (page - 1) * PAGE_SIZE, PAGE_SIZE)
+        listed = await _fetch(
+            context, period, Right.NAMED_LISTS, (page - 1) * PAGE_SIZE, MAX_UNDATED, attention_first=True
+        )
         await _audit(context, "revealed names of starters", period)
     # A manager who is also a viewer has the whole trust's figures, but only their own organisations' names.
     is_same_scope = listed is not None and context.organisations == context.organisations_for(Right.NAMED_LISTS)
@@ -57,6 +61,8 @@ async def show(context: PageRequest) -> Response:
         trust=context.trust,
         report=report,
         listed=listed,
+        starters=listed.starters[:PAGE_SIZE] if listed else [],
+        blocked=sum(report.figures.accounts.get(status, 0) for status in contract.BLOCKED_ACCOUNTS),
         page=page,
         pages=-(-listed.figures.starters // PAGE_SIZE) if listed else 0,
         periods=list_periods(report.today),
@@ -103,13 +109,20 @@ def _read_period(context: PageRequest) -> tuple[Period, Problem | None]:
     return (first, last), None
 
 
-async def _fetch(context: PageRequest, period: Period, right: Right, offset: int, limit: int) -> StartersReport:
+async def _fetch(
+    context: PageRequest, period: Period, right: Right, offset: int, limit: int, *, attention_first: bool = False
+) -> StartersReport:
     within = ",".join(context.organisations_for(right) or ())
     query = StartersQuery(first=period[0], last=period[1], within=within, offset=offset, limit=limit)
     site = context.site
     try:
         return await collect_starters(
-            site.client, context.vpd, query, site.clock.today(), reveal=right is Right.NAMED_LISTS
+            site.client,
+            context.vpd,
+            query,
+            site.clock.today(),
+            reveal=right is Right.NAMED_LISTS,
+            attention_first=attention_first,
         )
     except NotFoundError as error:
         raise PageError(404, f"The {error.service} service could not find this for the trust.") from None

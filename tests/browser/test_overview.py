@@ -1,0 +1,30 @@
+"""The page "Last night" shows everything that needs attention without scrolling."""
+
+import pytest
+from playwright.sync_api import Browser, expect
+
+from shared.contracts.issues import IssueKind
+from tests.browser.conftest import RunningConsole
+from tests.browser.page_checks import open_console_page, sign_in
+
+LAPTOP = {"width": 1280, "height": 720}
+KINDS = (
+    IssueKind.FILE_LATE, IssueKind.FILE_HELD, IssueKind.COMPLETIONS, IssueKind.MATCHES, IssueKind.ACCOUNTS_REFUSED,
+    IssueKind.ANSWERS_OVERDUE, IssueKind.REPAIRS, IssueKind.MAPPING_DRAFT,
+)  # fmt: skip
+
+
+@pytest.mark.parametrize("count", [4, 8])
+def test_issues_fit_one_screen(browser: Browser, axe: str, console: RunningConsole, count: int) -> None:
+    console.site.responses["ingest/attention"] = [
+        {"vpd": "991", "what": kind, "number": 12, "since": "2026-01-01T06:00:00+00:00"} for kind in KINDS[:count]
+    ]
+    with open_console_page(browser, axe, console, viewport=LAPTOP) as checker:
+        sign_in(console, checker.page.context, "operator", both_trusts=True)
+        checker.page.goto("/trusts/991/tonight")
+        issues = checker.page.get_by_role("region", name=f"{count} issues need attention")
+        expect(issues.get_by_role("listitem")).to_have_count(count)
+        box = issues.bounding_box()
+        assert box is not None
+        assert box["y"] + box["height"] <= LAPTOP["height"]
+        checker.check("tonight")
