@@ -29,14 +29,14 @@ def check(
     from esrbridge.folder import CONFIG
     from esrbridge.settings.agreements import find_warnings
     from esrbridge.settings.requirements import find_rule_warnings
-    from esrbridge.settings.validation import validate_settings
+    from esrbridge.settings.validation import find_token_warnings, validate_settings
     from shared.config.loading import read_settings
 
     file = path / CONFIG if path.is_dir() else path
     with exit_on_error():
         trusts, errors = validate_settings(file, secrets=secrets)
         reading = read_settings(file)
-        warnings = [*find_warnings(reading), *find_rule_warnings(reading)]
+        warnings = [*find_warnings(reading), *find_rule_warnings(reading), *find_token_warnings(reading)]
     if json_:
         print_json({"trusts": trusts, "faults": [*map(_to_json, errors)], "warnings": [*map(_to_json, warnings)]})
     else:

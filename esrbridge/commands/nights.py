@@ -24,7 +24,7 @@ from esrbridge.exit_codes import ATTENTION, SUCCESS
 from esrbridge.reports.screen import Screen
 from shared.contracts import common as contract
 from shared.contracts.command import Each
-from shared.errors import ConfigurationError
+from shared.contracts.console import GET_WHOLE_NIGHT, RUN_STEP_EVERYWHERE
 
 if TYPE_CHECKING:
     from esrbridge.targets.session import Session
@@ -44,16 +44,14 @@ def show(
 ) -> None:
     """Show one day's steps, and the late steps of any day. The exit code is 1 if any are late.
 
-    A running service knows only its own steps.
+    A service other than the console knows only its own steps.
     """
     destination = create_target(target, trust, now)
 
     async def read(session: "Session") -> dict[str, Any]:
-        chosen = destination.resolve_day(day)
-        services = ("service",) if destination.is_remote else (*contract.PIPELINE_SERVICES, "console")
-        nights = [await session.fetch_json(contract.GET_NIGHT.on(service), day=chosen) for service in services]
-        steps = {key: [step for night in nights for step in night[key]] for key in ("steps", "late")}
-        return {"day": chosen.isoformat(), **steps}
+        operation = GET_WHOLE_NIGHT if await session.reaches_all_services() else contract.GET_NIGHT
+        night: dict[str, Any] = await session.fetch_json(operation, day=destination.resolve_day(day))
+        return night
 
     night_report = run_async(destination.run_reads(read))
     if json_:
@@ -79,18 +77,15 @@ def run(
 ) -> None:
     """Run a step for a day, even if it has already run. The exit code is 1 if it fails.
 
-    For a folder, runs it in every service that has it.
+    For a folder or the console, runs it in every service that has it.
     """
     destination = create_target(target, trust, now)
 
     async def work(session: "Session") -> list[object]:
-        operation = contract.RUN_STEP.at(step, destination.resolve_day(day))
-        services = session.list_services_with_step(step)
-        if not services:
-            raise ConfigurationError(f"unknown step {step}. Run 'esrbridge nights show' to list the steps")
-        results = [
-            await session.fetch_json(operation.on(service), who=destination.who, why=why) for service in services
-        ]
+        path, who = (step, destination.resolve_day(day)), destination.who
+        if not await session.reaches_all_services():
+            return [await session.fetch_json(contract.RUN_STEP.at(*path), who=who, why=why)]
+        results: list[object] = await session.fetch_json(RUN_STEP_EVERYWHERE.at(*path), who=who, why=why)
         await session.wait_until_idle()
         return results
 

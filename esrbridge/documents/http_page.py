@@ -8,12 +8,17 @@ from services.console.web.access import rights
 from services.ingest.main import SENDER_ROUTES
 from shared.common.json_types import Json
 from shared.contracts.catalogue import list_operations
+from shared.contracts.rights import Right
 
 _CALLERS: Final = (
     ("anyone", "No token is needed."),
     ("shared token", "`ESRBRIDGE_API_TOKEN`, which is for the services themselves and opens every trust."),
+    ("shared token if it may decide", "The same, unless `console.shared_token_may_decide` is false."),
     ("sender token", "A token under the trust's `senders`."),
-    ("a role", "A token under `console.tokens` with this role at the trust."),
+    (
+        "a role",
+        "A token under `console.tokens` with this role at the trust, at the console's address for every service.",
+    ),
 )
 
 
@@ -44,13 +49,16 @@ def render_http(documents: Mapping[str, Json]) -> str:
 def _describe_callers(service: str, method: str, path: str) -> str:
     if service == "ingest" and (method, path) in SENDER_ROUTES:
         return "shared token, sender token"
-    declared = (operation for operation in list_operations() if operation.service in (service, ""))
-    right = next(
-        (operation.right for operation in declared if (operation.method, operation.path) == (method, path)), None
-    )
-    right = right if service == "console" else None
-    if right is None or "{vpd}" not in path:
-        return "shared token"
-    roles = [role for role, granted in rights.ROLES.items() if right in granted]
-    accepts_shared_token = not set(roles).isdisjoint(rights.BRIDGE_TOKEN_ROLES)
-    return ("shared token, " if accepts_shared_token else "") + format_codes(roles)
+    found = [operation for operation in list_operations() if (operation.method, operation.path) == (method, path)]
+    operation = next(operation for name in (service, "") for operation in found if operation.service == name)
+    is_offered = service in (operation.service, "console") and "{vpd}" in path
+    roles = _list_roles(operation.right) if is_offered else []
+    callers = [format_codes(roles)] if roles else []
+    if service != "console" or operation.right in rights.SHARED_TOKEN_RIGHTS:
+        callers.insert(0, "shared token if it may decide" if operation.is_decision else "shared token")
+    revealing = _list_roles(operation.reveal_right)
+    return ", ".join(callers) + (f"; with `reveal`, {format_codes(revealing)}" if revealing not in ([], roles) else "")
+
+
+def _list_roles(right: Right) -> list[str]:
+    return [role for role, granted in rights.ROLES.items() if right in granted]

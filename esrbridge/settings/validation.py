@@ -32,6 +32,15 @@ def validate_settings(path: Path, *, secrets: bool) -> tuple[list[str], list[Set
     return vpds, sorted(dict.fromkeys(errors), key=lambda fault: (fault.file, fault.line, fault.place))
 
 
+def find_token_warnings(reading: LoadedSettings) -> list[SettingsError]:
+    """Return a warning if the shared token may make decisions."""
+    if reading.console is None or not reading.console.shared_token_may_decide:
+        return []
+    text = "running services accept decisions under any name from whoever has the shared token"
+    remedy = "Give people their own tokens (docs/access.md), then set it to false."
+    return [SettingsError(str(reading.path), 0, "console.shared_token_may_decide", text, remedy)]
+
+
 def _check_console_secrets(reading: LoadedSettings) -> list[SettingsError]:
     if reading.console is None:
         return []

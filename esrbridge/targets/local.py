@@ -57,13 +57,6 @@ class FolderSession(Session):
         """Return the selected trust, or all trusts in the folder if none was selected."""
         return [trust.vpd for trust in self.source.config.trusts if self.trust in ("", trust.vpd)]
 
-    def list_services_with_step(self, step: str) -> Sequence[str]:
-        """Return the names of the services that have the given scheduled step."""
-        components = {} if isinstance(self.source, Tables) else self.source.components
-        return [
-            name for name, service in components.items() if service.nights and step in service.nights.steps(self.vpd)
-        ]
-
     async def wait_until_idle(self) -> None:
         """Run the bridge until it is idle."""
         if not isinstance(self.source, Tables):

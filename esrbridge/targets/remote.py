@@ -3,8 +3,10 @@
 import os
 from collections.abc import Sequence
 from functools import cached_property
+from http import HTTPStatus
 
 from esrbridge.targets.session import Session
+from shared.contracts.console import GET_CALLER, TokenHolder
 from shared.errors import BridgeError, ConfigurationError
 from shared.network.service_client import ServiceClient, ServiceError
 from shared.network.tls import describe_failure
@@ -20,13 +22,14 @@ class RemoteSession(Session):
         super().__init__(trust)
         self._url = url
         self._who = who
+        self._holder: TokenHolder | ServiceError | None = None
 
     @cached_property
     def client(self) -> ServiceClient:
         """The HTTP client. Raises ConfigurationError if no token is set."""
         token = os.environ.get("ESRBRIDGE_API_TOKEN", "").strip()
         if not token:
-            raise ConfigurationError("set ESRBRIDGE_API_TOKEN to the services' shared token")
+            raise ConfigurationError("set ESRBRIDGE_API_TOKEN to your console token, or to the services' shared token")
         return ServiceClient.over_http(self._url, token, self._who, MIN_TIMEOUT_SECONDS)
 
     @property
@@ -40,8 +43,31 @@ class RemoteSession(Session):
         """Return the selected trust."""
         return [self.vpd]
 
+    async def reaches_all_services(self) -> bool:
+        """Return whether the URL is a console's."""
+        return await self._fetch_holder() is not None
+
+    async def resolve_name(self, who: str) -> str:
+        """Return the name of the user's console token, if they use one."""
+        holder = await self._fetch_holder() if self.trust else None
+        return holder.name if holder and holder.name else who
+
+    async def _fetch_holder(self) -> TokenHolder | None:
+        """Ask once. Other services and earlier consoles have no such route, and any other error will recur."""
+        if self._holder is None:
+            try:
+                self._holder = await self.client.call(GET_CALLER.at(self.vpd))
+            except ServiceError as error:
+                self._holder = error
+        return self._holder if isinstance(self._holder, TokenHolder) else None
+
     def convert_error(self, error: ServiceError) -> BaseException:
         """Return an error with the HTTP status and the service's reason."""
+        if error.status == HTTPStatus.NOT_FOUND and error.detail in (None, "Not Found"):
+            return BridgeError(
+                "the service returned HTTP 404: it does not offer this request. Use the console's address and, if "
+                "that is public, your own token"
+            )
         if error.status:
             return BridgeError(f"the service returned HTTP {error.status}: {error.detail or 'no reason given'}")
         if isinstance(error.__cause__, Exception):

@@ -41,12 +41,13 @@ class Session(ABC):
     def convert_error(self, error: ServiceError) -> BaseException:
         """Convert a service error to the exception that the command should report."""
 
-    def list_services_with_step(self, step: str) -> Sequence[str]:
-        """Return the services that may have the given scheduled step.
+    async def reaches_all_services(self) -> bool:
+        """Return whether the target is a folder or a console, and not one of the other services."""
+        return True
 
-        A URL identifies a single service, so the default returns a placeholder name.
-        """
-        return ["service"]
+    async def resolve_name(self, who: str) -> str:
+        """Return the name under which the user with this login name acts."""
+        return who
 
     async def wait_until_idle(self) -> None:  # noqa: B027 - running services do this work themselves
         """Process any work triggered by an action."""
@@ -66,6 +67,8 @@ class Session(ABC):
         """
         if vpd:
             operation = replace(operation, path_values=(vpd, *operation.path_values))
+        if operation.method == "POST" and "who" in fields:
+            fields["who"] = await self.resolve_name(str(fields["who"]))
         try:
             return await self.client.call(operation, *args, **fields)
         except ServiceError as error:

@@ -80,13 +80,20 @@ def build(context: Context) -> Component:
         return Notifier(context.work, context.config, client, check_issues)
 
     def build_router() -> APIRouter:
+        from services.console.all_services_api import make_all_services_router
         from services.console.erasure.api import make_erasure_router
+        from services.console.gateway import make_gateway_router
         from shared.platform.service.routing import join_routers
 
         router = _build_routes(context, schemas, planner, watch, client, get_notifier(), check_issues)
-        return join_routers(router, make_erasure_router(erasures, retention))
+        return join_routers(
+            router,
+            make_erasure_router(erasures, retention),
+            make_all_services_router(client, scheduler, context.reader, context.clock),
+            *([] if context.embedded else [make_gateway_router(client)]),
+        )
 
-    guard, pages = _build_web_access(context)
+    guard, tokens, pages = _build_web_access(context)
     return Component(
         name=NAME,
         work=context.work,
@@ -125,6 +132,7 @@ def build(context: Context) -> Component:
         build_router=build_router,
         record_audit=audit.record,
         guard=guard,
+        public_tokens=tokens,
         pages=pages,
     )
 
@@ -135,13 +143,13 @@ def _build_notification_task(notices: Notifier) -> BackgroundTask:
     return BackgroundTask(JOB, notices.start_due)
 
 
-def _build_web_access(context: Context) -> tuple[Guard | None, ASGIApp | None]:
-    """Return the API's guard and the pages. An embedded bridge has no port: a folder's console builds its own."""
+def _build_web_access(context: Context) -> tuple[Guard | None, tuple[str, ...], ASGIApp | None]:
+    """Return the API's guard, its tokens and the pages. A folder's console builds its own pages, and has no API."""
     if context.embedded:
-        return None, None
+        return None, (), None
     from services.console.web.wiring import build_api_guard, build_pages
 
-    return build_api_guard(context), build_pages(context)
+    return *build_api_guard(context), build_pages(context)
 
 
 def _repeat_until_done(step: Callable[[], Awaitable[bool]]) -> Callable[[], Awaitable[int]]:
@@ -170,7 +178,6 @@ def _build_routes(
     from services.console.connection_checks import make_all_connections_router
     from services.console.issues.api import make_attention_router
     from services.console.notifications.api import make_notifications_router
-    from services.console.resync_api import make_full_resync_router
     from services.console.runs.api import make_runs_router
     from services.console.starters_api import make_starters_router
     from services.console.subject_access_api import make_person_router
@@ -182,7 +189,6 @@ def _build_routes(
         make_person_router(context.reader, context.work, client),
         make_starters_router(client, context.clock),
         make_audit_router(context.reader),
-        make_full_resync_router(client),
         make_all_connections_router(context.config, client),
         make_notifications_router(notices),
         make_attention_router(context, client, check_issues),

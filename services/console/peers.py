@@ -12,5 +12,7 @@ SERVICES: Final = ("ingest", "people", "competency", "outbound", "confirmations"
 def create_peer_client(context: Context) -> ServiceClient:
     """Create a client that calls the services in-process if they are embedded, or over HTTP otherwise."""
     if context.peers is not None:
-        return ServiceClient(context.peers)
-    return ServiceClient.over_http(context.config.console.services.model_dump(), context.api_token)
+        return ServiceClient(context.peers, relay_key=context.relay_key)
+    return ServiceClient.over_http(
+        context.config.console.services.model_dump(), context.api_token, relay_key=context.relay_key
+    )

@@ -16,10 +16,14 @@ SIGN_IN: Final = "sign-in"
 SHARED_TOKEN: Final = "shared-token"  # noqa: S105 - a label
 VIA_CONSOLE: Final = "shared-token-via-console"
 """The shared token, used by a caller claiming to be the console. The console's audit holds the verified entry."""
+CONSOLE_TOKEN: Final = "token:"  # noqa: S105 - a label
+"""Followed by the token's name, which is also the actor's."""
 FOLDER: Final = "folder"
 """Direct access to a one-shot folder. The actor is the process's login name, which ``LOGNAME`` overrides."""
 
 RELAY_HEADER: Final = "Esrbridge-Via"
+RELAY_KEY_HEADER: Final = "Esrbridge-Relay-Key"
+"""Proves that the console verified the caller. The key is in the database, out of reach of the shared token."""
 WHO_HEADER: Final = "Esrbridge-Who"
 """Carries the caller's percent-encoded name when the request body has no ``who``."""
 
@@ -42,11 +46,19 @@ def get_credential() -> str:
     return _CURRENT.get()
 
 
-def get_relay_headers() -> dict[str, str]:
+def get_token_name() -> str:
+    """Return the name of the console token in use, or an empty string for any other credential."""
+    credential = get_credential()
+    return credential.removeprefix(CONSOLE_TOKEN) if credential.startswith(CONSOLE_TOKEN) else ""
+
+
+def get_relay_headers(relay_key: str) -> dict[str, str]:
     """Return the headers that propagate the current request's context to another service."""
     credential, request = get_credential(), get_request()
+    is_verified = credential and credential not in _SELF_DECLARED
     headers = {
-        RELAY_HEADER: "console" if credential and credential not in _SELF_DECLARED else "",
+        RELAY_HEADER: "console" if is_verified else "",
+        RELAY_KEY_HEADER: relay_key if is_verified else "",
         REQUEST_HEADER: request.id,
         WHO_HEADER: quote(request.who),
     }

@@ -129,7 +129,7 @@ class TrustConfig(_Section):
     """The trust's name in reports."""
     mode: Literal["live", "plan"] = "live"
     """With ``plan``, no account, training or completion is written until its stage is approved. ESR's files are
-    still confirmed."""
+    still confirmed. Approving the go-live ends plan mode without a change here."""
     profile: str = "esr-cstf"
     """The layout of the trust's ESR files: a built-in profile, or a ``.yaml`` file relative to ``bridge.yaml``."""
     esr: Connection = Connection()
@@ -167,10 +167,23 @@ class TrustConfig(_Section):
     retention: RetentionSettings = RetentionSettings()
     """How long personal data is stored."""
 
+    _is_live_by_approval: bool = False
+
     @property
     def is_planning(self) -> bool:
         """Whether writes wait for the approval of their stage."""
         return self.mode == "plan"
+
+    @property
+    def is_live_in_files(self) -> bool:
+        """Whether the trust is live because its settings say so, and not by an approval."""
+        return self.mode == "live" and not self._is_live_by_approval
+
+    def go_live(self) -> Self:
+        """Return the settings of the trust after its go-live was approved."""
+        live = self.model_copy(update={"mode": "live"})
+        live._is_live_by_approval = True  # noqa: SLF001 - a copy of this object
+        return live
 
     @property
     def syncs_jobs(self) -> bool:

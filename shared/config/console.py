@@ -104,10 +104,10 @@ class SignIn(_Section):
 
 
 class ServiceToken(_Section):
-    """A bearer token for automated clients of the console's API."""
+    """A bearer token for a person or a machine that uses the console's API."""
 
     name: Annotated[str, StringConstraints(pattern=r"^[a-z0-9][a-z0-9-]{0,60}$")]
-    """The machine's name in the audit trail."""
+    """Its holder's name in the audit trail."""
     token_file: Path
     """A file containing the token."""
     grants: tuple[TokenGrant, ...] = Field(min_length=1)
@@ -148,7 +148,9 @@ class ConsoleSettings(_Section):
     grants: tuple[Grant, ...] = ()
     """The roles of each of the provider's groups."""
     tokens: tuple[ServiceToken, ...] = ()
-    """Tokens for machines that use the console's API."""
+    """Tokens for people's commands, and for machines that use the console's API."""
+    shared_token_may_decide: bool = True
+    """Whether decisions are accepted with the shared token, whose holder can claim any name."""
     session: SessionLimits = SessionLimits()
     """When people have to sign in again."""
     services: ServiceUrls = ServiceUrls()

@@ -4,7 +4,8 @@ from datetime import datetime
 from operator import not_
 from typing import Annotated, Any, Final
 
-from pydantic import BaseModel, ConfigDict, Field, PlainSerializer, WithJsonSchema
+from pydantic import BaseModel, ConfigDict, Field, PlainSerializer, WithJsonSchema, field_validator
+from pydantic_core import PydanticCustomError
 
 from shared.contracts.choices import MAX_ROWS
 
@@ -55,6 +56,13 @@ class Reason(RequestModel):
 
     who: str = Field(min_length=1, max_length=100)
     why: str = Field(min_length=1, max_length=1000)
+
+    @field_validator("why")
+    @classmethod
+    def _require_words(cls, why: str) -> str:
+        if why.isspace():
+            raise PydanticCustomError("blank", "give a reason, so that others can understand this later")
+        return why
 
 
 class StrictReason(Reason):

@@ -20,7 +20,7 @@ from shared.contracts.base import (
 )
 from shared.contracts.choices import DEFAULT_PAGE_SIZE
 from shared.contracts.command import Command, Each, Option
-from shared.contracts.common import PendingResync, PersonalData
+from shared.contracts.common import Night, NightQuery, PendingResync, PersonalData, StepResult
 from shared.contracts.issues import IssueKind
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.rights import Right
@@ -154,6 +154,12 @@ class SubjectAccessExport(ResponseModel):
     not_included: list[str]
 
 
+class TokenHolder(ResponseModel):
+    """The name that a token's actions must give as ``who``."""
+
+    name: str
+
+
 ResyncStatus = dict[str, list[PendingResync]]
 """The republishing still pending in each service."""
 
@@ -225,6 +231,18 @@ START_FULL_RESYNC: Final = Operation(
     right=Right.RESOLVE,
     is_routine=True,
 )
+GET_WHOLE_NIGHT: Final = Operation("console", "GET", f"{TRUST}/steps", NightQuery, Night, slow=True, right=Right.SEE)
+RUN_STEP_EVERYWHERE: Final = Operation(
+    "console",
+    "POST",
+    f"{TRUST}/steps/{{step}}/{{day}}",
+    Reason,
+    list[StepResult],
+    Audit("nights: run", "{step} {day}"),
+    right=Right.RESOLVE,
+    is_routine=True,
+)
+GET_CALLER: Final = Operation("console", "GET", f"{TRUST}/caller", NoParameters, TokenHolder, right=Right.SEE)
 
 
 def _describe_entry(entry: Mapping[str, Any]) -> list[str]:

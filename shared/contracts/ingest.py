@@ -25,6 +25,9 @@ from shared.contracts.rights import Right
 MAX_FEED_DAYS: Final = 60
 MAX_BATCH_RECORDS: Final = 5000
 
+MAX_UPLOAD_BYTES: Final = 16 * 1024 * 1024
+"""Larger files must be put in their inbound folder."""
+
 
 class FileQuery(RequestModel):
     """Query parameters for a page of files, newest first.
@@ -302,6 +305,7 @@ UPLOAD_FILE: Final = Operation(
     202,
     right=Right.RESOLVE,
     is_routine=True,
+    has_raw_body=True,
 )
 
 LIST_ABSENT_PEOPLE: Final = Operation(
@@ -327,8 +331,12 @@ REQUEST_FULL_FILE: Final = Operation(
 
 # A batch is a data feed rather than an operator action, so its sender is stored with the file instead of in the audit
 # trail. The handlers validate the body themselves in order to report every error with its code.
-SEND_COMPLETIONS: Final = Operation("ingest", "POST", f"{TRUST}/completions", NoParameters, AcceptedBatch, status=202)
-SEND_NON_STAFF: Final = Operation("ingest", "POST", f"{TRUST}/non-staff", NoParameters, AcceptedBatch, status=202)
+SEND_COMPLETIONS: Final = Operation(
+    "ingest", "POST", f"{TRUST}/completions", NoParameters, AcceptedBatch, status=202, has_raw_body=True
+)
+SEND_NON_STAFF: Final = Operation(
+    "ingest", "POST", f"{TRUST}/non-staff", NoParameters, AcceptedBatch, status=202, has_raw_body=True
+)
 GET_RECEIPT: Final = Operation("ingest", "GET", f"{TRUST}/receipts/{{receipt}}", ReceiptQuery, Receipt)
 
 FILE_TEXT: Final = Each(

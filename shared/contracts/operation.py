@@ -1,10 +1,10 @@
 """Route declarations shared by the server, the client, the OpenAPI schema and the audit trail."""
 
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, replace
 from functools import cache
-from typing import Any, Final, Generic, Literal, ParamSpec, Self, TypeVar
+from typing import Any, Final, Generic, Literal, ParamSpec, Self, TypeVar, cast
 from urllib.parse import quote
 
 from pydantic import TypeAdapter
@@ -57,6 +57,8 @@ class Operation(Generic[Fields, Result_co]):
     audit: Audit | None = None
     status: int = 200
     slow: bool = False
+    has_raw_body: bool = False
+    """Whether the handler reads the body itself, and the request model is taken from the query string."""
     right: Right = Right.INTERNAL
     """What a person needs to call it, by a page, a command or HTTP."""
     reveal_right: Right = Right.INTERNAL
@@ -64,6 +66,11 @@ class Operation(Generic[Fields, Result_co]):
     is_routine: bool = False
     """Whether a POST only reads, or starts work that is safe to repeat. Any other POST is a decision."""
     path_values: tuple[str, ...] = ()
+
+    @property
+    def fields(self) -> Collection[str]:
+        """The names of the request's fields."""
+        return cast("type[RequestModel]", self.request).model_fields.keys()
 
     @property
     def is_decision(self) -> bool:

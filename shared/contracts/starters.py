@@ -218,7 +218,7 @@ _AUDIT: Final = Audit(_ACTION, "{first} to {last}", only_if="reveal")
 LIST_OTHER_STARTS: Final = Operation("people", "GET", _PATH, OtherStartsQuery, list[OtherStart], _AUDIT, slow=True)
 LIST_ACCOUNTS: Final = Operation("outbound", "GET", f"{_PATH}/accounts", PeriodQuery, dict[str, AccountStatus])
 BUILD_REPORT: Final = Operation("competency", "POST", f"{_PATH}/report", ReportRequest, StartersReport, _AUDIT)
-GET_STARTERS: Final = Operation("console", "GET", _PATH, StartersQuery, StartersReport, slow=True, right=Right.SEE)
+GET_STARTERS: Final = Operation("console", "GET", _PATH, StartersQuery, StartersReport, slow=True, right=Right.REPORTS)
 GET_NAMED_STARTERS: Final = Operation(
     "console",
     "GET",
@@ -227,5 +227,5 @@ GET_NAMED_STARTERS: Final = Operation(
     StartersReport,
     Audit(_ACTION, "{first} to {last}"),
     slow=True,
-    right=Right.PERSON,
+    right=Right.NAMED_LISTS,
 )

@@ -33,7 +33,7 @@ async def purge_trust(engine: AsyncEngine, vpd: str) -> RowCounts:
     removed = await _apply_to_tables(engine, vpd, _delete_rows)
     async with engine.begin() as connection:  # purging confirms that the trust's removal was intentional
         await connection.execute(text("DELETE FROM settings.removals WHERE part = :vpd"), {"vpd": vpd})
-        for table in ("erasure_tasks", "erased_people", "erasures"):
+        for table in ("erasure_tasks", "erased_people", "erasures", "live_trusts"):
             await _delete_rows(connection, f"settings.{table}", vpd)
     return removed
 

@@ -63,15 +63,21 @@ class ServiceClient:
     Requests are checked by mypy and validated by the service, so a user's invalid input raises RefusedError.
     """
 
-    def __init__(self, connect: Connect, who: str = "", min_timeout_seconds: float = 0.0) -> None:
+    def __init__(self, connect: Connect, who: str = "", min_timeout_seconds: float = 0.0, relay_key: str = "") -> None:
         """Create a client. ``who`` is the name audited for requests that have no body, such as a reveal."""
         self._connect = cache(connect)
         self._who = who
+        self._relay_key = relay_key
         self._min_timeout_seconds = min_timeout_seconds
 
     @classmethod
     def over_http(
-        cls, urls: str | Mapping[str, str], token: str, who: str = "", min_timeout_seconds: float = 0.0
+        cls,
+        urls: str | Mapping[str, str],
+        token: str,
+        who: str = "",
+        min_timeout_seconds: float = 0.0,
+        relay_key: str = "",
     ) -> Self:
         """Create an HTTP client from either a single URL for all operations or one URL per service."""
 
@@ -80,7 +86,7 @@ class ServiceClient:
             headers = {"Authorization": f"Bearer {token}"}
             return create_internal_client(base_url=url, headers=headers, timeout=READ_TIMEOUT_SECONDS)
 
-        return cls(connect, who, min_timeout_seconds)
+        return cls(connect, who, min_timeout_seconds, relay_key)
 
     async def call(self, operation: Operation[Fields, Result], /, *_: Fields.args, **fields: Fields.kwargs) -> Result:
         """Call an operation with the fields of its request model. Raises ServiceError."""
@@ -109,7 +115,7 @@ class ServiceClient:
                 params=None if has_json_body else {name: value for name, value in values.items() if value is not None},
                 json=values if has_json_body else None,
                 content=content,
-                headers=get_relay_headers() | ({WHO_HEADER: quote(self._who)} if self._who else {}),
+                headers=get_relay_headers(self._relay_key) | ({WHO_HEADER: quote(self._who)} if self._who else {}),
                 timeout=max(operation.timeout_seconds, self._min_timeout_seconds),
             )
         except (httpx2.HTTPError, OSError) as error:

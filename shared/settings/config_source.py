@@ -18,7 +18,7 @@ from shared.common.transient_errors import get_error_code, is_transient
 from shared.config import BridgeConfig
 from shared.config.loading import read_settings
 from shared.errors import ConfigurationError
-from shared.settings import store
+from shared.settings import live_trusts, store
 from shared.settings.parts import Parts, build_config, split_config
 from shared.settings.syncing import ConfigSynchroniser
 from shared.settings.watching import FileSignatures, read_signatures, secret_files
@@ -33,6 +33,8 @@ class ConfigSource(Protocol):
     """Whether the configuration never changes."""
 
     config: BridgeConfig
+    relay_key: str
+    """See ``Context.relay_key``. Empty until the configuration has been loaded from the database."""
     faults: Mapping[str, Sequence[str]]
     """Validation errors in the current files, by part: a trust's VPD, ``console`` or ``files``."""
     removals: Mapping[str, datetime]
@@ -58,6 +60,7 @@ class StaticConfigSource:
 
     def __init__(self, config: BridgeConfig) -> None:
         self.config = config
+        self.relay_key = ""
         self.faults: Mapping[str, Sequence[str]] = {}
         self.removals: Mapping[str, datetime] = {}
 
@@ -81,6 +84,7 @@ class FileConfigSource:
     def __init__(self, path: Path, engine: AsyncEngine, poll_seconds: float) -> None:
         """Create a source that polls every ``poll_seconds``."""
         self.config = BridgeConfig()
+        self.relay_key = ""
         self.faults: Mapping[str, Sequence[str]] = {}
         self.removals: Mapping[str, datetime] = {}
         self._path = path
@@ -170,9 +174,10 @@ class FileConfigSource:
         return snapshot
 
     async def _activate(self, revision: int) -> None:
-        async with self._engine.connect() as connection:
+        async with self._engine.begin() as connection:
             present, removed = await store.load_parts(connection, revision)
-        config = build_config(present, removed, self._path.parent)
+            config = await live_trusts.apply_to(connection, build_config(present, removed, self._path.parent))
+            self.relay_key = await store.get_relay_key(connection)
         self._secret_files = secret_files(config)
         self._secret_signatures = await asyncio.to_thread(read_signatures, self._secret_files)
         # Set last: until then, ``is_current`` reports the previous configuration as outdated.

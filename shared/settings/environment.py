@@ -41,11 +41,12 @@ class Settings(BaseSettings):
     port: int = Field(default=8000, ge=1, le=65535)
     """The port on which the service listens for HTTP."""
     public_port: int | None = Field(default=None, ge=1, le=65535)
-    """A second port that serves only sender routes and pages. This is the port to expose publicly."""
+    """A second port that serves only sender routes, pages and console tokens. This is the port to expose publicly."""
     api_token: str = ""
     """The services' shared token, which grants access to every route for every trust, so keep it internal.
 
-    Without one, only sender and console tokens are accepted. Commands send it when their target is a URL.
+    Without one, only sender and console tokens are accepted. Commands whose target is a URL send this variable,
+    which for a person is their own console token.
     """
     log_level: Annotated[str, StringConstraints(pattern=r"^(DEBUG|INFO|WARNING|ERROR)$")] = "INFO"
     """``DEBUG``, ``INFO``, ``WARNING`` or ``ERROR``."""

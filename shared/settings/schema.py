@@ -60,6 +60,17 @@ REMOVALS: Final = Table(
 )
 """Trusts removed from the configuration. A row is kept until the trust is restored or its data is purged."""
 
+LIVE_TRUSTS: Final = Table(
+    "live_trusts",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("since", DateTime(timezone=True), nullable=False),
+)
+"""Trusts that went live by an approval, while their files still say ``mode: plan``."""
+
+RELAY_KEY: Final = Table("relay_key", METADATA, Column("key", Text, primary_key=True))
+"""One row: the key with which the console vouches for a caller to the other services."""
+
 ERASED_PEOPLE: Final = Table(
     "erased_people",
     METADATA,

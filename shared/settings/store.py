@@ -6,13 +6,13 @@ from datetime import UTC, datetime
 from typing import Any, Final
 
 import msgspec
-from sqlalchemy import delete, func, insert, text
+from sqlalchemy import delete, func, insert, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from shared.db import locks
 from shared.db.bulk import build_bulk_insert
 from shared.settings.merging import StoredPart, Value
-from shared.settings.schema import FAULTS, REMOVALS
+from shared.settings.schema import FAULTS, RELAY_KEY, REMOVALS
 
 Lease = tuple[str, int]
 """A (part, revision) pair."""
@@ -45,6 +45,11 @@ async def load_snapshot(connection: AsyncConnection) -> ConfigSnapshot:
 async def get_active_revision(connection: AsyncConnection) -> int:
     """Return the newest active revision; 0 if there is none."""
     return int(await connection.scalar(_SELECT_ACTIVE_REVISION) or 0)
+
+
+async def get_relay_key(connection: AsyncConnection) -> str:
+    """Return the key that the migration generated."""
+    return str(await connection.scalar(select(RELAY_KEY.c.key)) or "")
 
 
 async def load_parts(connection: AsyncConnection, revision: int) -> tuple[dict[str, Any], dict[str, Any]]:

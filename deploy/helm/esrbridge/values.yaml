@@ -16,6 +16,7 @@ config:
   # Name of the ConfigMap with bridge.yaml and the profiles it refers to. Mounted at /etc/esrbridge.
   configMap: esrbridge-config
   # Map of file name to content. If set, the chart creates the ConfigMap. If empty, the ConfigMap must already exist.
+  # In a new installation, set `console.shared_token_may_decide: false`, as examples/values-first.yaml does.
   files: {}
 
 trusts:
@@ -168,7 +169,7 @@ ingress:
   host: ""
   # Another host, for ingest's sender routes: completions, non-staff and receipts. Empty: not published.
   ingestHost: ""
-  # Also publishes the console's API (/v1), for `console.tokens`. The shared token is accepted there too.
+  # Also accepts the shared token at the console's API (/v1). `console.tokens` need it only if ingestHost is host.
   consoleApi: false
   # Secret with the TLS certificate for these hosts. Empty: the controller's default certificate.
   tlsSecret: ""

@@ -19,10 +19,12 @@ from shared.platform.service.authentication import Guard
 from shared.platform.service.component import Context
 
 
-def build_api_guard(context: Context) -> Guard:
-    """Return the API's authorisation check. Raises ConfigurationError if a machine token cannot be read."""
-    served = [trust.vpd for trust in context.config.trusts]
-    return api_guard(context.api_token, load_api_clients(context.config.console, served))
+def build_api_guard(context: Context) -> tuple[Guard, tuple[str, ...]]:
+    """Return the API's authorisation check and the console's tokens. Raises ConfigurationError if one is unreadable."""
+    console = context.config.console
+    clients = load_api_clients(console, [trust.vpd for trust in context.config.trusts])
+    guard = api_guard(context.api_token, clients, shared_token_may_decide=console.shared_token_may_decide)
+    return guard, tuple(client.token for client in clients)
 
 
 def build_pages(context: Context) -> ASGIApp:

@@ -12,12 +12,10 @@ from services.ingest.arrival.accept import ArchivePathResolver, accept_file
 from services.ingest.source import FileSource
 from services.ingest.store import Arrival
 from shared.contracts import ingest as contract
+from shared.contracts.ingest import MAX_UPLOAD_BYTES
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.formats.parsing.names import is_ignored_name
 from shared.platform.service.routing import Vpd, handle
-
-MAX_UPLOAD_BYTES: Final = 16 * 1024 * 1024
-"""Larger files must be put in their inbound folder."""
 
 _BODY: Final[dict[str, Any]] = {
     "requestBody": {"required": True, "content": {"application/octet-stream": {"schema": {"type": "string"}}}}
@@ -32,7 +30,7 @@ def add_upload_route(
 ) -> None:
     """Add the upload route. ``sources`` is keyed by trust and origin."""
 
-    @handle(router, contract.UPLOAD_FILE, raw_body=True, openapi_extra=_BODY)
+    @handle(router, contract.UPLOAD_FILE, openapi_extra=_BODY)
     async def upload_file(vpd: Vpd, request: Request, query: contract.UploadQuery) -> dict[str, str]:
         """Accept a file as if it had arrived in the inbox for its origin. Use its name to look up the outcome."""
         name, origin = query.name, query.origin

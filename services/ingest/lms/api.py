@@ -79,7 +79,7 @@ def add_completion_routes(router: APIRouter, context: Context, archive_path: Arc
 def _add_batch_route(
     router: APIRouter, config: BridgeConfig, work: UnitOfWorkFactory, archive_path: ArchivePathResolver
 ) -> None:
-    @handle(router, contract.SEND_COMPLETIONS, raw_body=True, openapi_extra=_BODY, responses=BATCH_ERRORS)
+    @handle(router, contract.SEND_COMPLETIONS, openapi_extra=_BODY, responses=BATCH_ERRORS)
     async def accept_completions(vpd: Vpd, request: Request, response: Response) -> Json | Response:
         """Accept a batch of completions atomically. Resending a batch is safe and returns the same receipt."""
         trust = require_trust(config, vpd)

@@ -39,7 +39,7 @@ _BODY: Final[dict[str, Any]] = {
 def add_non_staff_route(router: APIRouter, context: Context, archive_path: ArchivePathResolver) -> None:
     """Add the route. As for completions, a receipt reports the batch's outcome."""
 
-    @handle(router, contract.SEND_NON_STAFF, raw_body=True, openapi_extra=_BODY, responses=BATCH_ERRORS)
+    @handle(router, contract.SEND_NON_STAFF, openapi_extra=_BODY, responses=BATCH_ERRORS)
     async def accept_non_staff(vpd: Vpd, request: Request, response: Response) -> Json | Response:
         """Accept a batch of people atomically. Resending a batch is safe and returns the same receipt."""
         require_trust(context.config, vpd)

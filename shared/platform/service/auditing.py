@@ -13,7 +13,7 @@ from uuid import uuid4
 
 from fastapi import HTTPException, Request
 
-from shared.common.credentials import WHO_HEADER, get_credential
+from shared.common.credentials import WHO_HEADER, get_credential, get_token_name
 from shared.common.request_context import REQUEST_HEADER, get_request, use_request
 from shared.contracts.base import RequestModel
 from shared.contracts.operation import Audit
@@ -45,8 +45,9 @@ def create_audit_dependency(component: Component) -> Callable[[Request], AsyncIt
         # hide entries.
         request_id = "" if component.record_audit else request.headers.get(REQUEST_HEADER, "")
         reset = _SCOPE.set(_Scope(component.name, request.path_params, record))
+        who = get_token_name() or _clean(unquote(request.headers.get(WHO_HEADER, "")))
         try:
-            with use_request(_clean(unquote(request.headers.get(WHO_HEADER, ""))), request_id=_clean(request_id)):
+            with use_request(who, request_id=_clean(request_id)):
                 yield
         finally:
             _SCOPE.reset(reset)
@@ -90,7 +91,7 @@ def create_audit_entry(service: str, audit: Audit, values: Mapping[str, Any], ou
         at=datetime.now(UTC),
         service=service,
         request_id=get_request().id,
-        who=_clean(texts.get("who") or get_request().who or UNKNOWN_ACTOR),
+        who=_clean(get_token_name() or texts.get("who") or get_request().who or UNKNOWN_ACTOR),
         credential=get_credential(),
         action=_clean(audit.action.format_map(texts)),
         outcome=outcome,

@@ -1,15 +1,15 @@
-"""Authenticates API calls. The shared token allows every route; a sender token allows only sender routes."""
+"""Authenticates API calls. The shared token allows every route but, if so set, decisions."""
 
 import secrets
-from collections.abc import AsyncIterator, Callable, Collection, Sequence
+from collections.abc import AsyncIterator, Callable, Collection
 from typing import Annotated
 
 import structlog
 from fastapi import Depends, HTTPException, Request
 from fastapi.security import HTTPAuthorizationCredentials, HTTPBearer
 
-from shared.common.credentials import RELAY_HEADER, SHARED_TOKEN, VIA_CONSOLE, use_credential
-from shared.config import TrustConfig
+from shared.common.credentials import RELAY_HEADER, RELAY_KEY_HEADER, SHARED_TOKEN, VIA_CONSOLE, use_credential
+from shared.config import BridgeConfig
 from shared.config.secret_file import read_sender_tokens
 from shared.contracts.operation import AnyOperation
 
@@ -21,13 +21,13 @@ log = structlog.get_logger(__name__)
 
 
 def create_token_guard(
-    shared_token: str, trusts: Sequence[TrustConfig], sender_routes: Collection[tuple[str, str]]
+    shared_token: str, relay_key: str, config: BridgeConfig, sender_routes: Collection[tuple[str, str]]
 ) -> Guard:
     """Return the guard of a service's API. It denies by default: without a configured token all requests are rejected.
 
     A sender token that cannot be used is left out, so that one trust's mistake does not stop the others.
     """
-    listed = [(trust.vpd, sender) for trust in trusts for sender in trust.senders] if sender_routes else []
+    listed = [(trust.vpd, sender) for trust in config.trusts for sender in trust.senders] if sender_routes else []
     senders, problems = read_sender_tokens(listed, shared_token)
     for vpd, sender, _ in problems:
         log.warning("sender token unusable; run `esrbridge check`", vpd=vpd, credential=f"sender:{sender.name}")
@@ -36,6 +36,10 @@ def create_token_guard(
         token = bearer.credentials if bearer is not None else ""
         if is_same_token(token, shared_token):
             credential = VIA_CONSOLE if request.headers.get(RELAY_HEADER) == "console" else SHARED_TOKEN
+            operation = get_operation(request)
+            is_verified = is_same_token(request.headers.get(RELAY_KEY_HEADER, ""), relay_key)
+            if operation and operation.is_decision and not (is_verified or config.console.shared_token_may_decide):
+                raise create_shared_token_error()
         else:
             owner = next((owner for known, owner in senders.items() if is_same_token(token, known)), None)
             if owner is None:
@@ -70,3 +74,10 @@ def is_same_token(presented: str, expected: str) -> bool:
 def create_unauthorized_error() -> HTTPException:
     """Create the 401 error for a missing or unknown token."""
     return HTTPException(401, "a valid bearer token is required", headers={"WWW-Authenticate": "Bearer"})
+
+
+def create_shared_token_error() -> HTTPException:
+    """Create the 403 error for a decision that the installation refuses to the shared token."""
+    return HTTPException(
+        403, "the shared token cannot make decisions here. Use your own token and the console's address, or its pages"
+    )

@@ -55,6 +55,8 @@ class Context:
     """Batches in flight per busy consumer."""
     api_token: str = ""
     """The token with which services authenticate to each other."""
+    relay_key: str = ""
+    """The key with which the console vouches for the callers that it has verified."""
     faults: Callable[[], Mapping[str, Sequence[str]]] = dict
     """Settings errors by trust, which leave the previous settings active."""
     removals: Callable[[], Mapping[str, datetime]] = dict
@@ -140,6 +142,8 @@ class Component:
     """Stores an audit entry. Set only in the service that owns the audit trail; the others use the outbox."""
     sender_routes: frozenset[tuple[str, str]] = frozenset()
     """The (method, path) of each route that accepts a sender token and is served on the public port."""
+    public_tokens: tuple[str, ...] = ()
+    """The tokens with which the whole API is served on the public port."""
     pages: ASGIApp | None = None
     """Web pages, mounted below the router. They do their own authorisation."""
 

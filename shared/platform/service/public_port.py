@@ -1,4 +1,4 @@
-"""A second port that serves only public content: ingest's sender routes and the console's pages.
+"""A second port that serves only public content: ingest's sender routes, and the console's pages and tokens.
 
 Sender routes have the trust in the middle of the path, which neither an Ingress nor an HTTPRoute can match portably.
 The service therefore filters requests itself, and a reverse proxy can safely forward everything to this port.
@@ -7,10 +7,12 @@ The service therefore filters requests itself, and a reverse proxy can safely fo
 from collections.abc import Callable, Sequence
 from typing import Final
 
+from starlette.datastructures import Headers
 from starlette.responses import JSONResponse
 from starlette.routing import BaseRoute, Match, Mount, compile_path
 from starlette.types import ASGIApp, Receive, Scope, Send
 
+from shared.platform.service.authentication import is_same_token
 from shared.platform.service.component import Component
 
 HEALTH_ROUTE: Final = ("GET", "/health/serving")
@@ -26,6 +28,9 @@ def create_public_filter(component: Component, routes: Sequence[BaseRoute]) -> P
 
     def is_public(scope: Scope) -> bool:
         if any(scope["method"] == method and path.fullmatch(scope["path"]) for method, path in allowed):
+            return True
+        token = Headers(scope=scope).get("authorization", "").partition(" ")[2]
+        if scope["path"].startswith("/v1/") and any(is_same_token(token, own) for own in component.public_tokens):
             return True
         return component.pages is not None and all(route.matches(dict(scope))[0] is Match.NONE for route in private)
 

@@ -83,7 +83,7 @@ class ServiceReloader:
     def _rebuild(self) -> None:
         """Rebuild the component. The previous one keeps running until the caller stops it."""
         config = self._follower.config
-        component = self._build(replace(self._context, config=config))
+        component = self._build(replace(self._context, config=config, relay_key=self._follower.relay_key))
         metrics_task = create_metrics_task(component, self._context.broker, config.trusts)
         component = replace(component, jobs=(*component.jobs, metrics_task))
         known = None if self._follower.is_static else frozenset(trust.vpd for trust in config.known)

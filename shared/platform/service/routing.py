@@ -24,15 +24,13 @@ def handle(
     operation: AnyOperation,
     *,
     refusal_code: bool = True,
-    raw_body: bool = False,
     **options: Any,  # noqa: ANN401 - FastAPI's route options
 ) -> Callable[[Handler], Handler]:
     """Return a decorator that registers a function as the handler of an operation.
 
     The handler receives the path parameters and the operation's request model, and returns the response model or
     equivalent JSON. A DecisionError becomes a 409 response, whose detail starts with the error code unless
-    ``refusal_code`` is false. If ``raw_body`` is true, the handler reads the body itself and the request model is taken
-    from the query string. Calls are audited as declared by the operation.
+    ``refusal_code`` is false. Calls are audited as declared by the operation.
     """
 
     def bind(handler: Handler) -> Handler:
@@ -46,7 +44,7 @@ def handle(
             return result if isinstance(result, Response) else validate_response(operation, result)
 
         signature = inspect.signature(handler)
-        if operation.method == "GET" or raw_body:
+        if operation.method == "GET" or operation.has_raw_body:
             signature = _read_request_from_query(signature, operation)
         vars(endpoint).update(__signature__=signature, operation=operation)
         router.add_api_route(
@@ -54,9 +52,8 @@ def handle(
             endpoint,
             methods=[operation.method],
             status_code=operation.status,
-            response_model=operation.response,
             response_model_exclude_unset=True,
-            **options,
+            **{"response_model": operation.response, **options},
         )
         return handler
 

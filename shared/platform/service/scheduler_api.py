@@ -21,10 +21,9 @@ def make_scheduler_router(scheduler: Scheduler, reader: TrustReader, clock: Cloc
     router = APIRouter(tags=["nights"])
 
     @handle(router, common.GET_NIGHT)
-    async def get_night(vpd: Vpd, query: common.NightQuery) -> Json:
+    async def get_night(vpd: Vpd, query: common.NightQuery) -> common.Night:
         """Show the due and run times of a day's steps, plus late steps from any day."""
-        async with reader.trust(vpd) as connection:
-            return await scheduler.history.get_overview(connection, vpd, query.day or clock.today())
+        return await load_night(scheduler, reader, vpd, query.day or clock.today())
 
     @handle(router, common.RUN_STEP, refusal_code=False)
     async def run_step(vpd: Vpd, step: StepName, day: date, body: Reason) -> Json:
@@ -34,3 +33,9 @@ def make_scheduler_router(scheduler: Scheduler, reader: TrustReader, clock: Cloc
         return await scheduler.run_manually(vpd, step, day, body.who, body.why)
 
     return router
+
+
+async def load_night(scheduler: Scheduler, reader: TrustReader, vpd: str, day: date) -> common.Night:
+    """Return one service's steps for a day."""
+    async with reader.trust(vpd) as connection:
+        return common.GET_NIGHT.parse(await scheduler.history.get_overview(connection, vpd, day))

@@ -48,7 +48,7 @@ def create_http_app(
     docs, redoc = ("/docs", "/redoc") if component.pages is None else (None, None)
     app = FastAPI(title=f"ESR Bridge: {component.name}", docs_url=docs, redoc_url=redoc)
     app.include_router(health_routes(component.name, context, loops, follower))
-    guard = component.guard or create_token_guard(token, follower.config.trusts, component.sender_routes)
+    guard = component.guard or create_token_guard(token, follower.relay_key, follower.config, component.sender_routes)
     add_api_routes(app, component, context.reader, lambda: follower.config.trusts, guard)
     if component.pages is not None:
         app.mount("/", component.pages)

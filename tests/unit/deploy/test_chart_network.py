@@ -54,6 +54,7 @@ def test_only_pages_and_sender_routes_are_published(kind):
         assert route(rules, "bridge.example", path) == {("console", 8001)}
     for path in ("/metrics", "/health/ready", "/openapi.json", "/v1/needs"):
         assert route(rules, "bridge.example", path) == set()
+    assert route(rules, "bridge.example", "/v1/trusts/999/plan") == {("console", 8001)}  # only for console tokens
     for _, path in SENDER_ROUTES:
         assert route(rules, "ingest.example", path) == {("ingest", 8001)}
     for service in ("console", "ingest"):

@@ -29,8 +29,8 @@ console: {queues: [console.outcomes, console.audit], volumes: [], outside: true,
 {{- end }}
 
 {{/*
-The host and routing rules of each published service. The public port serves only pages and sender routes, whatever
-is forwarded to it. Takes the `ingress` or `httpRoute` values.
+The host and routing rules of each published service. The public port serves only pages, sender routes and the
+console's tokens, whatever is forwarded to it. Takes the `ingress` or `httpRoute` values.
 */}}
 {{- define "esrbridge.published" -}}
 console:
@@ -39,6 +39,8 @@ console:
     - {port: public, number: 8001, exact: [/], prefixes: [/trusts, /static, /sign-in, /sign-out, /signed-out, /switch, /accessibility]}
     {{- if .consoleApi }}
     - {port: http, number: 8000, exact: [], prefixes: [/v1]}
+    {{- else if ne .host (.ingestHost | default "") }}
+    - {port: public, number: 8001, exact: [], prefixes: [/v1/trusts]}
     {{- end }}
 {{- with .ingestHost }}
 ingest:

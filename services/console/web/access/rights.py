@@ -39,8 +39,8 @@ ROLES: Final[Mapping[RoleName, frozenset[Right]]] = MappingProxyType(
 
 ALL_ROLES: Final[tuple[RoleName, ...]] = get_args(RoleName)
 
-BRIDGE_TOKEN_ROLES: Final[tuple[RoleName, ...]] = ("operator", "auditor")
-"""Roles of the token shared by services and the CLI. It cannot approve, as it does not identify a user."""
+SHARED_TOKEN_RIGHTS: Final = ROLES["operator"] | ROLES["auditor"]
+"""The shared token's rights at the console. It identifies nobody, so it cannot be the second person who approves."""
 
 
 @dataclass(frozen=True, slots=True)

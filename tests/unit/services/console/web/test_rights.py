@@ -10,8 +10,8 @@ from pydantic import ValidationError
 from services.console.web.access import rights
 from services.console.web.access.demo import ACCOUNTS, DemoAccounts
 from services.console.web.access.rights import (
-    BRIDGE_TOKEN_ROLES,
     ROLES,
+    SHARED_TOKEN_RIGHTS,
     Caller,
     OpenAccess,
     create_caller,
@@ -47,7 +47,7 @@ def test_approvers_and_auditors_cannot_change_anything() -> None:
 
 
 def test_the_token_that_services_share_never_approves() -> None:
-    assert Right.APPROVE not in {right for role in BRIDGE_TOKEN_ROLES for right in ROLES[role]}
+    assert Right.APPROVE not in SHARED_TOKEN_RIGHTS
 
 
 def test_write_routes_need_more_than_view_rights() -> None:

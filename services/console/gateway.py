@@ -1,0 +1,62 @@
+"""Offers the other services' operations at the console's address, where the caller's roles are checked."""
+
+import inspect
+from collections.abc import Awaitable, Callable
+from typing import Final
+
+from fastapi import APIRouter, Depends, HTTPException, Request, Response
+
+from services.console.peers import SERVICES
+from shared.contracts.base import NoParameters, RequestModel
+from shared.contracts.catalogue import list_operations
+from shared.contracts.ingest import MAX_UPLOAD_BYTES
+from shared.contracts.operation import AnyOperation
+from shared.contracts.rights import Right
+from shared.network.service_client import RefusedError, ServiceClient, ServiceError
+from shared.platform.service.routing import handle, reject_nul_characters
+
+_FORWARDED_HEADERS: Final = ("content-type", "content-disposition")
+
+
+def list_forwarded_operations() -> list[AnyOperation]:
+    """Return the operations that people may call in another service, fixed paths before those that they also match."""
+    offered = (found for found in list_operations() if found.service in SERVICES and found.right is not Right.INTERNAL)
+    return sorted(offered, key=lambda operation: operation.path.count("{"))
+
+
+def make_gateway_router(client: ServiceClient) -> APIRouter:
+    """Return a route for each forwarded operation. Its own service's OpenAPI document describes it."""
+    router = APIRouter(dependencies=[Depends(reject_nul_characters)], include_in_schema=False)
+    for operation in list_forwarded_operations():
+        handle(router, operation, response_model=None)(_create_forwarder(client, operation))
+    return router
+
+
+def _create_forwarder(client: ServiceClient, operation: AnyOperation) -> Callable[..., Awaitable[Response]]:
+    async def forward(request: Request, fields: RequestModel | None = None) -> Response:
+        values = fields.model_dump(mode="json", exclude_unset=True, by_alias=True) if fields else {}
+        content = await _read_upload(request) if operation.has_raw_body else None
+        try:
+            response = await client.send(operation.at(*request.path_params.values()), values, content)
+        except RefusedError as error:
+            raise HTTPException(error.status, error.detail) from None
+        except ServiceError as error:
+            outcome = "Try again in a moment" if operation.method == "GET" else "Check whether it was done"
+            raise HTTPException(503, f"{error.sentence}. {outcome}") from None
+        headers = {name: response.headers[name] for name in _FORWARDED_HEADERS if name in response.headers}
+        return Response(response.content, response.status_code, headers)
+
+    models = {"request": Request} | ({} if operation.request is NoParameters else {"fields": operation.request})
+    parameters = [inspect.Parameter(name, inspect.Parameter.KEYWORD_ONLY, annotation=m) for name, m in models.items()]
+    vars(forward)["__signature__"] = inspect.Signature(parameters)
+    return forward
+
+
+async def _read_upload(request: Request) -> bytes:
+    """Read the body, but only as much of a large one as the service needs to refuse it."""
+    content = bytearray()
+    async for chunk in request.stream():
+        content += chunk
+        if len(content) > MAX_UPLOAD_BYTES:
+            break
+    return bytes(content)

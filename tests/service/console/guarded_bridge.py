@@ -1,0 +1,131 @@
+"""An embedded bridge whose services are behind their real guards, with a console token for each role."""
+
+import re
+from contextlib import asynccontextmanager
+from dataclasses import dataclass
+from datetime import date, datetime
+from enum import Enum
+from types import NoneType, UnionType
+from typing import Annotated, Literal, Union, get_args, get_origin
+
+import httpx2
+from fastapi import FastAPI
+from pydantic import BaseModel
+
+from esrbridge.embedded import Bridge, open_bridge
+from services.console import audit_trail, main
+from services.console.audit_trail import AuditFilter
+from services.console.web.access.rights import ROLES
+from shared.common.clock import FixedClock
+from shared.config import BridgeConfig
+from shared.platform.service.authentication import create_token_guard
+from shared.platform.service.component import Context
+from shared.platform.service.web import add_api_routes
+from tests.service.console.web.rig import NOON
+from tests.service.harness import bearer
+
+SHARED = "the token that the services share"
+RELAY_KEY = "the key in the database"
+WARD = "5000010"
+
+_CHOICES = ("ids", "id", "reference", "only")
+"""Optional fields of which a request needs one."""
+_SCALARS = {str: "1", int: 1, bool: False, date: "2026-03-04", datetime: "2026-03-04T06:00:00Z"}
+_SAMPLES = {
+    "day": "2026-03-04",
+    "step": "retention",
+    "number": "1",
+    "name": "a-file.csv",
+    "content": {},
+    "columns": {"surname": "Example"},
+    "ids": ["1"],
+    "other": "2",
+    "id": "0123456789abcdef",
+    "until": None,
+}
+
+
+def get_token(role):
+    return f"the token of the role {role}"
+
+
+def get_holder(role):
+    return role.replace(" ", "-")
+
+
+def make_sample(name, annotation):
+    """Return a valid value for a request's field. The action may still find nothing to act on."""
+    origin, arguments = get_origin(annotation), get_args(annotation)
+    if name in _SAMPLES:
+        return _SAMPLES[name]
+    if origin in (Annotated, Union, UnionType):
+        return make_sample(name, next(kind for kind in arguments if kind is not NoneType))
+    if origin is Literal:
+        return arguments[0]
+    if origin is list:
+        return [make_sample(name, arguments[0])]
+    if issubclass(annotation, BaseModel):
+        fields = annotation.model_fields.items()
+        return {
+            key: make_sample(key, field.annotation) for key, field in fields if field.is_required() or key in _CHOICES
+        }
+    return next(iter(annotation)).value if issubclass(annotation, Enum) else _SCALARS[annotation]
+
+
+async def send(client, operation, who, vpd="991", **overrides):
+    """Call an operation with sample values."""
+    path = re.sub(r"\{(\w+)\}", lambda name: vpd if name[1] == "vpd" else _SAMPLES.get(name[1], "1"), operation.path)
+    fields = make_sample("", operation.request) | ({"reveal": True} if "reveal" in operation.fields else {})
+    if operation.method == "GET" or operation.has_raw_body:
+        return await client.request(operation.method, path, params=fields | overrides, content=b"x")
+    return await client.post(path, json=fields | ({"who": who} if "who" in operation.fields else {}) | overrides)
+
+
+@dataclass
+class GuardedBridge:
+    bridge: Bridge
+    apps: dict[str, FastAPI]
+
+    def connect(self, token, service="console", **headers):
+        transport = httpx2.ASGITransport(self.apps[service])
+        return httpx2.AsyncClient(transport=transport, base_url=f"http://{service}", headers=bearer(token) | headers)
+
+    async def list_audit_entries(self):
+        """Return the trail as the Audit page lists it, newest first."""
+        await self.bridge.until_idle()
+        async with self.bridge.readers["console"].trust("991") as connection:
+            rows = await audit_trail.list_entries(connection, "991", AuditFilter(), limit=1000)
+        return [audit_trail.describe_entry(row) for row in rows]
+
+
+@asynccontextmanager
+async def open_guarded_bridge(folder, *, shared_token_may_decide=True):
+    tokens = []
+    for role in ROLES:
+        (folder / role).write_text(get_token(role), encoding="utf-8")
+        grant = {"trust": "991", "roles": [role], "organisations": [WARD] if role == "manager" else []}
+        tokens.append({"name": get_holder(role), "token_file": folder / role, "grants": [grant]})
+    console = {"tokens": tokens, "shared_token_may_decide": shared_token_may_decide}
+    config = BridgeConfig.model_validate({"trusts": [{"vpd": "991"}, {"vpd": "992"}], "console": console})
+    async with open_bridge(config, folder, FixedClock(NOON)) as bridge:
+        guarded = GuardedBridge(bridge, {})
+        context = Context(
+            config,
+            bridge.components["console"].work,
+            bridge.broker,
+            bridge.clock,
+            bridge.readers["console"],
+            folder,
+            folder,
+            embedded=False,
+            api_token=SHARED,
+            relay_key=RELAY_KEY,
+            peers=lambda service: guarded.connect(SHARED, service),
+        )
+        for name, component in {**bridge.components, "console": main.build(context)}.items():
+            app = guarded.apps[name] = FastAPI()
+            guard = component.guard or create_token_guard(SHARED, RELAY_KEY, config, component.sender_routes)
+            add_api_routes(app, component, bridge.readers[name], lambda: config.trusts, guard)
+            if component.pages:
+                app.mount("/", component.pages)
+        yield guarded
