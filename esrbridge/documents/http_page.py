@@ -49,7 +49,11 @@ def render_http(documents: Mapping[str, Json]) -> str:
 def _describe_callers(service: str, method: str, path: str) -> str:
     if service == "ingest" and (method, path) in SENDER_ROUTES:
         return "shared token, sender token"
-    found = [operation for operation in list_operations() if (operation.method, operation.path) == (method, path)]
+    found = [
+        operation
+        for operation in list_operations()
+        if (operation.method, operation.path.replace(":path", "")) == (method, path)
+    ]
     operation = next(operation for name in (service, "") for operation in found if operation.service == name)
     is_offered = service in (operation.service, "console") and "{vpd}" in path
     roles = _list_roles(operation.right) if is_offered else []
