@@ -19,7 +19,7 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 
 from esrbridge.compaction import compact_after_erasure
 from esrbridge.folder import STATE, archive_of
-from esrbridge.folder_database import get_url, open_database, reset_passwords
+from esrbridge.folder_database import apply_go_lives, get_url, open_database, reset_passwords
 from esrbridge.task_runner import LMS_ATTEMPTS, LMS_PAUSE, TaskRunner
 from services.competency import main as competency
 from services.confirmations import main as confirmations
@@ -235,6 +235,7 @@ async def open_bridge(
     """Start PostgreSQL in ``folder/state``, migrate it and connect all services to an in-memory broker."""
     async with open_database(folder) as database, AsyncExitStack() as stack:
         engines = await _create_engines(database, stack)
+        config = await apply_go_lives(database, config)
         counted: set[str] = set()
         events: dict[str, Counter[str]] = defaultdict(Counter)
 

@@ -12,9 +12,11 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 
 from esrbridge.folder import STATE
 from esrbridge.local.postgres import postgres
+from shared.config import BridgeConfig
 from shared.db.engine import make_engine
 from shared.db.releases import MIGRATION_PACKAGES, SERVICES, get_head_revision
 from shared.db.rights.roles import DEFAULT_ROLES
+from shared.settings import live_trusts
 
 _REVISIONS: Final = ", ".join(
     f"(SELECT max(version_num) FROM {schema}.alembic_version)"  # noqa: S608 - made of constants
@@ -80,3 +82,9 @@ def _create_passwords() -> dict[str, str]:
 async def _set_comment(database: AsyncEngine, comment: str) -> None:
     async with database.begin() as connection:
         await connection.exec_driver_sql(f"COMMENT ON DATABASE {database.url.database} IS '{comment}'")
+
+
+async def apply_go_lives(database: AsyncEngine, config: BridgeConfig) -> BridgeConfig:
+    """Return a folder's settings with the trusts live whose go-live was approved."""
+    async with database.connect() as connection:
+        return await live_trusts.apply_to(await connection.execution_options(isolation_level="AUTOCOMMIT"), config)

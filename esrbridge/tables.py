@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, TypeVar
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from esrbridge.folder import CONFIG, log_file
-from esrbridge.folder_database import get_url, open_database
+from esrbridge.folder_database import apply_go_lives, get_url, open_database
 from esrbridge.folder_lock import lock_folder
 from shared.common.clock import Clock
 from shared.config import BridgeConfig, load_config
@@ -59,4 +59,4 @@ async def with_tables(folder: Path, clock: Clock, query: Callable[[Tables], Awai
 
             # Readers switch to the role restricted to one trust, regardless of the login role.
             readers = {name: TrustReader(database, name) for name in SERVICES}
-            return await query(Tables(config, folder, clock, database, readers, work))
+            return await query(Tables(await apply_go_lives(database, config), folder, clock, database, readers, work))

@@ -47,6 +47,12 @@ class Evidence:
     similar: tuple[str, ...] = ()
     differs: tuple[str, ...] = ()
 
+    def describe(self) -> str:
+        """Return the names of the details in sentences."""
+        groups = {"Agrees": self.agrees, "Similar": self.similar, "Differs": self.differs}
+        text = " ".join(f"{label}: {', '.join(names)}." for label, names in groups.items() if names)
+        return text.replace("_", " ").replace("ni number", "NI number")
+
     @property
     def identifiers(self) -> int:
         """The number of independent details that agree and that a relative would not share."""

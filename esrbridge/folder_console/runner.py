@@ -13,6 +13,7 @@ from starlette.types import ASGIApp
 from esrbridge.embedded import Bridge, open_bridge
 from esrbridge.folder import CONFIG, STATE, log_file
 from esrbridge.folder_console.gate import PageGate
+from esrbridge.folder_database import apply_go_lives
 from esrbridge.folder_lock import is_command_waiting, try_lock_for_console
 from esrbridge.lms import embedded_site
 from esrbridge.notifications import create_notifier
@@ -79,6 +80,8 @@ class FolderRunner:
             while not is_command_waiting(self._folder) and not self._reload_settings():
                 if self.gate.action_received.is_set():
                     self.gate.action_received.clear()
+                    if await apply_go_lives(bridge.database, self._config) != bridge.config:
+                        return
                     next_run, follow_up_until = 0.0, time.monotonic() + FOLLOW_UP_SECONDS
                 if time.monotonic() >= next_run:
                     pause = 1.0 if time.monotonic() < follow_up_until else IDLE_RUN_SECONDS

@@ -5,7 +5,7 @@ from pathlib import Path
 
 from services.console.notifications.checks import check_channels, check_mail_server
 from services.console.web.access.guard import load_api_clients
-from services.console.web.app import create_identity_provider
+from services.console.web.access.oidc import create_identity_provider
 from shared.config import BridgeConfig
 from shared.config.loading import LoadedSettings, TrustSection, read_settings
 from shared.config.unsupported import find_unsupported_settings

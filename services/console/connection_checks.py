@@ -6,7 +6,7 @@ from functools import partial
 from fastapi import APIRouter, Depends
 
 from services.console.notifications.channels.mail import Mailer
-from services.console.web.app import create_identity_provider
+from services.console.web.access.oidc import create_identity_provider
 from shared.config import BridgeConfig
 from shared.config.notifications import MailServer
 from shared.contracts import connections as contract
@@ -38,11 +38,10 @@ async def _check_identity_provider(config: BridgeConfig) -> str:
     return f"{await provider.check()}: found its keys. Only a sign-in tests the client's secret" if provider else ""
 
 
-def make_all_connections_router(config: BridgeConfig, client: ServiceClient) -> APIRouter:
-    """Return the route."""
-    router = APIRouter(tags=["connections"], dependencies=[Depends(reject_nul_characters)])
+async def check_all_connections(config: BridgeConfig, client: ServiceClient, vpd: str) -> list[ConnectionCheck]:
+    """Test every connection of a trust, each from the service that uses it."""
 
-    async def ask(service: str, vpd: str) -> list[ConnectionCheck]:
+    async def ask(service: str) -> list[ConnectionCheck]:
         try:
             return await client.call(contract.CHECK_CONNECTIONS.on(service).at(vpd))
         except ServiceError:
@@ -50,13 +49,18 @@ def make_all_connections_router(config: BridgeConfig, client: ServiceClient) -> 
             detail = f"{service} did not respond, so its connections were not tested"
             return [report_failure(f"console.services.{service}", "SERVICE_UNAVAILABLE", detail, remedy)]
 
-    @handle(router, contract.CHECK_ALL_CONNECTIONS)
-    async def check_all_connections(vpd: Vpd) -> list[ConnectionCheck]:
+    results = await asyncio.gather(*map(ask, contract.CONNECTED_SERVICES), check_connections(config))
+    return [check for checks in results for check in checks]
+
+
+def make_all_connections_router(config: BridgeConfig, client: ServiceClient) -> APIRouter:
+    """Return the route."""
+    router = APIRouter(tags=["connections"], dependencies=[Depends(reject_nul_characters)])
+
+    @handle(router, contract.CHECK_ALL_CONNECTIONS, name="check_all_connections")
+    async def check_trust(vpd: Vpd) -> list[ConnectionCheck]:
         """Test every connection of the trust, each from the service that uses it. Nothing is changed."""
         get_served_trust(config, vpd)
-        results = await asyncio.gather(
-            *(ask(service, vpd) for service in contract.CONNECTED_SERVICES), check_connections(config)
-        )
-        return [check for checks in results for check in checks]
+        return await check_all_connections(config, client, vpd)
 
     return router

@@ -13,6 +13,7 @@ from shared.contracts.base import (
     Identifier,
     Limit,
     NoParameters,
+    PersonLabel,
     RequestModel,
     ResponseModel,
     RevealQuery,
@@ -154,7 +155,7 @@ class UnmatchedAccount(ExistingAccount):
     possible_leaver: str
 
 
-class OpenMatch(ResponseModel):
+class OpenMatch(PersonLabel):
     """An unresolved account match. ``person`` holds the fields to compare with each candidate."""
 
     person_id: str
@@ -162,6 +163,7 @@ class OpenMatch(ResponseModel):
     person: dict[str, str]
     candidates: list[CandidateAccount]
     excluded: list[str]
+    since: Timestamp | None = None
 
 
 class MatchResult(ResponseModel):

@@ -9,6 +9,7 @@ from shared.contracts.base import (
     Cursor,
     Identifier,
     NoParameters,
+    PersonLabel,
     RequestModel,
     ResponseModel,
     RevealQuery,
@@ -68,7 +69,7 @@ class Holds(ResponseModel):
     holds: list[Hold]
 
 
-class HeldChange(ResponseModel):
+class HeldChange(PersonLabel):
     """One change. Names and addresses in ``before`` and ``after`` are masked unless they were asked for."""
 
     key: str
@@ -77,6 +78,7 @@ class HeldChange(ResponseModel):
     before: str
     after: str
     state: Literal["held", "rejected"]
+    since: Timestamp | None = None
 
 
 class HoldDetails(Hold):

@@ -92,6 +92,13 @@ class ResponseModel(BaseModel):
         return self.model_dump(mode="json", exclude_unset=True)
 
 
+class PersonLabel(ResponseModel):
+    """Who a row is about. ``name`` is empty unless personal values were revealed."""
+
+    name: str = ""
+    ward: str = ""
+
+
 class Attributed(ResponseModel):
     """A stored decision's actor, credential and reason."""
 

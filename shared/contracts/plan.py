@@ -11,6 +11,8 @@ from shared.contracts.base import (
     Counts,
     Identifier,
     Limit,
+    NoParameters,
+    PersonLabel,
     RequestModel,
     ResponseModel,
     RevealQuery,
@@ -69,7 +71,7 @@ CANNOT_WITHDRAW_NOTE: Final = "This LMS's driver cannot withdraw training, so a 
 
 
 class StageApproval(StrictReason):
-    """A request to approve a stage, for everyone or for an organisation and those beneath it."""
+    """A request to approve a stage, for everyone or for an organisation, by ID or name, and those beneath it."""
 
     stage: PlanStage
     organisation: Identifier = ""
@@ -83,7 +85,7 @@ class StageRollback(StrictReason):
 
 
 class PlanQuery(RequestModel):
-    """Limits the counts to an organisation and those beneath it."""
+    """Limits the counts to an organisation, by ID or name, and those beneath it."""
 
     organisation: Identifier = ""
 
@@ -116,7 +118,7 @@ class Plan(ResponseModel):
     changed: list[str]
 
 
-class PlanItem(ResponseModel):
+class PlanItem(PersonLabel):
     """One thing that the bridge would do. An account's values are masked unless they were revealed."""
 
     position: int
@@ -127,6 +129,15 @@ class PlanItem(ResponseModel):
     subject: str
     before: str
     after: str
+    evidence: str = ""
+    """Why an account is linked."""
+
+
+class Organisation(ResponseModel):
+    """A ward or another organisation in ESR."""
+
+    id: str
+    name: str
 
 
 class StageStatus(ResponseModel):
@@ -153,6 +164,10 @@ class PlanStatus(ResponseModel):
     questions: int
     held_suspensions: int
     lms_error: str
+    organisation: str = ""
+    """The ID of the organisation that was asked for."""
+    live_since: Timestamp | None = None
+    """When the go-live was approved. Null in plan mode, and for a trust that is live by its settings."""
 
 
 class ApprovalResult(ResponseModel):
@@ -206,5 +221,26 @@ ROLL_BACK_STAGE: Final = Operation(
     PlanStatus,
     Audit("plan: roll back", "{stage}"),
     status=202,
+    right=Right.RELEASE,
+)
+LIST_ORGANISATIONS: Final = Operation(
+    "outbound", "GET", f"{TRUST}/plan/organisations", NoParameters, list[Organisation], right=Right.SEE
+)
+GO_LIVE: Final = Operation(
+    "outbound",
+    "POST",
+    f"{TRUST}/plan/live",
+    StrictReason,
+    PlanStatus,
+    Audit("plan: go live", "mode"),
+    right=Right.RELEASE,
+)
+RETURN_TO_PLAN: Final = Operation(
+    "outbound",
+    "POST",
+    f"{TRUST}/plan/return",
+    StrictReason,
+    PlanStatus,
+    Audit("plan: return to plan mode", "mode"),
     right=Right.RELEASE,
 )

@@ -15,7 +15,7 @@ from shared.formats.spreadsheets import Sheet, write_xlsx
 FetchPage = Callable[[int], Awaitable[list[PlanItem]]]
 """Returns a full page of the items after a position."""
 
-HEADINGS: Final = ("Stage", "Person ID", "Organisation ID", "Subject", "Before", "After")
+HEADINGS: Final = ("Stage", "Person ID", "Organisation ID", "Subject", "Before", "After", "Name", "Ward", "Evidence")
 
 MAX_SHEET_ROWS: Final = 1_000_000
 
@@ -71,7 +71,8 @@ async def build_workbook(plan: Plan, fetch_page: FetchPage) -> bytes:
             if not spools or len(spools[-1]) == MAX_SHEET_ROWS:
                 spools.append(SpooledRows(files.enter_context(tempfile.TemporaryFile("w+", encoding="ascii"))))
             stage = STAGE_LABELS[item.stage]
-            spools[-1].append((stage, item.person_id, item.organisation_id, item.subject, item.before, item.after))
+            change = (stage, item.person_id, item.organisation_id, item.subject, item.before, item.after)
+            spools[-1].append((*change, item.name, item.ward, item.evidence))
         sheets = [
             Sheet(f"{f'{number} ' if number > 1 else ''}{KIND_LABELS.get(kind, kind)}", HEADINGS, rows)
             for kind, spools in parts.items()

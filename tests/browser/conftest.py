@@ -20,7 +20,7 @@ import uvicorn
 from playwright.sync_api import Browser, expect, sync_playwright
 
 from esrbridge.local.processes import free_ports
-from services.console.web.app import create_identity_provider
+from services.console.web.access.oidc import create_identity_provider
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.console import ConsoleSettings
 from tests.service.console.web.rig import ConsoleRig, open_console_rig

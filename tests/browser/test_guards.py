@@ -7,7 +7,7 @@ from tests.browser.conftest import RunningConsole
 from tests.browser.page_checks import open_console_page, sign_in
 from tests.browser.test_journeys import tab_to, type_in
 from tests.browser.test_pages import check_page
-from tests.service.console.web.test_guards import HOLDS, PAGE, RESPONSES, stub_hold
+from tests.service.console.web.test_guards import HOLDS, PAGE, RESPONSES, list_holds, stub_hold
 
 
 @pytest.fixture
@@ -21,13 +21,13 @@ def test_guards_page_with_nothing_held_and_with_services_unavailable(
     browser: Browser, axe: str, console: RunningConsole
 ) -> None:
     check_page(browser, axe, console, PAGE, "guards-none", "operator")
-    console.site.responses |= {"outbound/approvals/suspensions": 503, "ingest/files": 503}
+    console.site.responses |= {"outbound/approvals": 503, "ingest/files": 503}
     check_page(browser, axe, console, PAGE, "guards-away", "operator")
 
 
 def test_guards_and_their_forms(browser: Browser, axe: str, holding: RunningConsole) -> None:
     for hold_id in HOLDS[1:]:
-        holding.site.responses |= stub_hold(hold_id, 90)
+        holding.site.responses |= stub_hold(hold_id, 90) | list_holds(*HOLDS)
     check_page(browser, axe, holding, PAGE, "guards-viewer", "viewer")
     with open_console_page(browser, axe, holding) as checker:
         sign_in(holding, checker.page.context, "operator")
@@ -37,6 +37,7 @@ def test_guards_and_their_forms(browser: Browser, axe: str, holding: RunningCons
         page.get_by_role("button", name="Account suspensions").click()
         expect(page.locator(".nhsuk-error-summary")).to_be_focused()
         checker.check("guards-problem")
+        page.get_by_role("link", name="Back to approvals").click()
         page.get_by_role("radio", name="Discard it: none of the file will be applied").check()
         page.fill("#file-1-why", "half a file")
         page.get_by_role("button", name="Confirm decision for").click()
@@ -50,10 +51,10 @@ def test_held_suspensions_are_released_by_keyboard(browser: Browser, axe: str, h
         page = checker.page
         page.goto(PAGE)
         tab_to(page, "#suspensions-decision")
-        page.keyboard.press("Space")
+        page.keyboard.press("ArrowDown")
         type_in(page, "#suspensions-why", "agreed with workforce")
         page.keyboard.press("Enter")
-        expect(page.get_by_text("The changes have been approved")).to_be_visible()
+        expect(page.get_by_text("Your decision has been saved")).to_be_visible()
         assert holding.site.posted[0][0] == "outbound/approvals/suspensions/approve"
 
 
@@ -62,10 +63,10 @@ def test_held_suspensions_are_rejected_without_javascript(browser: Browser, axe:
         sign_in(holding, checker.page.context, "operator")
         page = checker.page
         page.goto(PAGE)
-        page.get_by_role("radio", name="Reject. They stay on hold").check()
+        page.get_by_role("radio", name="Reject", exact=True).check()
         page.fill("#suspensions-why", "half a file")
         page.get_by_role("button", name="Account suspensions").click()
-        expect(page.get_by_text("The changes have been rejected.")).to_be_visible()
+        expect(page.get_by_text("Your decision has been saved")).to_be_visible()
 
 
 def test_upcoming_day_is_approved(browser: Browser, axe: str, holding: RunningConsole) -> None:

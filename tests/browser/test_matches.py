@@ -62,7 +62,7 @@ def test_reveal_a_field_and_decide_by_keyboard(browser: Browser, axe: str, match
         sign_in(matches_console, checker.page.context, "operator")
         page = checker.page
         page.goto(PAGE)
-        press(page, f"main td a[href^='{PAGE}/']")
+        press(page, f".app-row a[href^='{PAGE}/']")
         page.wait_for_url(f"**{PAGE}/*")
         type_in(page, "#reveal-field", "Last")
         type_in(page, "#reveal-why", "compares the names")

@@ -195,6 +195,11 @@ def api_routes(all_routes: Iterable[BaseRoute]) -> Iterator[APIRoute]:
             yield from api_routes(getattr(branch, "routes", ()))
 
 
+def is_own(route: APIRoute) -> bool:
+    """Whether the service answers it itself. ``test_action_rights.py`` tests what the console forwards."""
+    return route.endpoint.__module__ != "services.console.gateway"
+
+
 def routes(app: FastAPI, word: str = "a") -> list[tuple[str, str]]:
     """Every method and path under ``/v1``, for trust 991, parameters filled in so that only the token is missing."""
     receipt = "0" * 32 if word == "a" else word
@@ -205,7 +210,7 @@ def routes(app: FastAPI, word: str = "a") -> list[tuple[str, str]]:
     requests = [
         (method, route.path.replace(":path", "").format(**filled))
         for route in api_routes(app.routes)
-        if route.path.startswith("/v1") and route.path not in NOT_FOR_THE_SHARED_TOKEN
+        if route.path.startswith("/v1") and route.path not in NOT_FOR_THE_SHARED_TOKEN and is_own(route)
         for method in sorted(route.methods or ())
     ]
     assert len(requests) >= 2
@@ -216,7 +221,7 @@ def routes(app: FastAPI, word: str = "a") -> list[tuple[str, str]]:
 async def test_the_openapi_document_is_served_and_describes_every_route(serve: Serve, service: str) -> None:
     async with serve(service) as running:
         response = await running.anonymous.get("/openapi.json")
-        offered = {route.path.replace(":path", "") for route in api_routes(running.app.routes)}
+        offered = {route.path.replace(":path", "") for route in api_routes(running.app.routes) if is_own(route)}
     document = response.json()
     assert response.status_code == 200
     assert document["info"]["title"] == f"ESR Bridge: {service}"
@@ -297,9 +302,9 @@ async def test_api_returns_503_during_a_database_outage(serve: Serve, service: s
                 continue  # fetched from other services
             if method == "POST" and path.endswith(("/erasure", "/erasure/preview")):  # asks the other services first
                 continue
-            if path.endswith(("/notices/test", "/connections")):  # uses only the settings
+            if path.endswith(("/notices/test", "/connections", "/caller")):  # uses only the settings
                 continue
-            if "/nights/retention/" in path:  # these trusts have no such step
+            if "/retention/2026" in path:  # these trusts have no such step
                 continue
             query = "q=1&name=a.csv&first=2026-03-01&last=2026-03-31&person_id=1&person_ids=1"
             response = await send_request(running, method, f"{path}?{query}")
@@ -324,6 +329,8 @@ BODIES = {
     "/non-staff": {"people": [VOLUNTEER]},
     "/try": {"who": "an operator", "why": "a test"},
     "/reconciliation/runs": {"who": "an operator", "why": "a test"},
+    "/plan/live": {"who": "an operator", "why": "a test"},
+    "/plan/return": {"who": "an operator", "why": "a test"},
     "/plans": {"who": "an operator", "why": "a test"},
     "/plan/approval": {"who": "an operator", "why": "a test", "stage": "accounts"},
     "/plan/rollback": {"who": "an operator", "why": "a test", "stage": "accounts"},

@@ -13,7 +13,6 @@ from starlette.responses import HTMLResponse, Response
 from starlette.routing import Mount, Route, compile_path
 from starlette.staticfiles import StaticFiles
 
-from services.console.web.access.oidc import IdentityProvider
 from services.console.web.context import WEB_DIR, ConsoleContext, Page, PageRequest, endpoint, error_page
 from services.console.web.headers import SecurityHeaders
 from services.console.web.pages.accounts import lms, matches, reconciliation
@@ -23,7 +22,7 @@ from services.console.web.pages.compliance import board as compliance
 from services.console.web.pages.dead_letters import letters, runs
 from services.console.web.pages.files import arrivals, full_file, upload
 from services.console.web.pages.frame import sign_in
-from services.console.web.pages.go_live import plan
+from services.console.web.pages.go_live import plan, task_list
 from services.console.web.pages.mappings import versions as mappings
 from services.console.web.pages.oversight import audit, settings
 from services.console.web.pages.overview import acknowledge, menu, resync, tonight
@@ -32,9 +31,7 @@ from services.console.web.pages.privacy import erasure, subject_access
 from services.console.web.pages.requirements import versions as requirements
 from services.console.web.pages.starters import report as starters
 from shared.common.transient_errors import get_error_code, get_sqlstate, is_transient
-from shared.config import BridgeConfig
-from shared.errors import ConfigurationError, TransientError
-from shared.formats.parsing.secrets import read_secret
+from shared.errors import TransientError
 
 log = structlog.get_logger(__name__)
 
@@ -44,8 +41,8 @@ PAGES: Final[Mapping[tuple[str, str], Page]] = {
     for module in (
         *(sign_in, tonight, menu, acknowledge, resync, audit, settings),
         *(arrivals, full_file, upload, letters, runs, completions),
-        *(inbox, upcoming, plan, matches, reconciliation, lms),
         *(training, duplicates, subject_access, erasure),
+        *(inbox, upcoming, task_list, plan, matches, reconciliation, lms),
         *(compliance, starters, mappings, requirements),
     )
     for route, page in module.PAGES.items()
@@ -63,23 +60,6 @@ def create_pages_app(site: ConsoleContext) -> SecurityHeaders:
     pages = Starlette(routes=routes, exception_handlers=_exception_handlers(site))
     https = site.secure and (site.config.console.address or "").startswith("https")
     return SecurityHeaders(pages, (site.provider.origin,) if site.provider else (), https=https)
-
-
-def create_identity_provider(config: BridgeConfig) -> IdentityProvider | None:
-    """Return the configured identity provider. Raises ConfigurationError if its secret cannot be read."""
-    console = config.console
-    if console.sign_in is None:
-        return None
-    path = console.sign_in.client_secret_file
-
-    def read_client_secret() -> str:
-        try:
-            return read_secret(path) if path else ""
-        except ConfigurationError as error:
-            raise ConfigurationError(f"'console.sign_in.client_secret_file': {error.sentence}") from None
-
-    read_client_secret()
-    return IdentityProvider(console, read_client_secret, [trust.vpd for trust in config.trusts])
 
 
 def _exception_handlers(site: ConsoleContext) -> dict[int | type[Exception], Callable[[Request, Exception], Response]]:

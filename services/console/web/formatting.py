@@ -61,6 +61,14 @@ def format_timestamp(value: str | datetime | None) -> str:
     return f"{format_date(local.date())}, {clock}"
 
 
+def format_age(since: datetime, now: datetime) -> str:
+    """Format the time since something began as 3 days, 5 hours or under an hour."""
+    hours = int((now - since).total_seconds() // 3600)
+    if hours < 1:
+        return "under an hour"
+    return format_count(hours // 24, "day") if hours >= 24 else format_count(hours, "hour")
+
+
 def humanise(value: str) -> str:
     """Format dead_lettered as Dead lettered, and lms as LMS."""
     if value in _ACRONYMS:
@@ -135,6 +143,7 @@ FILTERS: Final[dict[str, Callable[..., Any]]] = {
     "number": format_number,
     "day": format_date,
     "known_day": format_external_date,
+    "age": format_age,
     "moment": format_timestamp,
     "plain": humanise,
     "count": format_count,

@@ -31,7 +31,12 @@ MENU: Final = (
         "A person's account and training.",
         ("help desk", "manager", "learning manager", "operator"),
     ),
-    MenuEntry("plan", "Plan", "What going live would change.", ("operator", "viewer", "approver", "learning manager")),
+    MenuEntry(
+        "go-live",
+        "Go live",
+        "The tasks from the first file to live.",
+        ("operator", "viewer", "approver", "learning manager"),
+    ),
     MenuEntry(
         "dead-letters", "Failed records", "Records that could not be applied.", ("operator", "viewer", "approver")
     ),
@@ -47,7 +52,9 @@ MENU: Final = (
         "Who is up to date, by subject and organisation.",
         ("learning manager", "manager", "viewer"),
     ),
-    MenuEntry("guards", "Approvals", "Changes and files that are on hold.", ("operator",)),
+    MenuEntry(
+        "guards", "Approvals", "Everything that waits for a decision.", ("operator", "approver", "learning manager")
+    ),
     MenuEntry("completions", "Completions", "Training sent to ESR, and what ESR did with it.", ("operator",)),
     MenuEntry("requirements", "Requirements", "Who needs which training.", ("learning manager", "approver")),
     MenuEntry(
@@ -78,11 +85,7 @@ class Visitor(Protocol):
 
 def list_entries(visitor: Visitor, trust: TrustConfig) -> list[MenuEntry]:
     """Return every entry that the user may open at a trust."""
-    return [
-        entry
-        for entry in MENU
-        if (entry.page != "plan" or trust.is_planning) and visitor.may_open(f"/trusts/{trust.vpd}/{entry.page}")
-    ]
+    return [entry for entry in MENU if visitor.may_open(f"/trusts/{trust.vpd}/{entry.page}")]
 
 
 def list_main_entries(visitor: Visitor, trust: TrustConfig) -> list[MenuEntry]:
@@ -90,7 +93,8 @@ def list_main_entries(visitor: Visitor, trust: TrustConfig) -> list[MenuEntry]:
     entries = list_entries(visitor, trust)
     if not visitor.may_open(f"/trusts/{trust.vpd}/{OTHER_PAGES.page}"):
         return entries
-    main = [entry for entry in entries if visitor.caller.roles[trust.vpd].intersection(entry.main_for)]
+    roles = visitor.caller.roles[trust.vpd]
+    main = [entry for entry in entries if roles & {*entry.main_for} and (entry.page != "go-live" or trust.is_planning)]
     return [*main[:MAX_MAIN_ENTRIES], OTHER_PAGES]
 
 

@@ -1,8 +1,10 @@
 """Helpers for pages that call other services: auditing, error pages and form fields."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import replace
 from typing import Any, Final, ParamSpec, TypeVar
+
+from starlette.responses import RedirectResponse, Response
 
 from services.console import store
 from services.console.audit_store import AuditStore
@@ -15,6 +17,9 @@ from shared.platform.service.auditing import create_audit_entry
 
 Fields = ParamSpec("Fields")
 Result = TypeVar("Result")
+
+Render = Callable[[PageRequest, int, tuple[str, str]], Awaitable[Response]]
+"""Shows a page again with a status, and the ID of the field at fault with its message."""
 
 MAX_REASON_LENGTH: Final = 1000
 REASON_REQUIRED_MESSAGE: Final = "Enter a reason, so that others can understand this later"
@@ -45,6 +50,35 @@ async def fetch_optional(
         return await context.site.client.call(operation, *_, **fields)
     except ServiceError:
         return None
+
+
+async def fetch_visible(
+    context: PageRequest, operation: Operation[Fields, Result], /, *_: Fields.args, **fields: Fields.kwargs
+) -> Result | None:
+    """Like ``fetch_optional``, but with names and values if the user has the right to them. That is audited."""
+    if context.caller.organisations_for(context.vpd, operation.reveal_right) is None:
+        fields["reveal"] = True
+    result = await fetch_optional(context, operation, *_, **fields)
+    if result is not None and fields.get("reveal"):
+        await record_action(context, operation, fields, "done")
+    return result
+
+
+async def submit_action(
+    context: PageRequest, operation: AnyOperation, field: str, render: Render, done_url: str, /, **fields: object
+) -> Response:
+    """Send a form's action with its reason, and redirect. Otherwise show the page with the problem at ``field``.
+
+    The trust's VPD is put before any path values of ``operation``.
+    """
+    if not (why := form_reason(context)):
+        return await render(context, 422, (field, REASON_REQUIRED_MESSAGE))
+    operation = replace(operation, path_values=(context.vpd, *operation.path_values))
+    try:
+        await call_action(context, operation, who=context.caller.who, why=why, **fields)
+    except RefusedError as error:
+        return await render(context, 409, (field, error.sentence))
+    return RedirectResponse(done_url, 303)
 
 
 async def call_action(

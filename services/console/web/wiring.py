@@ -7,8 +7,9 @@ from services.console.peers import create_peer_client
 from services.console.web.access.demo import DemoAccounts
 from services.console.web.access.guard import api_guard, load_api_clients
 from services.console.web.access.local_link import SignInLinks
+from services.console.web.access.oidc import create_identity_provider
 from services.console.web.access.sessions import SessionStore
-from services.console.web.app import create_identity_provider, create_pages_app
+from services.console.web.app import create_pages_app
 from services.console.web.context import ConsoleContext
 from shared.common.clock import Clock
 from shared.config import BridgeConfig

@@ -10,7 +10,7 @@ from services.outbound.holds.trust_holds import TrustHolds
 from services.outbound.model.drift import DifferenceCode
 from services.outbound.model.holds import HeldChange, Hold, HoldKind, Verdict
 from services.outbound.model.plans import ADVISORY_KINDS
-from services.outbound.store import decision_store, plan_store, stage_store
+from services.outbound.store import decision_store, label_store, plan_store, stage_store
 from services.outbound.store.decision_store import AuditedDecision
 from shared.common.json_types import Json
 from shared.config import TrustConfig
@@ -43,7 +43,16 @@ def make_holds_router(work: UnitOfWorkFactory, get_trust: TrustLookup) -> APIRou
             return await _show_stage(work, get_trust(vpd), hold, query)
         shown = await TrustHolds(work, get_trust(vpd)).show(hold)
         rest = [change for change in shown.changes if change.key > query.after]
-        changes = [describe_change(item, reveal=query.reveal) | {"state": item.state} for item in rest[: query.limit]]
+        page = rest[: query.limit]
+        async with work.reading() as connection:
+            people = {change.person_id for change in page}
+            labels = await label_store.load_labels(connection, vpd, people, reveal=query.reveal)
+        changes = [
+            describe_change(item, reveal=query.reveal)
+            | {"state": item.state, "since": item.since}
+            | labels[item.person_id].to_json()
+            for item in page
+        ]
         return _describe(shown) | {"changes": changes, "next": changes[-1]["key"] if rest[query.limit :] else ""}
 
     @handle(router, contract.APPROVE_HOLD, refusal_code=False)
@@ -123,7 +132,7 @@ async def _show_stage(work: UnitOfWorkFactory, trust: TrustConfig, hold_id: str,
     async with work.reading() as connection:
         items = await list_masked_items(connection, trust.vpd, number, PlanItemQuery(**values))
     changes = [
-        {name: item[name] for name in ("person_id", "before", "after")}
+        {name: item[name] for name in ("person_id", "name", "ward", "before", "after")}
         | {"key": str(item["position"]), "subject": f"{item['kind']} {item['subject']}".strip(), "state": "held"}
         for item in items
         if item["kind"] not in ADVISORY_KINDS

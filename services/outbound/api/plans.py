@@ -8,9 +8,15 @@ from typing import Final
 from fastapi import APIRouter, HTTPException
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.decisions.stages import request_approval, require_plan_mode, start_rollback
+from services.outbound.decisions.stages import (
+    go_live,
+    request_approval,
+    require_plan_mode,
+    return_to_plan,
+    start_rollback,
+)
 from services.outbound.model.plans import ADVISORY_KINDS, PlanGaps, Scope, Stage, StoredPlan, StoredStage
-from services.outbound.store import plan_store, report_store, site_store, stage_store
+from services.outbound.store import label_store, match_store, plan_store, report_store, site_store, stage_store
 from shared.common.counts import format_count
 from shared.common.json_types import Json
 from shared.config import TrustConfig
@@ -21,6 +27,7 @@ from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError
 from shared.platform.service.routing import TrustLookup, Vpd, handle
+from shared.settings import live_trusts
 
 _IMPERSONAL_ACCOUNT_KINDS: Final = ("hierarchy", "suspension", "reactivation")
 
@@ -52,12 +59,26 @@ def make_plan_router(work: UnitOfWorkFactory, reader: TrustReader, get_trust: Tr
             await _get_plan(connection, vpd, number)
             return await list_masked_items(connection, vpd, number, query)
 
+    @handle(router, contract.LIST_ORGANISATIONS)
+    async def list_organisations(vpd: Vpd) -> list[contract.Organisation]:
+        """List the wards and other organisations for which a stage can be approved."""
+        async with reader.trust(vpd) as connection:
+            return await label_store.list_organisations(connection, vpd)
+
+    _add_stage_routes(router, work, reader, get_trust)
+    return router
+
+
+def _add_stage_routes(router: APIRouter, work: UnitOfWorkFactory, reader: TrustReader, get_trust: TrustLookup) -> None:
     @handle(router, contract.GET_PLAN_STATUS, refusal_code=False)
     async def get_plan_status(vpd: Vpd, query: contract.PlanQuery) -> Json:
         """Show the latest plan, and the approval and progress of each stage."""
         trust = get_trust(vpd)
+        async with work.reading() as connection:  # the settings take a moment to follow a change of mode
+            since = None if trust.is_live_in_files else await live_trusts.get_start(connection, vpd)
+        mode = {"mode": "live" if since or trust.is_live_in_files else "plan", "live_since": since}
         async with reader.trust(vpd) as connection:
-            return await _describe_status(connection, trust, work.clock.today(), query.organisation)
+            return mode | await _describe_status(connection, trust, work.clock.today(), query.organisation)
 
     @handle(router, contract.APPROVE_STAGE, refusal_code=False)
     async def approve_stage(vpd: Vpd, body: contract.StageApproval) -> Json:
@@ -70,7 +91,17 @@ def make_plan_router(work: UnitOfWorkFactory, reader: TrustReader, get_trust: Tr
         await start_rollback(work, get_trust(vpd), body)
         return await get_plan_status(vpd, contract.PlanQuery())
 
-    return router
+    @handle(router, contract.GO_LIVE, refusal_code=False)
+    async def approve_go_live(vpd: Vpd, body: StrictReason) -> Json:
+        """End plan mode, once every stage is approved for everyone. The nightly check starts to repair the LMS."""
+        await go_live(work, get_trust(vpd), body)
+        return await get_plan_status(vpd, contract.PlanQuery())
+
+    @handle(router, contract.RETURN_TO_PLAN, refusal_code=False)
+    async def return_to_plan_mode(vpd: Vpd, body: StrictReason) -> Json:
+        """Return to plan mode, so that stages can be rolled back. Until then they stay approved."""
+        await return_to_plan(work, get_trust(vpd), body)
+        return await get_plan_status(vpd, contract.PlanQuery())
 
 
 async def _get_plan(connection: AsyncConnection, vpd: str, number: int) -> StoredPlan:
@@ -82,13 +113,14 @@ async def _get_plan(connection: AsyncConnection, vpd: str, number: int) -> Store
 async def _describe_status(connection: AsyncConnection, trust: TrustConfig, day: date, organisation: str) -> Json:
     """Return the latest plan and the state of each stage. Raises DecisionError for an unknown organisation."""
     vpd = trust.vpd
+    organisation = await stage_store.resolve_organisation(connection, vpd, organisation)
     scope = await stage_store.resolve_scope(connection, vpd, organisation)
     shown, newest = await plan_store.get_shown(connection, vpd), await plan_store.get_newest(connection, vpd)
     request = newest if newest and newest.state in ("requested", "matched", "failed") else None
     stages = await stage_store.load_stages(connection, vpd)
     decisions = await report_store.count_pending_decisions(connection, vpd)
     return {
-        "mode": trust.mode,
+        "organisation": organisation,
         "plan": shown and await describe_plan(connection, vpd, shown, scope),
         "request": request and await describe_plan(connection, vpd, request, scope),
         "stages": [await _describe_stage(connection, trust, stage, stages.get(stage), day) for stage in STAGE_LABELS],
@@ -141,9 +173,14 @@ async def list_masked_items(connection: AsyncConnection, vpd: str, number: int, 
         raise DecisionError("only the latest plan keeps its items. Open that plan instead")
     scope = await stage_store.resolve_scope(connection, vpd, query.organisation)
     items = await plan_store.list_items(connection, vpd, number, query, scope)
+    labels = await label_store.load_labels(connection, vpd, {item["person_id"] for item in items}, reveal=query.reveal)
+    linked = [item["person_id"] for item in items if item["kind"] == "link"]
+    links = await match_store.load_matches(connection, vpd, linked) if linked else {}
     for item in items:
+        link = links.get(item["person_id"]) if item["kind"] == "link" else None
+        item.update(labels[item["person_id"]].to_json(), evidence=link.describe_evidence() if link else "")
         if not query.reveal and item["stage"] == "accounts" and item["kind"] not in _IMPERSONAL_ACCOUNT_KINDS:
-            item |= {name: MASK for name in ("before", "after") if item[name]}
+            item.update({name: MASK for name in ("before", "after") if item[name]})
     return items
 
 

@@ -1,4 +1,7 @@
-"""Approves and rolls back stages. A stage is approved only if a fresh plan lists what the reviewed one did."""
+"""Approves and rolls back stages, and ends plan mode.
+
+A stage is approved only if a fresh plan lists what the reviewed one did.
+"""
 
 from dataclasses import asdict
 from datetime import datetime
@@ -13,9 +16,11 @@ from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.store.locks import WRITE_LOCK, trust_lock
 from services.outbound.store.plan_store import SHOWN_STATES
 from shared.config import TrustConfig
+from shared.contracts.base import Reason
 from shared.contracts.plan import STAGE_LABELS, PlanState, StageApproval, StageRollback
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError
+from shared.settings import live_trusts
 
 PLAN_SUBJECT: Final = "plan"
 
@@ -27,7 +32,7 @@ def require_plan_mode(trust: TrustConfig) -> None:
     if not trust.is_planning:
         raise DecisionError(
             f"trust {trust.vpd} is live, so the bridge writes its changes without a plan. To see and approve them "
-            "first, set 'mode: plan' for the trust. To compare the LMS without changing it, run "
+            f"first, {_describe_return(trust)}. To compare the LMS without changing it, run "
             "'esrbridge reconcile --dry-run'"
         )
 
@@ -41,7 +46,8 @@ async def request_approval(work: UnitOfWorkFactory, trust: TrustConfig, request:
     vpd, now = trust.vpd, work.clock.now()
     async with work.engine.begin() as connection:
         await plan_store.lock_trust(connection, vpd)
-        scope = await stage_store.resolve_scope(connection, vpd, request.organisation)
+        organisation = await stage_store.resolve_organisation(connection, vpd, request.organisation)
+        scope = await stage_store.resolve_scope(connection, vpd, organisation)
         stages = await stage_store.load_stages(connection, vpd)
         if request.stage in stages and stages[request.stage].covers(scope):
             return None
@@ -52,8 +58,8 @@ async def request_approval(work: UnitOfWorkFactory, trust: TrustConfig, request:
         if reviewed is None or reviewed.state not in SHOWN_STATES:
             missing = f"there is no plan {request.plan} to approve" if request.plan else "there is no plan yet"
             raise DecisionError(f"{missing}. Run 'esrbridge plan' and review it first")
-        approval = Approval(request.stage, reviewed.number, request.organisation)
-        details = {"stage": request.stage, "organisation": request.organisation, "plan": reviewed.number}
+        approval = Approval(request.stage, reviewed.number, organisation)
+        details = {"stage": request.stage, "organisation": organisation, "plan": reviewed.number}
         decision = AuditedDecision(PLAN_SUBJECT, "apply", request.who, request.why, details)
         await decision_store.record_decision(connection, vpd, decision, now)
         return await plan_store.request(connection, vpd, now, approval)
@@ -87,14 +93,16 @@ async def decide_approval(
 
 async def start_rollback(work: UnitOfWorkFactory, trust: TrustConfig, request: StageRollback) -> None:
     """Start a stage's rollback, unless it has started already. Raises DecisionError."""
-    if not trust.is_planning:
-        raise DecisionError("the trust is live, so the bridge would write everything again. Set 'mode: plan' first")
     vpd, stage, now = trust.vpd, request.stage, work.clock.now()
     # A file that is being written could add completions that the rollback would miss.
     async with trust_lock(work.engine, WRITE_LOCK, vpd) as acquired, work.engine.begin() as connection:
         if not acquired:
             raise DecisionError("a completion file is being written. Try again in a minute")
         await plan_store.lock_trust(connection, vpd)
+        if not trust.is_planning or await live_trusts.get_start(connection, vpd):  # the settings follow a go-live
+            raise DecisionError(
+                f"the trust is live, so the bridge would write everything again. First {_describe_return(trust)}"
+            )
         stages = await stage_store.load_stages(connection, vpd)
         if stage not in stages:
             raise DecisionError(f"the {stage} stage is not approved, so there is nothing to roll back")
@@ -110,6 +118,38 @@ async def start_rollback(work: UnitOfWorkFactory, trust: TrustConfig, request: S
             await completion_store.start_rollback(connection, vpd)
         decision = AuditedDecision(PLAN_SUBJECT, "roll back", request.who, request.why, {"stage": stage})
         await decision_store.record_decision(connection, vpd, decision, now)
+
+
+async def go_live(work: UnitOfWorkFactory, trust: TrustConfig, reason: Reason) -> None:
+    """End plan mode. Every stage must be approved for everyone, so nothing unseen is written. Raises DecisionError."""
+    vpd, now = trust.vpd, work.clock.now()
+    async with work.engine.begin() as connection:
+        await plan_store.lock_trust(connection, vpd)
+        if trust.is_live_in_files or await live_trusts.get_start(connection, vpd):
+            raise DecisionError("the trust is live already")
+        stages = await stage_store.load_stages(connection, vpd)
+        if missing := [stage for stage in ORDER if stage not in stages or not stages[stage].covers(None)]:
+            raise DecisionError(f"apply the {missing[0]} stage for everyone first")
+        await live_trusts.set_start(connection, vpd, now)
+        decision = AuditedDecision(PLAN_SUBJECT, "go live", reason.who, reason.why, {})
+        await decision_store.record_decision(connection, vpd, decision, now)
+
+
+async def return_to_plan(work: UnitOfWorkFactory, trust: TrustConfig, reason: Reason) -> None:
+    """Take back a go-live. The stages stay approved until they are rolled back. Raises DecisionError."""
+    async with work.engine.begin() as connection:
+        await plan_store.lock_trust(connection, trust.vpd)
+        if trust.is_live_in_files:
+            raise DecisionError("the trust is live by its settings. Set 'mode: plan' there")
+        if not await live_trusts.get_start(connection, trust.vpd):
+            raise DecisionError("the trust is in plan mode already")
+        await live_trusts.set_start(connection, trust.vpd, None)
+        decision = AuditedDecision(PLAN_SUBJECT, "return to plan", reason.who, reason.why, {})
+        await decision_store.record_decision(connection, trust.vpd, decision, work.clock.now())
+
+
+def _describe_return(trust: TrustConfig) -> str:
+    return "set 'mode: plan' for the trust" if trust.is_live_in_files else "return it to plan mode"
 
 
 def _require_order(stages: dict[Stage, StoredStage], stage: Stage, scope: Scope) -> None:

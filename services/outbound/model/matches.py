@@ -46,6 +46,8 @@ class Match:
     """By LMS ID."""
 
 
+_LINK_REASONS: Final = {"decided": "Chosen by an operator.", "key": "It has the person's ID number."}
+
 SECOND_ACCOUNT: Final = "second-account"
 """The reason of a question about a person who already has an account from the bridge."""
 
@@ -83,6 +85,11 @@ class StoredMatch:
     def rules_out(self, lms_ids: Collection[str]) -> bool:
         """Whether an operator has said that these accounts are someone else's."""
         return self.is_decided and bool(lms_ids) and set(lms_ids) <= set(self.excluded)
+
+    def describe_evidence(self) -> str:
+        """Return why the account is linked, without personal values."""
+        details = self.evidence.get(self.lms_id, Evidence()).describe()
+        return f"{_LINK_REASONS.get(self.reason, '')} {details}".strip()
 
     def candidate(self, lms_id: str) -> Candidate | None:
         """Return the candidate with this LMS ID, or None."""

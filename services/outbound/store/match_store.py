@@ -32,6 +32,13 @@ async def list_questions(connection: AsyncConnection, vpd: str, rows: int | None
     return await _load(connection, _QUESTIONS, vpd=vpd, rows=rows)
 
 
+async def load_change_times(connection: AsyncConnection, vpd: str, person_ids: Sequence[str]) -> dict[str, datetime]:
+    """Return when each of these people's matches last changed."""
+    query = select(MATCHES.c.person_id, MATCHES.c.changed_at).where(MATCHES.c.vpd == vpd)
+    rows = await connection.execute(query.where(MATCHES.c.person_id.in_(person_ids)))
+    return {row.person_id: row.changed_at for row in rows}
+
+
 async def list_asked(connection: AsyncConnection, vpd: str, reason: str) -> list[str]:
     """Return the people who have an open question for one reason."""
     query = select(MATCHES.c.person_id).where(MATCHES.c.vpd == vpd, MATCHES.c.state == "asked")

@@ -11,6 +11,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.changes import ReplacedBy
 from services.outbound.model.plans import PlanGaps, Scope, Stage, StoredStage
+from services.outbound.store import label_store
 from services.outbound.store.completion_store import MAY_BE_SENT
 from services.outbound.store.conditions import (
     ACCOUNT_BARRIER,
@@ -44,13 +45,25 @@ async def save_stage(
     await connection.execute(row.on_conflict_do_update(index_elements=["vpd", "stage"], set_=values))
 
 
+async def resolve_organisation(connection: AsyncConnection, vpd: str, organisation: str) -> str:
+    """Return the ID of the organisation with this ID or name. Raises DecisionError unless there is exactly one."""
+    if not organisation or await connection.scalar(_IS_KNOWN, {"vpd": vpd, "organisation": organisation}):
+        return organisation
+    wanted = organisation.casefold().split()
+    known = await label_store.list_organisations(connection, vpd)
+    found = [item.id for item in known if item.name.casefold().split() == wanted]
+    if not found:
+        raise DecisionError("ESR has sent no organisation with this ID or name. Use one from the plan's items")
+    if len(found) > 1:
+        raise DecisionError(f"several organisations have this name. Use one of their IDs: {', '.join(found)}")
+    return found[0]
+
+
 async def resolve_scope(connection: AsyncConnection, vpd: str, organisation: str) -> Scope:
     """Return an organisation and those beneath it, or None for an empty ID. Raises DecisionError if it is unknown."""
     if not organisation:
         return None
-    params = {"vpd": vpd, "organisation": organisation}
-    if not await connection.scalar(_IS_KNOWN, params):
-        raise DecisionError("ESR has sent no organisation with this ID. Use an ID from the plan's items")
+    params = {"vpd": vpd, "organisation": await resolve_organisation(connection, vpd, organisation)}
     return frozenset(await connection.scalars(_SUBTREE, params))
 
 

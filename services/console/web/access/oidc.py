@@ -20,8 +20,10 @@ from joserfc.jwk import JWKRegistry, KeySet
 
 from services.console.web.access.rights import Caller, create_caller
 from services.console.web.access.sessions import PendingSignIn
+from shared.config import BridgeConfig
 from shared.config.console import ConsoleSettings, Grant, SignIn
 from shared.errors import BridgeError, ConfigurationError
+from shared.formats.parsing.secrets import read_secret
 from shared.network.http_client import create_external_client
 from shared.network.tls import describe_failure
 
@@ -290,3 +292,20 @@ def _require_endpoint(metadata: Mapping[str, Any], name: str, issuer: str) -> st
     if not isinstance(url, str) or urlsplit(url).scheme not in {"https", urlsplit(issuer).scheme}:
         raise ProviderUnavailableError(f"the identity provider's metadata has no usable {name}")
     return url
+
+
+def create_identity_provider(config: BridgeConfig) -> IdentityProvider | None:
+    """Return the configured identity provider. Raises ConfigurationError if its secret cannot be read."""
+    console = config.console
+    if console.sign_in is None:
+        return None
+    path = console.sign_in.client_secret_file
+
+    def read_client_secret() -> str:
+        try:
+            return read_secret(path) if path else ""
+        except ConfigurationError as error:
+            raise ConfigurationError(f"'console.sign_in.client_secret_file': {error.sentence}") from None
+
+    read_client_secret()
+    return IdentityProvider(console, read_client_secret, [trust.vpd for trust in config.trusts])

@@ -39,7 +39,7 @@ ROLES: Final[Mapping[RoleName, frozenset[Right]]] = MappingProxyType(
 
 ALL_ROLES: Final[tuple[RoleName, ...]] = get_args(RoleName)
 
-SHARED_TOKEN_RIGHTS: Final = ROLES["operator"] | ROLES["auditor"]
+SHARED_TOKEN_RIGHTS: Final = frozenset(Right) - {Right.APPROVE, Right.INTERNAL}
 """The shared token's rights at the console. It identifies nobody, so it cannot be the second person who approves."""
 
 

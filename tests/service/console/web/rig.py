@@ -64,10 +64,9 @@ HEALTHY_RESPONSES: dict[str, Any] = {
     **{f"competency/compliance{path}": {"rules": {}} for path in ("", "/people", "/matrix", "/people-matrix")},
     "confirmations/completions/refused": [],
     "outbound/guards": [],
-    **{
-        f"outbound/approvals/{name}": {"id": name, "count": 0, "changes": []}
-        for name in ("suspensions", "esr-withdrawals", "lms-withdrawals", "purged-training", "resets", "erasures")
-    },
+    "outbound/approvals": {"holds": []},
+    "competency/mappings": {},
+    "competency/requirements": {},
     "outbound/guards/upcoming-suspensions": [],
     "outbound/matches": [],
     "outbound/site": {"waits": False, "code": "", "failures": 0, "findings": []},

@@ -16,9 +16,17 @@ HELD_FILE = VALID_FILE | {
     "name": FILE, "status": "held", "code": "F018", "accounted": {}, "sha256": "ab" * 32,
     "reason": "212 of 4000 people held are not in it; it waits for an operator",
 }  # fmt: skip
-HOLDS = ("suspensions", "esr-withdrawals", "lms-withdrawals", "purged-training", "resets", "erasures")
+HOLDS = ("suspensions", "esr-withdrawals", "lms-withdrawals", "purged-training", "resets", "erasures", "repairs")
 CHECKSUM = "0123456789abcdef"
-SUSPENSION = {"person_id": "9000001", "subject": "leaver", "before": "active", "after": "suspended", "state": "held"}
+SUSPENSION = {
+    "key": "9000001",
+    "ward": "Ward 7",
+    "person_id": "9000001",
+    "subject": "leaver",
+    "before": "active",
+    "after": "suspended",
+    "state": "held",
+}
 TRAINING = SUSPENSION | {"person_id": "9000002", "subject": "Fire <Safety>", "before": "2026-03-01"}
 NO_WITHDRAWALS = {"withdrawals": 0, "records": 4000, "allowed": 80, "items": []}
 
@@ -28,7 +36,13 @@ def stub_hold(hold_id: str, count: int, change: dict[str, str] = TRAINING, **val
     hold = {"id": hold_id, "checksum": CHECKSUM, "count": count, "changes": [change], "next": "more", "rejected": 0}
     hold |= {"on_approval": "They are made.", "on_rejection": "They stay on hold."}
     decisions = {f"POST outbound/approvals/{hold_id}/{name}": {"decision": name} for name in ("approve", "reject")}
-    return {f"outbound/approvals/{hold_id}": hold | values} | decisions
+    hold |= values
+    revealed = hold | {"changes": [change | {"name": "Fern <Placeholder>"}]}
+    return {f"outbound/approvals/{hold_id}?reveal=true": revealed, f"outbound/approvals/{hold_id}": hold} | decisions
+
+
+def list_holds(*hold_ids: str) -> dict[str, Any]:
+    return {"outbound/approvals": {"holds": [{"id": hold_id, "kind": hold_id} for hold_id in hold_ids]}}
 
 
 DAY_PAGE = f"{PAGE}/upcoming/2026-08-05"
@@ -44,7 +58,8 @@ QUIET_DAY = ROTATION_DAY | {"day": "2026-09-01", "suspensions": 3, "approved": 0
 RESPONSES: dict[str, Any] = {
     "outbound/guards/upcoming-suspensions": [ROTATION_DAY, QUIET_DAY],
     **stub_hold("suspensions-2026-08-05", 112),
-    **stub_hold("suspensions", 212, SUSPENSION),
+    **stub_hold("suspensions", 212, SUSPENSION, since="2026-03-01T06:00:00+00:00"),
+    **list_holds("suspensions"),
     "POST outbound/guards/upcoming-suspensions/revoke": {"day": "2026-08-05", "revoked": 100},
     "outbound/guards/withdrawals": {"esr": NO_WITHDRAWALS, "lms": NO_WITHDRAWALS},
     "ingest/files": [HELD_FILE],
@@ -81,6 +96,9 @@ async def test_held_suspensions_show_count_share_and_people(site: ConsoleRig) ->
         "5.3% of 4,000 active accounts",
         "Up to 80 a day can be suspended without approval",
         "9000001",
+        "Fern &lt;Placeholder&gt;",
+        "Ward 7",
+        "Waiting 3 days",
         "Leaver",
     ):
         assert expected in body
@@ -102,28 +120,48 @@ async def test_held_file_is_listed_however_many_files_followed(site: ConsoleRig)
 async def test_empty_state_differs_from_an_unavailable_service(
     site: ConsoleRig,
 ) -> None:
-    site.responses |= {
-        **stub_hold("suspensions", 0),
-        "outbound/guards": [],
-        "ingest/files": [VALID_FILE],
-    }
+    site.responses |= {**list_holds(), "outbound/guards": [], "ingest/files": [VALID_FILE]}
     body = await get_page(site, PAGE)
-    for expected in (
-        "No suspensions need approval.",
-        "No files need approval.",
-        "No suspensions have been put on hold before.",
-    ):
-        assert expected in body
-    assert 'type="radio"' not in body
-    site.responses |= {"outbound/approvals/suspensions": 503, "ingest/files": 503}
+    assert ("Nothing needs a decision." in body, 'type="radio"' in body) == (True, False)
+    assert (await site.audit_events())[1:] == []
+    for route in ("outbound/approvals", "outbound/matches", "ingest/files", "competency/mappings"):
+        answer, site.responses[route] = site.responses[route], 503
+        body, site.responses[route] = await get_page(site, PAGE), answer
+        assert f"These services did not respond: {route.partition('/')[0]}." in body
+        assert "Nothing needs a decision." not in body
+
+
+async def test_names_are_for_those_with_the_right_and_are_audited(site: ConsoleRig) -> None:
+    await get_page(site, PAGE)
+    assert (await site.audit_events())[1:] == [("991", "person-1", "approvals: reveal", "", "")]
+    await site.sign_in("viewer")
     body = await get_page(site, PAGE)
-    assert body.count("service did not respond") == 2
-    assert "app-part--act" in body
+    assert ("Person 9000001" in body, "Ward 7" in body, "Placeholder" in body) == (True, True, False)
+
+
+async def test_each_row_can_have_its_own_decision(site: ConsoleRig) -> None:
+    rows = {"change:1": "approve", "change:2/FIRE": "reject", "change:3": "later", "change:4": "approve"}
+    form = {"why": "agreed", "checksum": CHECKSUM, **rows}
+    for other in ("reject", "later"):
+        contradiction = form | {"change:2/FIRE": "approve", "change:3": other, "decision": "approve"}
+        assert (await site.form(PAGE, f"{PAGE}/holds/suspensions", **contradiction)).status_code == 422
+    assert (await site.form(PAGE, f"{PAGE}/holds/suspensions", decision="rows", **form)).status_code == 303
+    decided = [(route.rpartition("/")[2], body["only"], body["checksum"]) for route, body in site.posted]
+    assert decided == [("reject", ["2/FIRE"], CHECKSUM), ("approve", ["1", "4"], CHECKSUM)]
+
+
+async def test_a_long_hold_is_paged_without_person_ids_in_the_address(site: ConsoleRig) -> None:
+    assert 'name="after" value="more"' in await get_page(site, f"{PAGE}/holds/suspensions")
+    del site.responses["outbound/approvals/suspensions?reveal=true"]
+    last_page = site.responses["outbound/approvals/suspensions"] | {"changes": [TRAINING], "next": ""}
+    site.responses["outbound/approvals/suspensions?after=more"] = last_page
+    body = (await site.form(PAGE, f"{PAGE}/holds/suspensions/more", after="more")).text
+    assert ("9000002" in body, "Next page" in body) == (True, False)
 
 
 @pytest.mark.parametrize("hold_id", HOLDS)
 async def test_hold_is_shown_and_decided_by_the_checksum_of_its_list(site: ConsoleRig, hold_id: str) -> None:
-    site.responses |= stub_hold(hold_id, 90, checksum="shown")
+    site.responses |= stub_hold(hold_id, 90, checksum="shown") | list_holds(hold_id)
     body, action = await get_page(site, PAGE), f"{PAGE}/holds/{hold_id}"
     section = body.partition(f'aria-labelledby="{hold_id}"')[2].partition("</section>")[0]
     for expected in ("First 1 of 90 changes", "9000002", "&lt;Safety&gt;", action, 'name="checksum" value="shown"'):
@@ -131,10 +169,10 @@ async def test_hold_is_shown_and_decided_by_the_checksum_of_its_list(site: Conso
     assert ("90 training records out of 4,000 would be withdrawn" in section) == hold_id.endswith("withdrawals")
     for decision in ("approve", "reject"):
         response = await site.form(PAGE, action, decision=decision, why="agreed", checksum="shown")
-        assert "The changes have been" in await get_page(site, response.headers["location"])
         sent = {"who": "person-1", "why": "agreed", "checksum": "shown"}
         assert site.posted.pop() == (f"outbound/approvals/{hold_id}/{decision}", sent)
         assert (await site.audit_events())[-1] == ("991", "person-1", f"approvals: {decision}", "", "agreed")
+        assert "Your decision has been saved" in await get_page(site, response.headers["location"])
 
 
 async def test_holds_of_other_pages_cannot_be_decided_here(site: ConsoleRig) -> None:
@@ -149,12 +187,12 @@ async def test_held_file_is_released_or_discarded_by_checksum(site: ConsoleRig, 
     assert response.headers["location"] == f"{PAGE}?done=file-{decision}"
     fields = {"who": "person-1", "why": "agreed", "sha256": "ab" * 32}
     assert site.posted == [(f"ingest/files/{FILE}/{decision}", fields)]
-    assert (await site.audit_events())[-1][2] == f"guards: {decision} file"
+    assert (await site.audit_events())[-1][2] == f"files: {decision}"
 
 
 async def test_a_held_file_that_only_waits_for_another_is_not_offered_for_release(site: ConsoleRig) -> None:
     site.responses[f"ingest/files/{FILE}"] = [HELD_FILE | {"offers": ["discard"], "confirmations": []}]
-    assert "No files need approval." in await get_page(site, PAGE)
+    assert FILE not in await get_page(site, PAGE)
 
 
 async def test_decision_needs_a_choice_and_reason_and_refusals_are_shown(site: ConsoleRig) -> None:
@@ -190,14 +228,11 @@ async def test_page_works_against_the_real_outbound_and_ingest(serve: Serve, sit
     async with serve("outbound") as outbound, serve("ingest") as ingest:
         use_real_services(site, outbound=outbound.client, ingest=ingest.client)
         body = await get_page(site, PAGE)
-        assert ("No suspensions need approval." in body, "No files need approval." in body) == (True, True)
-        assert "did not respond" not in body
+        assert "Nothing needs a decision." in body
         for path in (*(f"holds/{hold_id}" for hold_id in HOLDS), "upcoming/2099-01-01"):
             response = await site.form(PAGE, f"{PAGE}/{path}", decision="approve", why="a test", checksum=CHECKSUM)
             assert (response.status_code, "has had no such checksum" in response.text) == (409, True)
-        assert "No suspensions are known for the next 90 days." in body
         assert "No suspensions are coming up on this day." in await get_page(site, DAY_PAGE)
-        assert "No withdrawals from ESR need approval." in body
         response = await site.form(PAGE, f"{PAGE}/files/{FILE}", decision="release", why="a test", sha256="")
         assert (response.status_code, "0 files in trust 991 match" in response.text) == (409, True)
 

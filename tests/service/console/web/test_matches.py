@@ -187,7 +187,7 @@ async def test_searching_decisions_by_person_is_audited(site: ConsoleRig) -> Non
     }  # fmt: skip
     response = await site.form(PAGE, PAGE, staff="20001234")
     assert (response.status_code, "/undo?n=7" in response.text) == (200, True)
-    assert (await site.audit_events())[-1][:3] == ("991", "person-1", "looked up matches")
+    assert ("991", "person-1", "looked up matches", "", "") in await site.audit_events()
     links = [part.partition('"')[0] for part in response.text.split('href="')[1:]]
     assert not any("9000007" in url or "20001234" in url for url in links)
     assert "No decisions found." in (await site.form(PAGE, PAGE, staff="9000008")).text
@@ -233,7 +233,11 @@ async def test_stubbed_match_has_the_same_shape_as_a_real_one(
         await outbound.sync_people(FERN)
         (match,) = await open_matches(outbound)
         (candidate,) = match["candidates"]
-        assert (match.keys(), candidate.keys()) == (PENDING_MATCH.keys(), PENDING_MATCH["candidates"][0].keys())
+        assert (match.pop("name"), "ward" in match, bool(match.pop("since"))) == ("", True, True)
+        assert (match.keys() - {"ward"}, candidate.keys()) == (
+            PENDING_MATCH.keys(),
+            PENDING_MATCH["candidates"][0].keys(),
+        )
         assert match["person"].keys() >= HIDDEN.keys()
         assert set(match["person"].values()) | set(candidate["account"].values()) <= {MASK, ""}
         assert match["reason"] in REASONS

@@ -19,7 +19,8 @@ STAGES = [
 ITEM = {"position": 1, "stage": "accounts", "kind": "value", "person_id": "9000001", "subject": "<b>", "after": "***"}
 RESPONSES = {
     "outbound/plan": {"mode": "plan", "plan": PLAN, "stages": STAGES, "questions": 3},
-    "outbound/plans/7/items?reveal=true": [ITEM | {"after": "=Placeholder"}],
+    "outbound/plans/7/items?reveal=true": [ITEM | {"after": "=Placeholder", "name": "Fern Example"}],
+    "outbound/plan/organisations": [{"id": "41", "name": "Ward 7"}],
     "outbound/plans/7/items": [ITEM],
     "POST outbound/plans": PLAN,
     "POST outbound/plan/approval": {"plan": 8},
@@ -37,9 +38,26 @@ async def site(module_database, passwords):
 
 async def test_page_shows_counts_progress_and_the_items_of_one_kind(site):
     body = await get_page(site, f"{PAGE}?stage=accounts&kind=value")
-    for expected in ("1,200", "Rows for ESR", "1 organisation", "17 to go", "3 people wait", "9000001", "&lt;b&gt;"):
+    for expected in (
+        "1,200",
+        "Rows for ESR",
+        "for Ward 7",
+        "17 waiting to be",
+        "3 people wait",
+        "Fern Example",
+        "&lt;b&gt;",
+    ):
         assert expected in body
     assert "in plan mode" in await get_page(site, "/trusts/991/tonight")
+    await site.sign_in("viewer")
+    assert "Fern" not in await get_page(site, f"{PAGE}?stage=accounts&kind=value")
+
+
+async def test_a_stage_is_applied_for_everyone_only_by_choice(site):
+    form = {"stage": "accounts", "plan": 7, "why": "agreed"}
+    assert (await site.form(PAGE, f"{PAGE}/apply", organisation="", **form)).status_code == 422
+    assert (await site.form(PAGE, f"{PAGE}/apply", organisation="*", **form)).status_code == 303
+    assert [body["organisation"] for _, body in site.posted] == [""]
 
 
 async def test_page_explains_a_stale_plan(site):

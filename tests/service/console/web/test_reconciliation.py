@@ -8,7 +8,6 @@ import pytest
 from services.console.web.pages.accounts.reconciliation import PAGE_SIZE
 from tests.service.console.web.rig import ConsoleRig, open_console_rig
 from tests.service.console.web.test_completions import get_page
-from tests.service.console.web.test_guards import CHECKSUM, stub_hold
 
 PAGE = "/trusts/991/reconciliation"
 SUMMARY = "18,204 accounts and 149,870 training records checked; 3 repaired; 2 need attention"
@@ -27,7 +26,6 @@ RESPONSES: dict[str, Any] = {
     "outbound/reconciliation": {"latest": RUN, "held": 5120, "needs_attention": {"copy-redated": 2}},
     "outbound/reconciliation/differences": [ENTRY, ENTRY | {"id": "77aa", "person_id": "9000002"}],
     "POST outbound/reconciliation/runs": RUN,
-    **stub_hold("repairs", 5120),
     "POST outbound/reconciliation/differences/decision": {"decision": "accept", "differences": 1},
 }
 
@@ -44,7 +42,7 @@ async def test_page_shows_the_summary_the_held_repairs_and_each_difference(site:
     body = await get_page(site, PAGE)
     for expected in (SUMMARY, "5,120 repairs", "9000002", "5 January 2026", "In the LMS: 2 February 2026"):
         assert expected in body
-    assert ("Fire &lt;Safety&gt;" in body, f'name="checksum" value="{CHECKSUM}"' in body) == (True, True)
+    assert "/guards/holds/repairs" in body
 
 
 async def test_page_shows_a_rejection_and_the_name_of_evidence(site: ConsoleRig) -> None:
@@ -69,8 +67,6 @@ async def test_lms_that_cannot_be_read_is_not_green(site: ConsoleRig) -> None:
     [
         ("run", {"mode": "repair"}, "reconciliation/runs", {"dry_run": False}),
         ("run", {"mode": "dry-run"}, "reconciliation/runs", {"dry_run": True}),
-        ("repairs", {"decision": "approve", "checksum": CHECKSUM}, "approvals/repairs/approve", {"checksum": CHECKSUM}),
-        ("repairs", {"decision": "reject", "checksum": CHECKSUM}, "approvals/repairs/reject", {"checksum": CHECKSUM}),
         (
             "differences",
             {"decision": "accept", "selection": "77aa"},
@@ -99,8 +95,6 @@ async def test_action_needs_a_reason_and_a_role_and_is_audited(site: ConsoleRig,
 @pytest.mark.parametrize(
     ("form", "fields"),
     [
-        ("repairs", {"checksum": CHECKSUM}),
-        ("repairs", {"decision": "approve"}),
         ("differences", {"decision": "accept"}),
         ("differences", {"selection": "77aa"}),
     ],
@@ -111,9 +105,9 @@ async def test_incomplete_form_is_shown_again(site: ConsoleRig, form, fields) ->
 
 
 async def test_refusal_is_shown(site: ConsoleRig) -> None:
-    site.responses["POST outbound/approvals/repairs/approve"] = "this hold has had no such checksum"
-    response = await site.form(PAGE, f"{PAGE}/repairs", decision="approve", checksum="5", why="restored")
-    assert (response.status_code, "no such checksum" in response.text) == (409, True)
+    site.responses["POST outbound/reconciliation/runs"] = "the trust has no such LMS"
+    response = await site.form(PAGE, f"{PAGE}/run", why="restored")
+    assert (response.status_code, "no such LMS" in response.text) == (409, True)
 
 
 async def test_long_list_is_paged_without_person_ids_in_urls(site: ConsoleRig) -> None:

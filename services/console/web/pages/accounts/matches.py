@@ -1,7 +1,7 @@
 """Pages for matching people to LMS accounts when the match is uncertain, and for past decisions."""
 
 from dataclasses import dataclass
-from typing import Any, Final, Literal
+from typing import Any, Final
 
 from starlette.responses import RedirectResponse, Response
 
@@ -18,8 +18,9 @@ from services.console.web.page_helpers import (
     read_confirmation,
 )
 from services.console.web.pages.accounts import match_lists
+from services.console.web.pages.accounts.questions import Question, fetch_questions, submit_answers
 from shared.contracts import accounts
-from shared.contracts.accounts import MATCH_REASONS, OpenMatch, PersonDecision, StoredDecision
+from shared.contracts.accounts import OpenMatch, StoredDecision
 from shared.contracts.people import SEARCH_PEOPLE
 from shared.contracts.rights import Right
 from shared.network.service_client import RefusedError
@@ -37,9 +38,6 @@ PAGE_SIZE: Final = 50
 MAX_PEOPLE: Final = 5
 """The limit on people per staff number; more than one is rare."""
 MAX_DECISION_NUMBER: Final = 2**63 - 2
-_ALTERNATIVES: Final = {"second-account": "Keep the present account", "doubtful-link": "Undo the link"}
-_DECISION_FIELD: Final = "decision-"
-_VERDICTS: Final[dict[str, Literal["link", "new"]]] = {"link": "link", "new": "new"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,45 +94,27 @@ async def find(context: PageRequest) -> Response:
 
 async def decide_several(context: PageRequest) -> Response:
     """Store all the decisions that were selected in the list, or none."""
-    decisions = [
-        PersonDecision(person_id=name.removeprefix(_DECISION_FIELD)[:255], decision=verdict, lms_id=lms_id[:255])
-        for name, value in context.form.items()
-        for choice, _, lms_id in (value.partition(":"),)
-        if name.startswith(_DECISION_FIELD) and (verdict := _VERDICTS.get(choice))
-    ]
-    status, why = 422, form_reason(context)
-    if not decisions:
-        problem = ("decisions", "Select a decision for at least one person")
-    elif not why:
-        problem = ("decide-why", REASON_REQUIRED_MESSAGE)
-    else:
-        try:
-            operation = accounts.DECIDE_MATCHES.at(context.vpd)
-            await call_action(context, operation, who=context.caller.who, why=why, decisions=decisions)
-            return RedirectResponse(context.path("matches", done="several"), 303)
-        except RefusedError as error:
-            status, problem = 409, ("decide-why", error.sentence)
-    return await _render_list(
-        context, status, decided=await _fetch_decisions(context, limit=PAGE_SIZE), problem=problem
-    )
+
+    async def show_again(context: PageRequest, status: int, problem: tuple[str, str]) -> Response:
+        decided = await _fetch_decisions(context, limit=PAGE_SIZE)
+        return await _render_list(context, status, decided=decided, problem=problem)
+
+    return await submit_answers(context, show_again, context.path("matches", done="several"))
 
 
 async def _render_list(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
     variables = {"older": "", "paged": False, "staff": "", "problem": None, "people_unavailable": False} | extra
-    open_matches, hash_person = (
-        await fetch(context, accounts.LIST_MATCHES.at(context.vpd)),
-        await load_person_hasher(context),
-    )
-    people = [
-        {"handle": hash_person(match.person_id), "person_id": match.person_id, "why": _reason_text(match)}
-        | {"candidates": match.candidates, "alternative": _describe_alternative(match)}
-        for match in open_matches
-    ]
+    questions = await fetch_questions(context)
+    if questions is None:
+        raise PageError(503, "The outbound service did not respond. Try again in a moment.")
+    first = min(parse_number(context.query_param("from")), max(len(questions) - 1, 0))
     return context.page(
         "accounts/matches.html",
         status,
         trust=context.trust,
-        people=people,
+        total=len(questions),
+        first=first,
+        questions=questions[first : first + PAGE_SIZE],
         done=SUCCESS_MESSAGES.get(context.query_param("done"), ""),
         **variables,
     )
@@ -245,32 +225,24 @@ async def _fetch_decisions(
 
 
 async def _render_match(context: PageRequest, match: OpenMatch, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
-    variables = {"problem": None, "field": ""} | extra
+    variables, question = {"problem": None, "field": ""} | extra, Question(match, _person_hash(context))
     choices = [(f"link:{candidate.lms_id}", f"Link to account {candidate.lms_id}") for candidate in match.candidates]
     return context.page(
         "accounts/match.html",
         status,
         trust=context.trust,
         match=match,
-        handle=_person_hash(context),
-        why_asked=_reason_text(match),
+        handle=question.handle,
+        why_asked=question.why,
         fields=_field_names(match),
         mask=MASK,
-        choices=[*choices, ("new", f"None of these: {_describe_alternative(match).lower()}")],
+        choices=[*choices, ("new", f"None of these: {question.alternative.lower()}")],
         **variables,
     )
 
 
 def _person_hash(context: PageRequest) -> str:
     return str(context.request.path_params["person"])
-
-
-def _describe_alternative(match: OpenMatch) -> str:
-    return _ALTERNATIVES.get(match.reason, "Create a new account")
-
-
-def _reason_text(match: OpenMatch) -> str:
-    return MATCH_REASONS.get(match.reason, match.reason)
 
 
 def _field_names(match: OpenMatch) -> list[str]:

@@ -1,22 +1,19 @@
 """The page for one day's upcoming suspensions, where they are approved in advance."""
 
 from datetime import date
-from typing import Any, Final
+from typing import Final
 
-from starlette.responses import RedirectResponse, Response
+from starlette.responses import Response
 
 from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.page_helpers import (
-    REASON_REQUIRED_MESSAGE,
-    call_action,
     fetch,
+    fetch_optional,
     form_field,
-    form_reason,
+    submit_action,
 )
-from services.console.web.pages.approvals.hold_forms import fetch_hold, send_decision
-from shared.contracts import suspensions
+from shared.contracts import approvals, suspensions
 from shared.contracts.rights import Right
-from shared.network.service_client import RefusedError
 
 PEOPLE_PER_PAGE: Final = 100
 SUCCESS_MESSAGES: Final = {
@@ -25,34 +22,23 @@ SUCCESS_MESSAGES: Final = {
 }
 
 
-async def show_day(context: PageRequest) -> Response:
-    """Show a day's suspensions and the people affected."""
-    return await _render(context, done=SUCCESS_MESSAGES.get(context.query_param("done"), ""))
-
-
 async def decide_day(context: PageRequest) -> Response:
     """Approve the suspensions that the user was shown, or take the day's approval back."""
-    day, decision, why = _read_day(context), form_field(context, "decision"), form_reason(context)
-    if decision == "approve":
-        if problem := await send_decision(context, f"suspensions-{day}", "upcoming"):
-            return await _render(context, problem[0], problem=problem[1])
-    elif decision != "revoke":
-        return await _render(context, 422, problem=("upcoming-decision", "Select what to do"))
-    elif not why:
-        return await _render(context, 422, problem=("upcoming-why", REASON_REQUIRED_MESSAGE))
-    else:
-        revocation = suspensions.REVOKE_UPCOMING.at(context.vpd)
-        try:
-            await call_action(context, revocation, who=context.caller.who, why=why, day=day)
-        except RefusedError as error:
-            return await _render(context, 409, problem=("upcoming-why", error.sentence))
-    return RedirectResponse(context.path("guards", "upcoming", day.isoformat(), done=decision), 303)
+    day, decision = _read_day(context), form_field(context, "decision")
+    done_url = context.path("guards", "upcoming", day.isoformat(), done=decision)
+    if decision == "revoke":
+        return await submit_action(context, suspensions.REVOKE_UPCOMING, "upcoming-why", show_day, done_url, day=day)
+    if decision != "approve":
+        return await show_day(context, 422, ("upcoming-decision", "Select what to do"))
+    approval, checksum = approvals.APPROVE_HOLD.at(f"suspensions-{day}"), form_field(context, "checksum", 64)
+    return await submit_action(context, approval, "upcoming-why", show_day, done_url, checksum=checksum)
 
 
-async def _render(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
+async def show_day(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
+    """Show a day's suspensions and the people affected."""
     day, after = _read_day(context), context.query_param("after")
     # Read before the people, so that the checksum cannot cover anyone who joined after they were listed.
-    hold = await fetch_hold(context, f"suspensions-{day}")
+    hold = await fetch_optional(context, approvals.GET_HOLD.at(context.vpd, f"suspensions-{day}"), limit=1)
     operation = suspensions.LIST_UPCOMING.at(context.vpd)
     days = await fetch(context, operation, day=day, after=after, limit=PEOPLE_PER_PAGE + 1)
     people = days[0].people if days else []
@@ -66,7 +52,8 @@ async def _render(context: PageRequest, status: int = 200, **extra: Any) -> Resp
         people=people[:PEOPLE_PER_PAGE],
         after=after,
         has_more=len(people) > PEOPLE_PER_PAGE,
-        **({"problem": None, "done": ""} | extra),
+        problem=problem,
+        done=SUCCESS_MESSAGES.get(context.query_param("done"), ""),
     )
 
 
@@ -78,4 +65,7 @@ def _read_day(context: PageRequest) -> date:
 
 
 _PATH: Final = "/trusts/{vpd}/guards/upcoming/{day}"
-PAGES: Final = {("GET", _PATH): Page(show_day, Right.SEE), ("POST", _PATH): Page(decide_day, Right.RELEASE)}
+PAGES: Final = {
+    ("GET", _PATH): Page(show_day, Right.SEE),
+    ("POST", _PATH): Page(decide_day, suspensions.APPROVE_UPCOMING.right),
+}

@@ -7,24 +7,25 @@ from starlette.responses import RedirectResponse, Response
 from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.downloads import attachment_headers
 from services.console.web.page_helpers import (
-    REASON_REQUIRED_MESSAGE,
     call_action,
     fetch,
     fetch_optional,
+    fetch_visible,
     form_field,
     form_reason,
     parse_number,
+    submit_action,
 )
 from shared.contracts import plan as contract
 from shared.contracts.base import MAX_BIGINT
 from shared.contracts.choices import PlanStage
-from shared.contracts.operation import AnyOperation
 from shared.contracts.rights import Right
 from shared.formats.spreadsheets import XLSX_MEDIA_TYPE
 from shared.network.service_client import RefusedError
 from shared.platform.plan_workbook import build_workbook
 
 PAGE_SIZE: Final = 50
+EVERYONE: Final = "*"
 
 SUCCESS_MESSAGES: Final = {
     "make": "The plan has been requested.",
@@ -33,39 +34,35 @@ SUCCESS_MESSAGES: Final = {
 }
 
 
-async def show(context: PageRequest) -> Response:
-    """Show the latest plan, with personal values masked."""
-    return await _render(context, done=SUCCESS_MESSAGES.get(context.query_param("done"), ""))
-
-
 async def make_plan(context: PageRequest) -> Response:
     """Request a new plan."""
-    return await _act(context, "make", contract.REQUEST_PLAN, why="requested in the console")
+    operation = contract.REQUEST_PLAN.at(context.vpd)
+    try:
+        await call_action(context, operation, who=context.caller.who, why="requested in the console")
+    except RefusedError as error:
+        return await show(context, 409, ("make-stage", error.sentence))
+    return RedirectResponse(context.path("plan", done="make"), 303)
 
 
 async def apply_stage(context: PageRequest) -> Response:
     """Approve a stage of the plan that the user was shown."""
     stage, number = _parse_stage(form_field(context, "stage")), parse_number(form_field(context, "plan"), MAX_BIGINT)
     if stage is None or not number:
-        return await _render(context, 422, problem=("apply-stage", "Select the stage to apply"))
-    organisation = form_field(context, "organisation").replace("\0", "")
-    return await _act(
-        context,
-        "apply",
-        contract.APPROVE_STAGE,
-        form_reason(context),
-        stage=stage,
-        plan=number,
-        organisation=organisation,
-    )
+        return await show(context, 422, ("apply-stage", "Select the stage to apply"))
+    # Nothing is preselected, so that a forgotten choice cannot turn a pilot into the whole trust.
+    if not (ward := form_field(context, "organisation")):
+        return await show(context, 422, ("apply-organisation", "Select a ward, or everyone"))
+    fields = {"stage": stage, "plan": number, "organisation": "" if ward == EVERYONE else ward}
+    done_url = context.path("plan", done="apply")
+    return await submit_action(context, contract.APPROVE_STAGE, "apply-why", show, done_url, **fields)
 
 
 async def roll_back_stage(context: PageRequest) -> Response:
     """Start the rollback of a stage."""
-    stage = _parse_stage(form_field(context, "stage"))
+    stage, done_url = _parse_stage(form_field(context, "stage")), context.path("plan", done="rollback")
     if stage is None:
-        return await _render(context, 422, problem=("rollback-stage", "Select the stage to roll back"))
-    return await _act(context, "rollback", contract.ROLL_BACK_STAGE, form_reason(context), stage=stage)
+        return await show(context, 422, ("rollback-stage", "Select the stage to roll back"))
+    return await submit_action(context, contract.ROLL_BACK_STAGE, "rollback-why", show, done_url, stage=stage)
 
 
 async def download(context: PageRequest) -> Response:
@@ -77,7 +74,7 @@ async def download_revealed(context: PageRequest) -> Response:
     """Download the workbook with personal values, after auditing who requested it and why."""
     why = form_reason(context)
     if not why:
-        return await _render(context, 422, problem=("download-why", "Enter why you need to see personal values"))
+        return await show(context, 422, ("download-why", "Enter why you need to see personal values"))
     await context.site.sessions.record_audit(
         context.vpd, context.caller.who, "downloaded values of plan", subject="plan", why=why
     )
@@ -97,24 +94,20 @@ async def _download(context: PageRequest, *, reveal: bool) -> Response:
     return Response(content, media_type=XLSX_MEDIA_TYPE, headers=headers)
 
 
-async def _act(context: PageRequest, form: str, operation: AnyOperation, /, why: str, **fields: object) -> Response:
-    if not why:
-        return await _render(context, 422, problem=(f"{form}-why", REASON_REQUIRED_MESSAGE))
-    try:
-        await call_action(context, operation.at(context.vpd), who=context.caller.who, why=why, **fields)
-    except RefusedError as error:
-        return await _render(context, 409, problem=(f"{form}-stage", error.sentence))
-    return RedirectResponse(context.path("plan", done=form), 303)
-
-
-async def _render(context: PageRequest, status: int = 200, **extra: object) -> Response:
-    current = await fetch_optional(context, contract.GET_PLAN_STATUS.at(context.vpd))
+async def show(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
+    """Show the latest plan, for everyone or one ward, and a page of the items of one kind."""
+    listed = await fetch_optional(context, contract.LIST_ORGANISATIONS.at(context.vpd))
+    wards = {organisation.id: organisation.name for organisation in listed or ()}
+    ward = context.query_param("ward") if context.query_param("ward") in wards else ""
+    current = await fetch_optional(context, contract.GET_PLAN_STATUS.at(context.vpd), organisation=ward)
     stage, kind = _parse_stage(context.query_param("stage")), context.query_param("kind")
     after = parse_number(context.query_param("after"), contract.MAX_POSITION)
     items = None
     if current and current.plan and stage and kind in current.plan.counts[stage]:
         operation = contract.LIST_PLAN_ITEMS.at(context.vpd, current.plan.number)
-        items = await fetch_optional(context, operation, stage=stage, kind=kind, after=after, limit=PAGE_SIZE + 1)
+        items = await fetch_visible(
+            context, operation, stage=stage, kind=kind, organisation=ward, after=after, limit=PAGE_SIZE + 1
+        )
     return context.page(
         "go_live/plan.html",
         status,
@@ -127,7 +120,12 @@ async def _render(context: PageRequest, status: int = 200, **extra: object) -> R
         next_position=items[PAGE_SIZE - 1].position if items and len(items) > PAGE_SIZE else 0,
         stage_labels=contract.STAGE_LABELS,
         kind_labels=contract.KIND_LABELS,
-        **({"problem": None, "done": ""} | extra),
+        wards=wards,
+        ward=ward,
+        everyone=EVERYONE,
+        chosen_stage=form_field(context, "stage") or context.query_param("apply"),
+        problem=problem,
+        done=SUCCESS_MESSAGES.get(context.query_param("done"), ""),
     )
 
 
@@ -138,9 +136,9 @@ def _parse_stage(text: str) -> PlanStage | None:
 _BASE_PATH: Final = "/trusts/{vpd}/plan"
 PAGES: Final = {
     ("GET", _BASE_PATH): Page(show, Right.SEE),
-    ("POST", f"{_BASE_PATH}/make"): Page(make_plan, Right.MATCH),
-    ("POST", f"{_BASE_PATH}/apply"): Page(apply_stage, Right.RELEASE),
-    ("POST", f"{_BASE_PATH}/rollback"): Page(roll_back_stage, Right.RELEASE),
+    ("POST", f"{_BASE_PATH}/make"): Page(make_plan, contract.REQUEST_PLAN.right),
+    ("POST", f"{_BASE_PATH}/apply"): Page(apply_stage, contract.APPROVE_STAGE.right),
+    ("POST", f"{_BASE_PATH}/rollback"): Page(roll_back_stage, contract.ROLL_BACK_STAGE.right),
     ("GET", f"{_BASE_PATH}/download"): Page(download, Right.SEE),
-    ("POST", f"{_BASE_PATH}/download"): Page(download_revealed, Right.PERSON),
+    ("POST", f"{_BASE_PATH}/download"): Page(download_revealed, contract.LIST_PLAN_ITEMS.reveal_right),
 }

@@ -52,7 +52,14 @@ def test_the_token_that_services_share_never_approves() -> None:
 
 def test_write_routes_need_more_than_view_rights() -> None:
     # searches and paging use POST to keep staff numbers out of URLs
-    searches = ("dead-letters", "completions", "completions/cases", "matches", "reconciliation")
+    searches = (
+        "dead-letters",
+        "completions",
+        "completions/cases",
+        "matches",
+        "reconciliation",
+        "guards/holds/{hold}/more",
+    )
     read_only = {("POST", f"/trusts/{{vpd}}/{path}") for path in searches}
     for (method, path), right in {**API, **RIGHTS}.items():
         if method != "GET" and (method, path) not in read_only:

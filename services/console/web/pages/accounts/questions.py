@@ -1,0 +1,57 @@
+"""The list of questions about people's accounts, and the answers to it. The inbox and the accounts page share it."""
+
+from dataclasses import dataclass
+from typing import Final, Literal
+
+from starlette.responses import Response
+
+from services.console.web.context import PageRequest
+from services.console.web.page_helpers import Render, fetch_optional, fetch_visible, load_person_hasher, submit_action
+from shared.contracts import accounts
+from shared.contracts.accounts import MATCH_REASONS, OpenMatch, PersonDecision
+
+_ALTERNATIVES: Final = {"second-account": "Keep the present account", "doubtful-link": "Undo the link"}
+_DECISION_FIELD: Final = "decision-"
+_VERDICTS: Final[dict[str, Literal["link", "new"]]] = {"link": "link", "new": "new"}
+
+
+@dataclass(frozen=True, slots=True)
+class Question:
+    """An open match. ``handle`` is the hash that identifies the person in URLs."""
+
+    match: OpenMatch
+    handle: str
+
+    @property
+    def why(self) -> str:
+        """Why the bridge asks."""
+        return MATCH_REASONS.get(self.match.reason, self.match.reason)
+
+    @property
+    def alternative(self) -> str:
+        """What happens if none of the accounts is chosen."""
+        return _ALTERNATIVES.get(self.match.reason, "Create a new account")
+
+
+async def fetch_questions(context: PageRequest) -> list[Question] | None:
+    """Return the open questions, oldest first, or None if they are unavailable."""
+    operation = accounts.LIST_MATCHES.at(context.vpd)
+    # An empty list shows no personal data, and should leave no audit entry.
+    matches = await fetch_optional(context, operation) and await fetch_visible(context, operation)
+    if not matches:
+        return None if matches is None else []
+    hash_person = await load_person_hasher(context)
+    return [Question(match, hash_person(match.person_id)) for match in matches]
+
+
+async def submit_answers(context: PageRequest, render: Render, done_url: str) -> Response:
+    """Store all the decisions that were selected in the list, or none."""
+    decisions = [
+        PersonDecision(person_id=name.removeprefix(_DECISION_FIELD)[:255], decision=verdict, lms_id=lms_id[:255])
+        for name, value in context.form.items()
+        for choice, _, lms_id in (value.partition(":"),)
+        if name.startswith(_DECISION_FIELD) and (verdict := _VERDICTS.get(choice))
+    ]
+    if not decisions:
+        return await render(context, 422, ("decisions", "Select a decision for at least one person"))
+    return await submit_action(context, accounts.DECIDE_MATCHES, "decide-why", render, done_url, decisions=decisions)

@@ -1,0 +1,103 @@
+"""The go-live task list, with the pages for its first and last tasks: testing the connections, and going live."""
+
+import asyncio
+from typing import Final
+
+from starlette.responses import Response
+
+from services.console import audit_trail
+from services.console.audit_trail import AuditFilter
+from services.console.connection_checks import check_all_connections
+from services.console.web.context import Page, PageRequest
+from services.console.web.page_helpers import fetch, submit_action
+from services.console.web.pages.go_live.tasks import Progress, list_tasks, list_unwritten
+from shared.contracts import connections, mappings, people, plan
+from shared.contracts.issues import IssueKind
+from shared.contracts.rights import Right
+
+SUCCESS_MESSAGES: Final = {
+    "live": "The trust is live.",
+    "return": "The trust is in plan mode again. Its stages stay approved until you roll them back.",
+}
+_TESTED: Final = "tested connections"
+_UNAPPLIED_FILES: Final = (IssueKind.FILE_HELD, IssueKind.FILE_QUARANTINED)
+
+
+async def show_tasks(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
+    """Show the tasks, or that the trust is live."""
+    current, counts, mapped, report = await asyncio.gather(
+        fetch(context, plan.GET_PLAN_STATUS.at(context.vpd)),
+        fetch(context, people.COUNT_PEOPLE.at(context.vpd)),
+        fetch(context, mappings.GET_MAPPINGS.at(context.vpd)),
+        context.site.fetch_issues([context.trust]),
+    )
+    async with context.site.reader.trust(context.vpd) as connection:
+        tests = await audit_trail.list_entries(connection, context.vpd, AuditFilter(deed=_TESTED), limit=1)
+    progress = Progress(
+        current,
+        have_connections_passed=audit_trail.describe_entry(tests[0])["about"] == "passed" if tests else None,
+        people=sum(counts.values()),
+        unapplied_files=sum(issue.number for issue in report.of(context.vpd) if issue.what in _UNAPPLIED_FILES),
+        mappings=len(mapped.in_force.get("mappings", ())),
+        has_mapping_draft=mapped.draft is not None,
+    )
+    return context.page(
+        "go_live/tasks.html",
+        status,
+        trust=context.trust,
+        current=current,
+        groups=list_tasks(progress),
+        problem=problem,
+        done=SUCCESS_MESSAGES.get(context.query_param("done"), ""),
+    )
+
+
+async def show_connections(context: PageRequest) -> Response:
+    """Offer the test. It is not run by opening the page, because failed logins can lock an account."""
+    return context.page("go_live/connections.html", trust=context.trust, checks=None)
+
+
+async def test_connections(context: PageRequest) -> Response:
+    """Test the connections. The audit trail keeps the result for the task list."""
+    checks = await check_all_connections(context.site.config, context.site.client, context.vpd)
+    result = "failed" if any(check.status == "failed" for check in checks) else "passed"
+    await context.site.sessions.record_audit(context.vpd, context.caller.who, _TESTED, subject=result)
+    return context.page("go_live/connections.html", trust=context.trust, checks=checks)
+
+
+async def show_pending(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
+    """Show what is still pending, and ask for the approval to go live."""
+    current, report = await asyncio.gather(
+        fetch(context, plan.GET_PLAN_STATUS.at(context.vpd)), context.site.fetch_issues([context.trust])
+    )
+    return context.page(
+        "go_live/confirm.html",
+        status,
+        trust=context.trust,
+        current=current,
+        unwritten=list_unwritten(current),
+        issues=report.of(context.vpd),
+        unread=report.unread,
+        problem=problem,
+    )
+
+
+async def go_live(context: PageRequest) -> Response:
+    """End plan mode."""
+    return await submit_action(context, plan.GO_LIVE, "why", show_pending, context.path("go-live", done="live"))
+
+
+async def return_to_plan(context: PageRequest) -> Response:
+    """Take the go-live back."""
+    return await submit_action(context, plan.RETURN_TO_PLAN, "why", show_tasks, context.path("go-live", done="return"))
+
+
+_PATH: Final = "/trusts/{vpd}/go-live"
+PAGES: Final = {
+    ("GET", _PATH): Page(show_tasks, Right.SEE),
+    ("GET", f"{_PATH}/connections"): Page(show_connections, connections.CHECK_ALL_CONNECTIONS.right),
+    ("POST", f"{_PATH}/connections"): Page(test_connections, connections.CHECK_ALL_CONNECTIONS.right),
+    ("GET", f"{_PATH}/confirm"): Page(show_pending, Right.SEE),
+    ("POST", f"{_PATH}/confirm"): Page(go_live, plan.GO_LIVE.right),
+    ("POST", f"{_PATH}/return"): Page(return_to_plan, plan.RETURN_TO_PLAN.right),
+}

@@ -1,0 +1,99 @@
+"""Going live by an approval, with running services and a person's own token at the console's address."""
+
+import asyncio
+import json
+from contextlib import AsyncExitStack
+
+import httpx2
+import pytest
+from sqlalchemy import text
+
+from services.console.peers import SERVICES
+from shared.db.engine import make_engine
+from tests.service.harness import TOKEN, bearer, listening, running
+from tests.service.test_settings_reload import write_settings
+from tests.support.cli import run_cli
+from tests.support.waiting import eventually
+
+OWN_TOKEN = "the-token-of-an-operator"
+PLAN = "/v1/trusts/991/plan"
+REASON = {"who": "anna", "why": "agreed"}
+
+
+@pytest.fixture
+async def services(database, passwords, rabbitmq_url, tmp_path):
+    """All services, the console's URL, and a function that sets the trust's mode in the files."""
+    (tmp_path / "anna").write_text(OWN_TOKEN)
+    token = {"name": "anna", "token_file": "anna", "grants": [{"trust": "991", "roles": ["operator", "auditor"]}]}
+    console = {"shared_token_may_decide": False, "tokens": [token], "services": {}}
+
+    def set_mode(mode):
+        write_settings(tmp_path, {"vpd": "991", "mode": mode}, {"vpd": "992"}, console=console)
+
+    async with AsyncExitStack() as stack:
+        started = {}
+        for name in (*SERVICES, "console"):
+            set_mode("plan")
+            options = {"database": database, "password": passwords[name], "broker": rabbitmq_url, "files": tmp_path}
+            started[name] = await stack.enter_async_context(running(name, **options, follows=True))
+            url = (await stack.enter_async_context(listening(started[name]))).url
+            console["services"] |= {name: url} if name in SERVICES else {}
+        await started["console"].wait_for_status(PLAN, 200)
+        yield started, url, set_mode
+
+
+async def approve_stages(database):
+    engine = make_engine(database, name="test")
+    async with engine.begin() as connection:
+        await connection.execute(
+            text(
+                "INSERT INTO outbound.stages (vpd, stage, state, changed_at) "
+                "SELECT '991', unnest(ARRAY['accounts', 'training', 'completions']), 'approved', now()"
+            )
+        )
+    await engine.dispose()
+
+
+async def test_an_operator_goes_live_with_their_token_and_the_settings_still_count(services, database):
+    started, url, set_mode = services
+    outbound = started["outbound"]
+
+    async def run(command, *options, code=0):
+        arguments = (*command.split(), url, "--trust", "991", *options)
+        return await asyncio.to_thread(run_cli, *arguments, code=code, env={"ESRBRIDGE_API_TOKEN": OWN_TOKEN})
+
+    async def wait_until_planning(is_planning):
+        """Only a service that has reloaded its settings answers differently."""
+        await eventually(
+            lambda: outbound.client.post(f"{PLAN}s", json=REASON), lambda response: response.is_success == is_planning
+        )
+
+    async with httpx2.AsyncClient(base_url=url, headers=bearer(OWN_TOKEN), trust_env=False) as anna:
+        await run("plan")
+        await run("people links")
+        await run("compliance")
+        steps = json.loads((await run("nights show", "--json", code=None)).stdout)["steps"]
+        assert {step["service"] for step in steps} >= {"ingest", "outbound"}
+        assert "accounts stage for everyone" in (await anna.post(f"{PLAN}/live", json=REASON)).text
+        await approve_stages(database)
+
+        forged = bearer(TOKEN) | {"Esrbridge-Via": "console"}
+        assert (await outbound.anonymous.post(f"{PLAN}/live", json=REASON, headers=forged)).status_code == 403
+        assert (await anna.post(f"{PLAN}/live", json=REASON)).json()["mode"] == "live"
+        await wait_until_planning(False)
+        assert (await anna.post(f"{PLAN}/live", json=REASON)).status_code == 409
+        refusal = await run("rollback", "--stage", "completions", "--why", "a test", code=2)
+        assert "return it to plan mode" in refusal.stderr
+
+        assert (await anna.post(f"{PLAN}/return", json=REASON)).json()["mode"] == "plan"
+        await wait_until_planning(True)
+
+        await anna.post(f"{PLAN}/live", json=REASON)
+        set_mode("live")
+        await outbound.wait_for_json(PLAN, lambda status: status["live_since"] is None)
+        assert "live by its settings" in (await anna.post(f"{PLAN}/return", json=REASON)).text
+        set_mode("plan")
+        await wait_until_planning(True)
+
+    [entry] = json.loads((await run("audit", "--action", "plan: roll back", "--json")).stdout)["entries"]
+    assert (entry["who"], entry["credential"], entry["outcome"]) == ("anna", "token:anna", "refused")
