@@ -72,7 +72,7 @@ def erase(
     identity: list[str] = []
 
     async def request(session: "Session") -> "ErasureReport | str":
-        call, vpd, who = session.client.call, session.vpd, destination.who
+        call, vpd, who = session.client.call, session.vpd, await session.resolve_name(destination.who)
         try:
             if not yes:
                 preview = await call(contract.PREVIEW_ERASURE.at(vpd), who=who, person_id=person)

@@ -11,7 +11,10 @@ from shared.contracts.plan import GET_PLAN_STATUS, LIST_PLAN_ITEMS
 
 StageOption = Annotated[PlanStage, typer.Option("--stage", help="The stage.")]
 Organisation = Annotated[
-    str, typer.Option("--organisation", metavar="ID", help="Only this ESR organisation and those beneath it.")
+    str,
+    typer.Option(
+        "--organisation", metavar="WARD", help="Only this ESR organisation, by name or ID, and those beneath it."
+    ),
 ]
 Wait = Annotated[int, typer.Option(min=0, help="Seconds to wait for a running service to finish.")]
 

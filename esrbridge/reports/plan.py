@@ -82,9 +82,10 @@ def describe_status(status: PlanStatus, location: str, organisation: str) -> Ite
         refused, command = _REFUSALS[stage.stage]
         yield f"{refused} {format_count(stage.refused, 'record')}.\n  next: esrbridge {command} {location}"
     if status.is_fully_approved:
-        yield "Every stage is approved. Set 'mode: live' for the trust in bridge.yaml."
+        yield f"Every stage is approved.\n  next: esrbridge go-live start {location} --why REASON"
     elif all(stage.state != "rolling-back" for stage in status.stages):
-        upcoming = next((stage for stage in status.stages if not _covers(stage, organisation)), None)
+        ward = status.organisation or organisation  # the ID, if a name was given
+        upcoming = next((stage for stage in status.stages if not _covers(stage, ward)), None)
         scope = f" --organisation {shlex.quote(organisation)}" if upcoming and organisation else ""
         upcoming = upcoming or next(stage for stage in status.stages if not _covers(stage, ""))
         yield f"next: esrbridge apply {location} --stage {upcoming.stage}{scope} --why REASON"
@@ -118,5 +119,6 @@ def _describe_item(item: PlanItem) -> str:
     else:
         change = " / ".join(filter(None, (item.before, item.after)))
     subject = format_competence_name(item.subject)
-    line = ": ".join(filter(None, (item.person_id and f"person {item.person_id}", subject, change)))
+    person = ", ".join(filter(None, (item.person_id and f"person {item.person_id}", item.name, item.ward)))
+    line = ": ".join(filter(None, (person, subject, change, item.evidence)))
     return make_printable(line)

@@ -25,7 +25,7 @@ async def check_folder(folder: Path, vpd: str) -> Results:
     """Test a folder's connections without opening its database, so that it works beside a running command."""
     from esrbridge.lms import embedded_site  # noqa: PLC0415 - slow, and not needed for a URL
     from esrbridge.settings.validation import validate_settings  # noqa: PLC0415
-    from services.console import connection_checks as console  # noqa: PLC0415
+    from services.console.web import connection_checks as console  # noqa: PLC0415
     from services.ingest import connection_checks as ingest  # noqa: PLC0415
     from services.outbound import connection_checks as outbound  # noqa: PLC0415
     from shared.platform.connection_checks import report_failure  # noqa: PLC0415

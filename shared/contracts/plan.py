@@ -20,6 +20,7 @@ from shared.contracts.base import (
     Timestamp,
 )
 from shared.contracts.choices import MAX_ROWS, PlanStage
+from shared.contracts.command import Command, Table
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.rights import Right
 
@@ -243,4 +244,45 @@ RETURN_TO_PLAN: Final = Operation(
     PlanStatus,
     Audit("plan: return to plan mode", "mode"),
     right=Right.RELEASE,
+)
+
+_PROGRESS: Final = (
+    Table(
+        {"Stage": "{stage}", "State": "{state}", "Waiting to be written": "{remaining}", "Refused": "{refused}"},
+        of="stages",
+    ),
+    "[Waiting for a decision on their account: {questions:person/people}.]",
+    "[On hold: {held_suspensions:suspension}.]",
+    "[The bridge is waiting for the LMS ({lms_error}).]",
+)
+
+COMMANDS: Final = (
+    Command(
+        "go-live status",
+        GET_PLAN_STATUS,
+        "Show whether the trust is live, how far each stage is, and what is still pending.",
+        omit=("organisation",),
+        text=("Mode: {mode}[, since {live_since}]", *_PROGRESS),
+    ),
+    Command(
+        "go-live wards",
+        LIST_ORGANISATIONS,
+        "List the wards and other organisations for which a stage can be applied.",
+        text=Table({"Name": "{name}", "ID": "{id}"}, empty="ESR has sent no organisations yet."),
+    ),
+    Command(
+        "go-live start",
+        GO_LIVE,
+        """Go live, once every stage is approved for everyone.
+
+        The nightly reconciliation starts, and its first repairs wait for approval. This overrides `mode: plan`.
+        """,
+        text=("The trust is live.", *_PROGRESS),
+    ),
+    Command(
+        "go-live undo",
+        RETURN_TO_PLAN,
+        "Return to plan mode, so that stages can be rolled back.",
+        text="The trust is in plan mode again. Its stages stay approved until you roll them back.",
+    ),
 )

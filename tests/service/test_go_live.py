@@ -1,7 +1,6 @@
 """Going live by an approval, with running services and a person's own token at the console's address."""
 
 import asyncio
-import json
 from contextlib import AsyncExitStack
 
 import httpx2
@@ -72,20 +71,20 @@ async def test_an_operator_goes_live_with_their_token_and_the_settings_still_cou
         await run("plan")
         await run("people links")
         await run("compliance")
-        steps = json.loads((await run("nights show", "--json", code=None)).stdout)["steps"]
-        assert {step["service"] for step in steps} >= {"ingest", "outbound"}
+        steps = (await run("nights show", "--json", code=None)).stdout
+        assert ('"service": "ingest"' in steps, '"service": "outbound"' in steps) == (True, True)
         assert "accounts stage for everyone" in (await anna.post(f"{PLAN}/live", json=REASON)).text
         await approve_stages(database)
 
         forged = bearer(TOKEN) | {"Esrbridge-Via": "console"}
         assert (await outbound.anonymous.post(f"{PLAN}/live", json=REASON, headers=forged)).status_code == 403
-        assert (await anna.post(f"{PLAN}/live", json=REASON)).json()["mode"] == "live"
+        assert '"mode": "live"' in (await run("go-live start", "--why", "agreed")).stdout
         await wait_until_planning(False)
         assert (await anna.post(f"{PLAN}/live", json=REASON)).status_code == 409
         refusal = await run("rollback", "--stage", "completions", "--why", "a test", code=2)
         assert "return it to plan mode" in refusal.stderr
 
-        assert (await anna.post(f"{PLAN}/return", json=REASON)).json()["mode"] == "plan"
+        assert '"mode": "plan"' in (await run("go-live undo", "--why", "too soon")).stdout
         await wait_until_planning(True)
 
         await anna.post(f"{PLAN}/live", json=REASON)
@@ -94,6 +93,6 @@ async def test_an_operator_goes_live_with_their_token_and_the_settings_still_cou
         assert "live by its settings" in (await anna.post(f"{PLAN}/return", json=REASON)).text
         set_mode("plan")
         await wait_until_planning(True)
+        [entry] = (await anna.get("/v1/trusts/991/audit", params={"action": "plan: roll back"})).json()["entries"]
 
-    [entry] = json.loads((await run("audit", "--action", "plan: roll back", "--json")).stdout)["entries"]
     assert (entry["who"], entry["credential"], entry["outcome"]) == ("anna", "token:anna", "refused")

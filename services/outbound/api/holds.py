@@ -10,7 +10,7 @@ from services.outbound.holds.trust_holds import TrustHolds
 from services.outbound.model.drift import DifferenceCode
 from services.outbound.model.holds import HeldChange, Hold, HoldKind, Verdict
 from services.outbound.model.plans import ADVISORY_KINDS
-from services.outbound.store import decision_store, label_store, plan_store, stage_store
+from services.outbound.store import decision_store, plan_store, report_store, stage_store
 from services.outbound.store.decision_store import AuditedDecision
 from shared.common.json_types import Json
 from shared.config import TrustConfig
@@ -46,7 +46,7 @@ def make_holds_router(work: UnitOfWorkFactory, get_trust: TrustLookup) -> APIRou
         page = rest[: query.limit]
         async with work.reading() as connection:
             people = {change.person_id for change in page}
-            labels = await label_store.load_labels(connection, vpd, people, reveal=query.reveal)
+            labels = await report_store.load_labels(connection, vpd, people, reveal=query.reveal)
         changes = [
             describe_change(item, reveal=query.reveal)
             | {"state": item.state, "since": item.since}

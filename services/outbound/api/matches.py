@@ -15,7 +15,7 @@ from services.outbound.decisions.matches import MatchDecision, refuse_neighbours
 from services.outbound.decisions.merger_table import import_table
 from services.outbound.model.matches import StoredMatch
 from services.outbound.model.mergers import find_partners
-from services.outbound.store import decision_store, handover_store, label_store, match_store, people_store
+from services.outbound.store import decision_store, handover_store, match_store, people_store, report_store
 from shared.common.json_types import Json
 from shared.config import BridgeConfig
 from shared.contracts import accounts as contract
@@ -97,7 +97,7 @@ async def list_open_matches(
     rows = await people_store.load_accounts(connection, vpd, [match.person_id for match in questions])
     people = {row.person_id: msgspec.to_builtins(row.person) for row in rows}
     asked_at = await match_store.load_change_times(connection, vpd, [match.person_id for match in questions])
-    labels = await label_store.load_labels(connection, vpd, asked_at, reveal=reveal)
+    labels = await report_store.load_labels(connection, vpd, asked_at, reveal=reveal)
     return [
         _question_json(match, people.get(match.person_id, {}), reveal=reveal)
         | {"since": asked_at[match.person_id], **labels[match.person_id].to_json()}

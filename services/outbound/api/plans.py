@@ -16,7 +16,7 @@ from services.outbound.decisions.stages import (
     start_rollback,
 )
 from services.outbound.model.plans import ADVISORY_KINDS, PlanGaps, Scope, Stage, StoredPlan, StoredStage
-from services.outbound.store import label_store, match_store, plan_store, report_store, site_store, stage_store
+from services.outbound.store import match_store, plan_store, report_store, site_store, stage_store
 from shared.common.counts import format_count
 from shared.common.json_types import Json
 from shared.config import TrustConfig
@@ -63,7 +63,7 @@ def make_plan_router(work: UnitOfWorkFactory, reader: TrustReader, get_trust: Tr
     async def list_organisations(vpd: Vpd) -> list[contract.Organisation]:
         """List the wards and other organisations for which a stage can be approved."""
         async with reader.trust(vpd) as connection:
-            return await label_store.list_organisations(connection, vpd)
+            return await stage_store.list_organisations(connection, vpd)
 
     _add_stage_routes(router, work, reader, get_trust)
     return router
@@ -173,7 +173,7 @@ async def list_masked_items(connection: AsyncConnection, vpd: str, number: int, 
         raise DecisionError("only the latest plan keeps its items. Open that plan instead")
     scope = await stage_store.resolve_scope(connection, vpd, query.organisation)
     items = await plan_store.list_items(connection, vpd, number, query, scope)
-    labels = await label_store.load_labels(connection, vpd, {item["person_id"] for item in items}, reveal=query.reveal)
+    labels = await report_store.load_labels(connection, vpd, {item["person_id"] for item in items}, reveal=query.reveal)
     linked = [item["person_id"] for item in items if item["kind"] == "link"]
     links = await match_store.load_matches(connection, vpd, linked) if linked else {}
     for item in items:

@@ -1,6 +1,6 @@
 """What operators read about accounts: counts, statuses, and everything that needs attention."""
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from datetime import date, datetime, timedelta
 from typing import Any, Final
 
@@ -21,6 +21,7 @@ from services.outbound.store.schema import (
 from shared.common.clock import LONDON
 from shared.common.json_types import Json
 from shared.config import TrustConfig
+from shared.contracts.base import PersonLabel
 from shared.contracts.choices import MAX_ROWS
 from shared.contracts.erasure import AWAITS_SUSPENSION
 from shared.contracts.issues import GRACE_PERIOD, Issue, IssueKind, merge_issues
@@ -94,6 +95,16 @@ async def load_starter_statuses(connection: AsyncConnection, vpd: str, first: da
     """Return the status of the accounts of applicants, and of those hired in a period, by person ID."""
     params = {"vpd": vpd, "first": first.isoformat(), "last": last.isoformat()}
     return {row.person_id: row.status for row in await connection.execute(_STATUSES, params)}
+
+
+async def load_labels(
+    connection: AsyncConnection, vpd: str, person_ids: Collection[str], *, reveal: bool
+) -> dict[str, PersonLabel]:
+    """Return a label for every person ID. It has a name only with ``reveal``, and is empty for an unknown person."""
+    labels = dict.fromkeys(person_ids, PersonLabel(name="", ward=""))
+    for row in await connection.execute(_LABELS, {"vpd": vpd, "people": list(labels)}):
+        labels[row.person_id] = PersonLabel(name=row.name if reveal else "", ward=row.ward)
+    return labels
 
 
 async def load_learner_status(connection: AsyncConnection, vpd: str, people: list[str], *, is_planning: bool) -> Json:
@@ -337,4 +348,12 @@ _ERASURE_COMPLETIONS: Final = text(f"""
 SELECT person_id, bool_or(state = 'written') AS is_written FROM outbound.completions WHERE {_OWN_ROWS}
     AND (state IN ('waiting', 'written', 'sent', 'overdue') OR asked OR (withdrawn OR barred) AND state = 'confirmed')
 GROUP BY person_id
+""")
+
+_LABELS: Final = text("""
+SELECT a.person_id, concat_ws(' ', a.person->>'first_name', a.person->>'last_name') AS name,
+    COALESCE(NULLIF(h.said->>'name', ''), a.person->>'organisation_name', a.person->>'organisation_id', '') AS ward
+FROM outbound.accounts a LEFT JOIN outbound.hierarchy h
+    ON (h.vpd, h.kind, h.key) = (a.vpd, 'organisation', a.person->>'organisation_id')
+WHERE a.vpd = :vpd AND a.person_id = ANY(CAST(:people AS text[]))
 """)

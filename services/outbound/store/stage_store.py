@@ -11,7 +11,6 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.changes import ReplacedBy
 from services.outbound.model.plans import PlanGaps, Scope, Stage, StoredStage
-from services.outbound.store import label_store
 from services.outbound.store.completion_store import MAY_BE_SENT
 from services.outbound.store.conditions import (
     ACCOUNT_BARRIER,
@@ -23,6 +22,7 @@ from services.outbound.store.conditions import (
 )
 from services.outbound.store.schema import COMPLETION_CASES, REFUSED_LEARNING, STAGES
 from shared.config import TrustConfig
+from shared.contracts.plan import Organisation
 from shared.errors import DecisionError
 from shared.lms.files.plausible import FIRST_PLAUSIBLE_DAY
 from shared.lms.writer_port import ObservedTraining
@@ -45,12 +45,17 @@ async def save_stage(
     await connection.execute(row.on_conflict_do_update(index_elements=["vpd", "stage"], set_=values))
 
 
+async def list_organisations(connection: AsyncConnection, vpd: str) -> list[Organisation]:
+    """Return the organisations that ESR has described or that someone works in, by name."""
+    return [Organisation(**row) for row in (await connection.execute(_ORGANISATIONS, {"vpd": vpd})).mappings()]
+
+
 async def resolve_organisation(connection: AsyncConnection, vpd: str, organisation: str) -> str:
     """Return the ID of the organisation with this ID or name. Raises DecisionError unless there is exactly one."""
     if not organisation or await connection.scalar(_IS_KNOWN, {"vpd": vpd, "organisation": organisation}):
         return organisation
     wanted = organisation.casefold().split()
-    known = await label_store.list_organisations(connection, vpd)
+    known = await list_organisations(connection, vpd)
     found = [item.id for item in known if item.name.casefold().split() == wanted]
     if not found:
         raise DecisionError("ESR has sent no organisation with this ID or name. Use one from the plan's items")
@@ -132,6 +137,14 @@ _LMS_STAGES: Final[tuple[ReplacedBy, ...]] = ("training", "accounts")
 _IS_KNOWN: Final = text("""
 SELECT EXISTS (SELECT FROM outbound.hierarchy WHERE (vpd, kind, key) = (:vpd, 'organisation', :organisation))
     OR EXISTS (SELECT FROM outbound.accounts WHERE vpd = :vpd AND person->>'organisation_id' = :organisation)
+""")
+
+_ORGANISATIONS: Final = text("""
+SELECT COALESCE(h.key, p.key) AS id, COALESCE(NULLIF(h.said->>'name', ''), p.name, h.key, p.key) AS name
+FROM (SELECT key, said FROM outbound.hierarchy WHERE vpd = :vpd AND kind = 'organisation') h FULL JOIN (
+    SELECT person->>'organisation_id' AS key, min(person->>'organisation_name') AS name
+    FROM outbound.accounts WHERE vpd = :vpd AND person->>'organisation_id' <> '' GROUP BY 1) p ON p.key = h.key
+ORDER BY 2, 1
 """)
 
 _SUBTREE: Final = text("""

@@ -76,7 +76,7 @@ def test_stage_is_applied_for_one_organisation_shown_again_when_stale_widened_an
     assert list_accounts(folder) == {"1": "open", "2": "open"}
     assert "Accounts: approved for everyone, done" in apply("accounts", "--plan", stale["number"])
     apply("training")
-    assert "Set 'mode: live'" in apply("completions")
+    assert "next: esrbridge go-live start" in apply("completions")
     assert list_accounts(folder) == dict.fromkeys("123", "open")
 
     assert "roll back the completions stage first" in run("rollback", folder, "--stage", "accounts", *WHY, code=2)

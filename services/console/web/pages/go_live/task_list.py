@@ -7,7 +7,7 @@ from starlette.responses import Response
 
 from services.console import audit_trail
 from services.console.audit_trail import AuditFilter
-from services.console.connection_checks import check_all_connections
+from services.console.web.connection_checks import check_all_connections
 from services.console.web.context import Page, PageRequest
 from services.console.web.page_helpers import fetch, submit_action
 from services.console.web.pages.go_live.tasks import Progress, list_tasks, list_unwritten
