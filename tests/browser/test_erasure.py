@@ -1,10 +1,12 @@
-"""Erasing a person in the browser, on real services."""
+"""Erasing a person in the browser."""
 
 from pathlib import Path
 
 from playwright.sync_api import Browser, expect
 
-from tests.browser.page_checks import DESKTOP, open_page
+from services.console.peers import SERVICES
+from tests.browser.conftest import RunningConsole
+from tests.browser.page_checks import DESKTOP, open_console_page, open_page, sign_in
 from tests.e2e.help_desk_trust import PASSWORD, serve_help_desk_trust
 from tests.support.personal_data import search_tables
 
@@ -63,3 +65,25 @@ def test_leaver_is_erased_from_every_service_and_readmitted(browser: Browser, ax
         expect(page.get_by_text("The person has been readmitted")).to_be_visible()
         assert page.request.get(erasure_url).status == 404
         assert [url for url in urls if "leftwich" in url.casefold() or "10" in url.split("/")] == []
+
+
+def test_form_for_a_nameless_person_who_should_wait_is_accessible(
+    browser: Browser, axe: str, console: RunningConsole
+) -> None:
+    check = {"rows": {"facts": 1}, "waits": {"7": "a completion of theirs is still on its way to ESR"}}
+    console.site.responses |= {f"{service}/erasure/check": check for service in SERVICES}
+    console.site.responses |= {
+        "POST people/people/search": {},
+        "people/erasure/records": {"file_numbers": {"7": 1}, "status": "other"},
+    }
+    with open_console_page(browser, axe, console) as checker:
+        page = checker.page
+        sign_in(console, page.context, "operator")
+        page.goto("/trusts/991/erasure")
+        page.get_by_label("Name, email address or number").fill("7")
+        page.get_by_role("button", name="Search").click()
+        page.get_by_role("button", name="Look this up as a person ID").click()
+        page.get_by_label("Their employee number").fill("7")
+        page.get_by_role("button", name="Erase this person").click()
+        expect(page.locator("#force-error")).to_be_visible()
+        checker.check("erasure-waits")

@@ -25,7 +25,9 @@ class Leaver:
         self.site, self.id = site, str(next(_PERSON_IDS))
         site.responses |= {f"{service}/erasure/check": {"rows": {"facts": 2}} for service in SERVICES}
         site.responses["people/erasure/records"] = {"file_numbers": {self.id: 1}, "status": "leaver"}
-        site.responses[f"people/people/{self.id}/profile"] = {"person_id": self.id, "name": "Siân O'Brien-Testley"}
+        self.match = {"person_id": self.id, "name": "Siân O'Brien-Testley"}
+        site.responses[f"people/people/{self.id}/profile"] = self.match | {"person_ids": [self.id]}
+        site.responses["POST people/people/search"] = {"people": [self.match]}
 
     async def preview(self) -> httpx2.Response:
         return await self.site.form(PAGE, f"{PAGE}/preview", person=self.id)
@@ -90,13 +92,17 @@ async def test_slips_in_the_form_erase_nobody(leaver: Leaver) -> None:
     assert not await leaver.is_erased()
 
 
-async def test_person_without_a_name_is_confirmed_by_their_id(leaver: Leaver) -> None:
-    del leaver.site.responses[f"people/people/{leaver.id}/profile"]
+@pytest.mark.parametrize("has_name", [False, True])
+async def test_person_without_a_name_or_with_a_namesake_needs_their_number(leaver: Leaver, has_name: bool) -> None:
+    if has_name:
+        leaver.site.responses["POST people/people/search"]["people"].append(leaver.match | {"person_id": "9"})
+    else:
+        del leaver.site.responses[f"people/people/{leaver.id}/profile"]
     form = await leaver.read_form()
-    for typed in ("", leaver.id[:-1]):
-        assert (await leaver.confirm(form | {"name": typed})).status_code == 422
+    for typed in ("", "9", leaver.id[:-1]):
+        assert 'id="number-error"' in (await leaver.confirm(form | {"number": typed})).text
     assert not await leaver.is_erased()
-    await leaver.confirm(form | {"name": leaver.id})
+    await leaver.confirm(form | {"number": leaver.id})
     assert await leaver.is_erased()
 
 

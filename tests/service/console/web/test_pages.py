@@ -166,6 +166,13 @@ async def test_file_page_shows_totals_and_the_outcome_of_any_line(site: ConsoleR
         assert "Enter a line number" in await get_text(site, f"/trusts/991/files/{FILE}?line={invalid}")
 
 
+async def test_file_page_folds_errors_after_the_first_ten(site: ConsoleRig) -> None:
+    faults = [{"line": line, "code": "R103"} for line in range(1, 101)]
+    site.responses[f"ingest/files/{FILE}"] = [site.responses["ingest/files"][0] | {"faults": faults}]
+    shown, _, folded = (await get_text(site, f"/trusts/991/files/{FILE}")).partition(">90 more<")
+    assert (shown.count(": R103"), folded.count(": R103")) == (10, 90)
+
+
 async def test_file_page_refreshes_while_processing_unless_it_has_a_form(site: ConsoleRig) -> None:
     (file,) = site.responses["ingest/files"]
     in_progress = file | {"status": "received", "accounted": {}, "offers": [], "confirmations": []}

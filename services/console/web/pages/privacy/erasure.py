@@ -3,6 +3,7 @@
 Person IDs are posted. Only the page of an erasure that has begun has a URL, with the keyed hash that audits use.
 """
 
+from dataclasses import dataclass
 from typing import Final
 
 from starlette.responses import RedirectResponse, Response
@@ -40,6 +41,20 @@ STORES: Final = {
 Problem = tuple[str, str]
 
 
+@dataclass(frozen=True, slots=True)
+class Preview:
+    """An erasure's report, and whom it concerns. ``person`` is None if no details of theirs are stored."""
+
+    report: ErasureReport
+    person: PersonProfile | None
+    has_namesake: bool
+
+    @property
+    def name(self) -> tuple[str, ...]:
+        """The words of the person's name, normalised."""
+        return split_name(self.person.name) if self.person else ()
+
+
 async def show_form(context: PageRequest) -> Response:
     """Show the search form."""
     return _render_search(context)
@@ -64,23 +79,25 @@ async def find(context: PageRequest) -> Response:
     )
 
 
-async def preview(context: PageRequest) -> Response:
+async def show_preview(context: PageRequest) -> Response:
     """Show who would be erased, what would go and what would remain."""
-    report, person = await _load_preview(context)
+    preview = await _load_preview(context)
+    report = preview.report
     if report.erased_on:
         return RedirectResponse(await _build_progress_url(context, report.person_ids[0]), 303)
-    return _render_preview(context, report, person)
+    return _render_preview(context, preview)
 
 
 async def erase(context: PageRequest) -> Response:
     """Erase the person who was previewed, if the user has typed their name."""
     context.require(contract.ERASE_PERSON.right)
-    report, person = await _load_preview(context)
+    preview = await _load_preview(context)
+    report = preview.report
     progress_url = await _build_progress_url(context, report.person_ids[0])
     if report.erased_on:  # the form was sent twice
         return RedirectResponse(progress_url, 303)
-    if problem := _check_confirmation(context, report, person):
-        return _render_preview(context, report, person, 422, problem)
+    if problem := _check_confirmation(context, preview):
+        return _render_preview(context, preview, 422, problem)
     request = contract.EraseRequest(
         who=context.caller.who[:MAX_WHO_LENGTH],
         why=form_reason(context),
@@ -93,7 +110,7 @@ async def erase(context: PageRequest) -> Response:
         await _open_requests(context).erase(context.vpd, request)
     except DecisionError as error:
         await record_action(context, operation, dict(request), "refused")
-        return _render_preview(context, report, person, 409, ("why", error.sentence))
+        return _render_preview(context, preview, 409, ("why", error.sentence))
     except ServiceError as error:
         await record_action(context, operation, dict(request), "no answer")
         raise _unavailable_error(error) from None
@@ -141,12 +158,15 @@ async def readmit(context: PageRequest) -> Response:
     return RedirectResponse(context.path("erasure", done="readmitted"), 303)
 
 
-def _check_confirmation(context: PageRequest, report: ErasureReport, person: PersonProfile | None) -> Problem | None:
-    name, typed = split_name(person.name) if person else (), form_field(context, "name", 400)
-    if name and "".join(split_name(typed)) != "".join(name):
+def _check_confirmation(context: PageRequest, preview: Preview) -> Problem | None:
+    name, report = preview.name, preview.report
+    if name and "".join(split_name(form_field(context, "name", 400))) != "".join(name):
         return "name", "The name you entered is not this person's. Check that you have the right person"
-    if not name and typed.casefold() != report.person_ids[0].casefold():
-        return "name", "The person ID you entered is not this person's. Check that you have the right person"
+    numbers = {
+        number.casefold() for number in (*report.person_ids, *(preview.person.numbers if preview.person else ()))
+    }
+    if (preview.has_namesake or not name) and form_field(context, "number").casefold() not in numbers:
+        return "number", "The number you entered is not this person's. Check that you have the right person"
     if report.waits and not form_field(context, "force"):
         return "force", "Select the box to erase without waiting, or come back later"
     if not form_reason(context):
@@ -156,8 +176,8 @@ def _check_confirmation(context: PageRequest, report: ErasureReport, person: Per
     return None
 
 
-async def _load_preview(context: PageRequest) -> tuple[ErasureReport, PersonProfile | None]:
-    """Return the preview for the form's person, with their profile if they have one, and audit it."""
+async def _load_preview(context: PageRequest) -> Preview:
+    """Return the preview for the form's person, and audit it."""
     operation, person_id = contract.PREVIEW_ERASURE.at(context.vpd), form_field(context, "person", MAX_ID_LENGTH + 1)
     context.require(operation.right)
     not_found = PageError(404, "No data is stored under this person ID. Go back and search by name.")
@@ -166,13 +186,14 @@ async def _load_preview(context: PageRequest) -> tuple[ErasureReport, PersonProf
     try:
         _, report = await _open_requests(context).preview(context.vpd, person_id)
         person = await _fetch_profile(context, report.person_ids[0])
+        has_namesake = person is not None and await _has_namesake(context, person)
     except DecisionError:
         await record_action(context, operation, {"person_id": person_id}, "refused")
         raise not_found from None
     except ServiceError as error:
         raise _unavailable_error(error) from None
     await record_action(context, operation, {"person_id": person_id}, "done")
-    return report, person
+    return Preview(report, person, has_namesake)
 
 
 async def _fetch_profile(context: PageRequest, person_id: str) -> PersonProfile | None:
@@ -180,6 +201,15 @@ async def _fetch_profile(context: PageRequest, person_id: str) -> PersonProfile 
         return await context.site.client.call(people.GET_PROFILE.at(context.vpd, person_id))
     except NotFoundError:
         return None
+
+
+async def _has_namesake(context: PageRequest, person: PersonProfile) -> bool:
+    name = split_name(person.name)
+    if not name:
+        return False
+    text = person.name[: people.MAX_SEARCH_LENGTH]
+    matches = await context.site.client.call(people.FIND_PEOPLE.at(context.vpd), text=text)
+    return any(split_name(match.name) == name and match.person_id not in person.person_ids for match in matches.people)
 
 
 def _open_requests(context: PageRequest) -> ErasureRequests:
@@ -201,8 +231,7 @@ def _render_search(context: PageRequest, status: int = 200, **variables: object)
 
 def _render_preview(
     context: PageRequest,
-    report: ErasureReport,
-    person: PersonProfile | None,
+    preview: Preview,
     status: int = 200,
     problem: Problem | None = None,
 ) -> Response:
@@ -210,9 +239,10 @@ def _render_preview(
         "privacy/erasure_preview.html",
         status,
         trust=context.trust,
-        report=report,
-        person=person,
-        has_name=bool(person and split_name(person.name)),
+        report=preview.report,
+        person=preview.person,
+        has_name=bool(preview.name),
+        has_namesake=preview.has_namesake,
         stores=STORES,
         problem=problem,
     )
@@ -223,7 +253,7 @@ _RIGHT: Final = contract.ERASE_PERSON.right
 PAGES: Final = {
     ("GET", _BASE_PATH): Page(show_form, _RIGHT),
     ("POST", _BASE_PATH): Page(find, _RIGHT),
-    ("POST", f"{_BASE_PATH}/preview"): Page(preview, _RIGHT),
+    ("POST", f"{_BASE_PATH}/preview"): Page(show_preview, _RIGHT),
     ("POST", f"{_BASE_PATH}/confirm"): Page(erase, _RIGHT),
     ("GET", f"{_BASE_PATH}/{{person}}"): Page(show_progress, _RIGHT),
     ("POST", f"{_BASE_PATH}/{{person}}/readmit"): Page(readmit, contract.READMIT_PERSON.right),
