@@ -14,7 +14,7 @@ from sqlalchemy import select
 from esrbridge.embedded import Bridge
 from esrbridge.lms import IN_PROCESS
 from sandbox.lms.site import SandboxLms
-from services.confirmations import store as confirmations
+from services.confirmations import views as confirmations
 from services.console import audit, store
 from services.ingest.schema import ACTIONS as FILE_ACTIONS
 from services.outbound.store import case_store, decision_store
@@ -216,6 +216,6 @@ async def read_trust_state(bridge: Bridge, drill_trust: DrillTrust, report: dict
             await case_store.list_open_cases(connection, vpd),
         )
     async with bridge.readers["confirmations"].trust(vpd) as connection:
-        items = await confirmations.list_items(connection, vpd)
+        items = [item.to_json() for item in await confirmations.list_items(connection, vpd, {})]
     accounts = {item["idnumber"].partition("-")[2]: item for item in SandboxLms(drill_trust.lms, vpd).accounts()}
     return TrustState(report, letters, audit_events, decided, cases, items, accounts)

@@ -13,8 +13,7 @@ from services.outbound.store import schema as outbound
 from services.people import schema as people
 from shared.common.clock import Clock
 from shared.config import TrustConfig
-from shared.platform.scheduler.history import RunHistory
-from shared.platform.scheduler.store import has_due_runs
+from shared.platform.scheduler.store import SchedulerStore, has_due_runs
 
 _METADATA: Final = {
     str(schema.METADATA.schema): schema.METADATA
@@ -32,7 +31,9 @@ async def list_late_steps(
     for service, metadata in _METADATA.items():
         if holds[HAS_DUE_RUNS[service]]:
             from esrbridge.schedules import STEPS  # noqa: PLC0415 - imports the code of every step
+            from shared.platform.scheduler.history import RunHistory  # noqa: PLC0415 - imports the API models
 
             steps = {(trust.vpd, step.name): step for when in STEPS[service] if (step := when(trust))}
-            late += await RunHistory(service, metadata, steps, clock).list_late(connection, trust.vpd)
+            history = RunHistory(service, SchedulerStore(metadata), steps, clock)
+            late += [step.to_json() for step in await history.list_late(connection, trust.vpd)]
     return late

@@ -12,7 +12,6 @@ from esrbridge.reports.issues import CHECKS, list_issues
 from esrbridge.reports.late_steps import HAS_DUE_RUNS, list_late_steps
 from services.competency import summary as competency
 from services.confirmations import stats
-from services.confirmations import store as confirmations
 from services.console import store as console
 from services.console.issues import acknowledgements
 from services.ingest import store as ingest
@@ -142,7 +141,7 @@ async def _read_lms(
 async def _read_failures(connection: AsyncConnection, vpd: str, holds: Mapping[str, bool]) -> dict[str, Any]:
     answers = {"open": 0, "overdue": 0, "unmatched": 0}
     if holds[stats.HAS_UNSETTLED]:
-        answers = await confirmations.attention_counts(connection, vpd)
+        answers = await stats.attention_counts(connection, vpd)
     letters: list[dict[str, Any]] = []
     if holds[console.HAS_OPEN_LETTERS]:
         from services.console.dead_letters.actions import to_summary  # noqa: PLC0415 - slow, and rarely needed

@@ -7,9 +7,8 @@ from typing import Final
 from fastapi import APIRouter, HTTPException
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.confirmations import stats, store
+from services.confirmations import stats, views
 from services.confirmations.ledger import completions as ledger
-from shared.common.json_types import Json
 from shared.config import BridgeConfig
 from shared.contracts import confirmations as contract
 from shared.contracts.base import Counts
@@ -35,23 +34,22 @@ def _add_items(router: APIRouter, reader: TrustReader, config: BridgeConfig) -> 
     async def count_items(vpd: Vpd) -> Counts:
         """Count the items that are open, confirmed and rejected."""
         async with reader.trust(vpd) as connection:
-            return await store.count_by_state(connection, vpd)
+            return await stats.count_by_state(connection, vpd)
 
     @handle(router, contract.LIST_ITEMS)
-    async def list_items(vpd: Vpd, query: contract.ItemQuery) -> list[Json]:
+    async def list_items(vpd: Vpd, query: contract.ItemQuery) -> list[contract.Item]:
         """List the items sent to ESR.
 
         To get the next page, set ``after`` to the last item's ``<file>~<position>``. Set ``overdue`` to list only items
         that ESR should have confirmed by now and that have not been resent.
         """
         async with _open_connection(reader, vpd) as connection:
-            items, _ = await store.page_items(
+            return await views.list_items(
                 connection, vpd, _get_filters(query), query.after, query.limit, overdue=query.overdue
             )
-        return items
 
     @handle(router, contract.GET_LEDGER)
-    async def get_ledger(vpd: Vpd, query: contract.LedgerQuery) -> Json:
+    async def get_ledger(vpd: Vpd, query: contract.LedgerQuery) -> contract.LedgerPage:
         """List completions with their full history, including every item and confirmation."""
         trust = config.last_said_of(vpd)
         async with _open_connection(reader, vpd) as connection:
@@ -60,32 +58,28 @@ def _add_items(router: APIRouter, reader: TrustReader, config: BridgeConfig) -> 
 
 def _add_totals(router: APIRouter, reader: TrustReader) -> None:
     @handle(router, contract.LIST_SENT_FILES)
-    async def list_sent_files(vpd: Vpd, query: contract.SentFileQuery) -> Json:
+    async def list_sent_files(vpd: Vpd, query: contract.SentFileQuery) -> contract.SentFilePage:
         """List completion files with their totals and open references, newest first."""
         async with _open_connection(reader, vpd) as connection:
-            files, cursor = await stats.list_sent_files(
-                connection, vpd, query.after, query.limit, only=query.file or ""
-            )
-        return {"files": files, "next": cursor}
+            return await views.list_sent_files(connection, vpd, query.after, query.limit, only=query.file or "")
 
     @handle(router, contract.LIST_NIGHTS)
-    async def list_nights(vpd: Vpd, query: contract.DayRange) -> list[Json]:
+    async def list_nights(vpd: Vpd, query: contract.DayRange) -> list[contract.NightTotals]:
         """List the totals of each day's completion files, newest first."""
         async with _open_connection(reader, vpd) as connection:
-            return await stats.daily_totals(connection, vpd, since=query.since, until=query.until)
+            return await views.daily_totals(connection, vpd, since=query.since, until=query.until)
 
     @handle(router, contract.LIST_REFUSALS)
-    async def list_refusals(vpd: Vpd) -> list[Json]:
+    async def list_refusals(vpd: Vpd) -> list[contract.RefusalGroup]:
         """Count rejections by ESR code, with each code's meaning, recommended action and automatic handling."""
         async with _open_connection(reader, vpd) as connection:
-            return await stats.summarise_refusals(connection, vpd)
+            return await views.summarise_refusals(connection, vpd)
 
     @handle(router, contract.LIST_ANOMALIES)
-    async def list_anomalies(vpd: Vpd, query: contract.PageQuery) -> Json:
+    async def list_anomalies(vpd: Vpd, query: contract.PageQuery) -> contract.AnomalyPage:
         """List confirmations that match no item or contradict another confirmation."""
         async with _open_connection(reader, vpd) as connection:
-            anomalies, cursor = await stats.list_anomalies(connection, vpd, query.after, query.limit)
-        return {"unmatched": anomalies, "next": cursor}
+            return await views.list_anomalies(connection, vpd, query.after, query.limit)
 
 
 def _get_filters(query: contract.CompletionFilter) -> dict[str, str]:

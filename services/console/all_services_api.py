@@ -77,7 +77,7 @@ def _add_step_routes(
                 raise HTTPException(error.status, error.detail) from None
 
         if step in scheduler.steps(vpd):
-            return [common.RUN_STEP.parse(await scheduler.run_manually(vpd, step, day, body.who, body.why))]
+            return [await scheduler.run_manually(vpd, step, day, body.who, body.why)]
         if results := [result for result in (await _call_all_services(vpd, run)).values() if result]:
             return results
         raise HTTPException(404, f"unknown step {step}. Run 'esrbridge nights show' to list the steps")

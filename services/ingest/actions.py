@@ -12,6 +12,7 @@ from services.ingest.schema import ACTIONS, FILES
 from services.ingest.store import AnyRow, is_arrival, lock_trust
 from services.ingest.to_esr.full_file_requests import FileActionError
 from shared import events
+from shared.contracts.ingest import FileActionResult
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.esr.faults import FileCode
 
@@ -45,7 +46,7 @@ class FileCommands:
         self._archive_path = archive_path
         self._who = who
 
-    async def perform(self, action: FileAction, vpd: str, name: str, why: str, sha256: str = "") -> dict[str, Any]:
+    async def perform(self, action: FileAction, vpd: str, name: str, why: str, sha256: str = "") -> FileActionResult:
         """Release, discard or recheck a file, and return its new status.
 
         ``release`` admits a held file despite the hold. ``discard`` closes it without applying it. ``recheck``
@@ -71,7 +72,7 @@ class FileCommands:
                     why=why,
                 )
             )
-        return {"vpd": vpd, "file": row.name, "sha256": row.sha256, "status": status}
+        return FileActionResult(vpd=vpd, file=row.name, sha256=row.sha256, status=status)
 
     async def _find(self, uow: UnitOfWork, vpd: str, name: str, sha256: str) -> AnyRow:
         query = select(FILES).where(FILES.c.vpd == vpd, FILES.c.name == name, FILES.c.sha256.startswith(sha256))

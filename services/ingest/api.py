@@ -6,13 +6,11 @@ from typing import Annotated
 
 from fastapi import APIRouter, HTTPException, Path
 
-from services.ingest import listing as files_list
+from services.ingest import listing
 from services.ingest.actions import FileAction, FileCommands
 from services.ingest.arrival import calendar_monitor
 from services.ingest.checking import roster
-from services.ingest.file_status import get_file_detail, get_line_outcome
 from services.ingest.to_esr.full_file_requests import FullFileRequester, list_requests
-from shared.common.json_types import Json
 from shared.contracts import ingest as contract
 from shared.contracts.base import Reason
 from shared.db.engine import TrustReader
@@ -36,7 +34,7 @@ def make_router(
 
 def _add_files(router: APIRouter, reader: TrustReader, work: UnitOfWorkFactory) -> None:
     @handle(router, contract.LIST_FILES)
-    async def list_files(vpd: Vpd, query: contract.FileQuery) -> list[Json]:
+    async def list_files(vpd: Vpd, query: contract.FileQuery) -> list[contract.FileSummary]:
         """List files with their status and outcomes, newest first.
 
         To get the next page, set ``after`` to the last file's ``<received_at>~<name>~<sha256>``. To get the previous
@@ -46,69 +44,71 @@ def _add_files(router: APIRouter, reader: TrustReader, work: UnitOfWorkFactory) 
         """
         async with reader.trust(vpd) as connection:
             try:
-                return await files_list.page(connection, vpd, **dict(query))
+                return await listing.page(connection, vpd, **dict(query))
             except ValueError as error:
                 raise HTTPException(422, "'after' or 'before' is not a valid page cursor") from error
 
     @handle(router, contract.GET_FILE)
-    async def get_file(vpd: Vpd, name: str) -> list[Json]:
+    async def get_file(vpd: Vpd, name: str) -> list[contract.FileDetail]:
         """List every file received under this name, with its outcomes, confirmations and available actions."""
         async with reader.trust(vpd) as connection:
-            arrivals = await get_file_detail(connection, vpd, name)
+            arrivals = await listing.list_arrivals(connection, vpd, name)
         if not arrivals:
             raise HTTPException(404, "no file with this name has been received for this trust")
         return arrivals
 
     @handle(router, contract.GET_LINE)
-    async def get_line(vpd: Vpd, name: str, line: Annotated[int, Path(ge=1)]) -> Json:
+    async def get_line(vpd: Vpd, name: str, line: Annotated[int, Path(ge=1)]) -> contract.LineOutcome:
         """Show the outcome of one line."""
         async with reader.trust(vpd) as connection:
-            outcome = await get_line_outcome(connection, work.ledger, vpd, name, line)
+            outcome = await listing.get_line_outcome(connection, work.ledger, vpd, name, line)
         if outcome is None:
             raise HTTPException(404, "the line does not exist or has no outcome yet")
         return outcome
 
 
 def _add_file_actions(router: APIRouter, work: UnitOfWorkFactory, archive_path: Callable[[str, str], FilePath]) -> None:
-    async def act(action: FileAction, vpd: str, name: str, body: contract.FileDecision) -> Json:
+    async def act(action: FileAction, vpd: str, name: str, body: contract.FileDecision) -> contract.FileActionResult:
         return await FileCommands(work, archive_path, body.who).perform(action, vpd, name, body.why, body.sha256)
 
     @handle(router, contract.RELEASE_FILE)
-    async def release_file(vpd: Vpd, name: str, body: contract.FileDecision) -> Json:
+    async def release_file(vpd: Vpd, name: str, body: contract.FileDecision) -> contract.FileActionResult:
         """Release a held file so that it is applied anyway."""
         return await act("release", vpd, name, body)
 
     @handle(router, contract.DISCARD_FILE)
-    async def discard_file(vpd: Vpd, name: str, body: contract.FileDecision) -> Json:
+    async def discard_file(vpd: Vpd, name: str, body: contract.FileDecision) -> contract.FileActionResult:
         """Discard a held file without applying it."""
         return await act("discard", vpd, name, body)
 
     @handle(router, contract.RECHECK_FILE)
-    async def recheck_file(vpd: Vpd, name: str, body: contract.FileDecision) -> Json:
+    async def recheck_file(vpd: Vpd, name: str, body: contract.FileDecision) -> contract.FileActionResult:
         """Validate a refused file again, for example after its profile was corrected."""
         return await act("recheck", vpd, name, body)
 
 
 def _add_feed(router: APIRouter, reader: TrustReader, requests: FullFileRequester) -> None:
+    # These lists are JSON because `esrbridge status` prints them too, and starts faster without the contract.
     @handle(router, contract.LIST_ABSENT_PEOPLE)
-    async def list_absent_people(vpd: Vpd) -> list[Json]:
+    async def list_absent_people(vpd: Vpd) -> list[contract.AbsentPerson]:
         """List people who were missing from a full file and have not appeared in a later file."""
         async with reader.trust(vpd) as connection:
-            return await roster.list_absent(connection, vpd)
+            return contract.LIST_ABSENT_PEOPLE.parse(await roster.list_absent(connection, vpd))
 
     @handle(router, contract.LIST_ALARMS)
-    async def list_alarms(vpd: Vpd) -> list[Json]:
+    async def list_alarms(vpd: Vpd) -> list[contract.CalendarAlarm]:
         """List file calendar alarms."""
         async with reader.trust(vpd) as connection:
-            return await calendar_monitor.list_alarms(connection, vpd)
+            return contract.LIST_ALARMS.parse(await calendar_monitor.list_alarms(connection, vpd))
 
     @handle(router, contract.LIST_FULL_FILE_REQUESTS)
-    async def list_full_file_requests(vpd: Vpd) -> list[Json]:
+    async def list_full_file_requests(vpd: Vpd) -> list[contract.FullFileRequest]:
         """List the requests for a full file."""
         async with reader.trust(vpd) as connection:
-            return await list_requests(connection, vpd)
+            return contract.LIST_FULL_FILE_REQUESTS.parse(await list_requests(connection, vpd))
 
     @handle(router, contract.REQUEST_FULL_FILE)
-    async def request_full_file(vpd: Vpd, body: Reason) -> Json:
+    async def request_full_file(vpd: Vpd, body: Reason) -> contract.RequestedFullFile:
         """Request a full file from ESR, timed to avoid gaps and overlaps in the feed."""
-        return await requests.request(vpd, body.who, body.why)
+        name, as_at = await requests.request(vpd, body.who, body.why)
+        return contract.RequestedFullFile(vpd=vpd, file=name, as_at=as_at)

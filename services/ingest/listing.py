@@ -1,14 +1,19 @@
-"""Lists files: pages of arrivals, newest first, and the arrivals of one name."""
+"""Files as operators see them: pages of arrivals, the arrivals of one name, and the outcome of a line."""
 
 from datetime import datetime
-from typing import Any, Final, get_args
+from typing import Final, get_args
 
-from sqlalchemy import ColumnElement, TextClause, select, text, tuple_
+from sqlalchemy import ColumnElement, Text, TextClause, cast, select, text, tuple_
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.ingest.schema import FILES, OF_FOLDERS
+from services.ingest.actions import available_actions
+from services.ingest.schema import ANSWERS, FILES, OF_FOLDERS
 from services.ingest.store import describe
+from services.ingest.to_esr import store
+from shared.accounting import Fate
 from shared.contracts.choices import DEFAULT_PAGE_SIZE, FileStatus
+from shared.contracts.ingest import FileConfirmation, FileDetail, FileSummary, LineOutcome
+from shared.db.ledger import OutcomeLedger
 
 FINAL_STATUSES: Final[frozenset[FileStatus]] = frozenset({"complete", "quarantined", "refused", "discarded"})
 """Statuses of files that need no further processing."""
@@ -31,8 +36,8 @@ async def page(
     unsettled: bool = False,
     requests: bool = True,
     folders: bool = True,
-) -> list[dict[str, Any]]:
-    """Return a page of files, newest first. ``after`` and ``before`` take a cursor from ``cursor_for``.
+) -> list[FileSummary]:
+    """Return a page of files, newest first. ``after`` and ``before`` are as in ``FileQuery``.
 
     ``unsettled`` selects only files that are waiting or in progress. Without ``requests``, the files that the bridge
     builds from LMS requests and responses are omitted; there may be thousands a day. Without ``folders``, only those
@@ -53,19 +58,39 @@ async def page(
         conditions.append(tuple_(*_SORT_KEY) > tuple_(*_parse_cursor(before)))
     order = _SORT_KEY if before else [column.desc() for column in _SORT_KEY]
     rows = (await connection.execute(select(FILES).where(*conditions).order_by(*order).limit(limit))).all()
-    return [describe(row) for row in (reversed(rows) if before else rows)]
+    return [FileSummary(**describe(row)) for row in (reversed(rows) if before else rows)]
 
 
-async def list_arrivals(connection: AsyncConnection, vpd: str, name: str) -> list[dict[str, Any]]:
-    """Return every file received under this name, in arrival order."""
+async def list_arrivals(connection: AsyncConnection, vpd: str, name: str) -> list[FileDetail]:
+    """Return every file received under this name, in arrival order, with its confirmations and available actions."""
+    answers = await connection.execute(
+        select(ANSWERS.c.name, ANSWERS.c.status, cast(ANSWERS.c.delivered_at, Text))
+        .where(ANSWERS.c.vpd == vpd, ANSWERS.c.file == name)
+        .order_by(ANSWERS.c.number)
+    )
+    confirmations = [
+        FileConfirmation(name=row.name, status=row.status, delivered_at=row.delivered_at or "") for row in answers
+    ]
     query = select(FILES).where(FILES.c.vpd == vpd, FILES.c.name == name)
     rows = await connection.execute(query.order_by(FILES.c.received_at, FILES.c.number, FILES.c.sha256))
-    return [describe(row) for row in rows]
+    return [
+        FileDetail(**describe(row), confirmations=confirmations, offers=available_actions(row.status, row.code))
+        for row in rows
+    ]
 
 
-def cursor_for(file: dict[str, Any]) -> str:
-    """Return the page cursor for a file."""
-    return f"{file['received_at']}~{file['name']}~{file['sha256']}"
+async def get_line_outcome(
+    connection: AsyncConnection, ledger: OutcomeLedger, vpd: str, name: str, line: int
+) -> LineOutcome | None:
+    """Return a line's outcome, or None if it has none. ``code`` is why it was dead-lettered, if known."""
+    block = await ledger.get_block(connection, (vpd, name), line)
+    fate = block.get(line).fate if block else None
+    if not fate:
+        return None
+    outcome = LineOutcome(file=name, line=line, fate=fate.group, rule=fate.name.lower(), reason=fate.reason)
+    if fate is Fate.DEAD_LETTERED and (code := await store.load_error_code(connection, vpd, name, line)):
+        outcome.code = code
+    return outcome
 
 
 def _parse_cursor(after: str) -> tuple[datetime, str, str]:

@@ -4,12 +4,10 @@ from fastapi import APIRouter, HTTPException
 
 from services.people import store, views
 from services.people.commands import PeopleCommands
-from services.people.links import views as link_views
 from services.people.projection import PersonProjector
 from services.people.schema import SCHEMA
 from services.people.search import profiles
 from services.people.search.index_cache import SearchIndexCache
-from shared.common.json_types import Json
 from shared.contracts import people as contract
 from shared.contracts.base import Counts, Reason, RevealQuery
 from shared.db.engine import TrustReader
@@ -40,19 +38,19 @@ def _add_people(router: APIRouter, reader: TrustReader) -> None:
             return await store.count_by_state(connection, vpd)
 
     @handle(router, contract.LIST_DUE_PEOPLE)
-    async def list_due_people(vpd: Vpd, query: contract.LimitQuery) -> list[Json]:
+    async def list_due_people(vpd: Vpd, query: contract.LimitQuery) -> list[contract.DuePerson]:
         """List the people whose state is next due to change without a new file, with the date of each change."""
         async with reader.trust(vpd) as connection:
-            return await store.list_upcoming_changes(connection, vpd, query.limit)
+            return await views.list_upcoming_changes(connection, vpd, query.limit)
 
     @handle(router, contract.SEARCH_PEOPLE)
-    async def search_people(vpd: Vpd, query: contract.PersonSearch) -> list[Json]:
+    async def search_people(vpd: Vpd, query: contract.PersonSearch) -> list[contract.PersonSummary]:
         """Find people by person ID or employee number."""
         async with reader.trust(vpd) as connection:
             return await views.search_people(connection, vpd, query.q)
 
     @handle(router, contract.GET_PERSON)
-    async def get_person(vpd: Vpd, person_id: str, query: RevealQuery) -> Json:
+    async def get_person(vpd: Vpd, person_id: str, query: RevealQuery) -> contract.PersonDetail:
         """Show a person's state for today and its source records. Set ``reveal`` to see personal values."""
         async with reader.trust(vpd) as connection:
             person = await views.get_person(connection, facts, vpd, person_id, reveal=query.reveal)
@@ -63,7 +61,7 @@ def _add_people(router: APIRouter, reader: TrustReader) -> None:
 
 def _add_search(router: APIRouter, reader: TrustReader, projector: PersonProjector, indexes: SearchIndexCache) -> None:
     @handle(router, contract.FIND_PEOPLE)
-    async def find_people(vpd: Vpd, body: contract.PersonFinder) -> Json:
+    async def find_people(vpd: Vpd, body: contract.PersonFinder) -> contract.PersonMatches:
         """Find people by name, e-mail address or number, best match first. The text is not stored."""
         async with reader.trust(vpd) as connection:
             return await profiles.find_people(connection, indexes, vpd, body)
@@ -75,7 +73,7 @@ def _add_search(router: APIRouter, reader: TrustReader, projector: PersonProject
             return await profiles.list_person_ids(connection, vpd)
 
     @handle(router, contract.GET_PROFILE)
-    async def get_profile(vpd: Vpd, person_id: str, query: contract.ScopeQuery) -> Json:
+    async def get_profile(vpd: Vpd, person_id: str, query: contract.ScopeQuery) -> contract.PersonProfile:
         """Show who a person is and where they work. A merged record returns its primary record."""
         async with reader.trust(vpd) as connection:
             profile = await profiles.load_profile(connection, indexes.load_people, vpd, person_id, query.within)
@@ -88,7 +86,7 @@ def _add_duplicates(router: APIRouter, reader: TrustReader, commands: PeopleComm
     facts = FactStore(SCHEMA)
 
     @handle(router, contract.LIST_DUPLICATES)
-    async def list_duplicates(vpd: Vpd, query: contract.DuplicateQuery) -> list[Json]:
+    async def list_duplicates(vpd: Vpd, query: contract.DuplicateQuery) -> list[contract.DuplicatePair]:
         """List pairs of records that may be the same person. Personal values need ``reveal``.
 
         For the next page, set ``after`` to ``<person ID>~<other person ID>`` of the last pair, followed by
@@ -100,7 +98,7 @@ def _add_duplicates(router: APIRouter, reader: TrustReader, commands: PeopleComm
             )
 
     @handle(router, contract.GET_DUPLICATE)
-    async def get_duplicate(vpd: Vpd, one: str, other: str, query: contract.PairQuery) -> Json:
+    async def get_duplicate(vpd: Vpd, one: str, other: str, query: contract.PairQuery) -> contract.DuplicatePair:
         """Show a pair of records; the IDs can be in either order. Set ``reveal`` to see personal values."""
         async with reader.trust(vpd) as connection:
             pair = await views.get_duplicate(
@@ -117,7 +115,7 @@ def _add_duplicates(router: APIRouter, reader: TrustReader, commands: PeopleComm
         return pair
 
     @handle(router, contract.DECIDE_DUPLICATE)
-    async def decide_duplicate(vpd: Vpd, one: str, other: str, body: contract.PairDecision) -> Json:
+    async def decide_duplicate(vpd: Vpd, one: str, other: str, body: contract.PairDecision) -> contract.PairState:
         """Decide whether two records are the same person, or undo that decision.
 
         With ``other_trust``, the record ``other`` belongs to that trust, which must share the LMS site.
@@ -133,19 +131,19 @@ def _add_duplicates(router: APIRouter, reader: TrustReader, commands: PeopleComm
 
 def _add_links(router: APIRouter, reader: TrustReader) -> None:
     @handle(router, contract.LIST_LINKS)
-    async def list_links(vpd: Vpd, query: contract.LinkQuery) -> list[Json]:
+    async def list_links(vpd: Vpd, query: contract.LinkQuery) -> list[contract.TrustLink]:
         """List the links to records of other trusts, and the placements that could not be linked."""
         async with reader.trust(vpd) as connection:
-            return await link_views.list_links(connection, vpd, query.state, query.limit, query.after)
+            return await views.list_links(connection, vpd, query.state, query.limit, query.after)
 
 
 def _add_restriction(router: APIRouter, commands: PeopleCommands) -> None:
     @handle(router, contract.GET_RESTRICTION)
-    async def get_restriction(vpd: Vpd, query: contract.LimitQuery) -> Json:
+    async def get_restriction(vpd: Vpd, query: contract.LimitQuery) -> contract.Restriction:
         """Show which people are in scope, and preview the effect of any pending change to the restriction."""
         return await commands.show_restriction(vpd, query.limit)
 
     @handle(router, contract.APPLY_RESTRICTION)
-    async def apply_restriction(vpd: Vpd, body: Reason) -> Json:
+    async def apply_restriction(vpd: Vpd, body: Reason) -> contract.RestrictionResult:
         """Apply the restriction from ``bridge.yaml`` and re-derive every person."""
         return await commands.apply_restriction(vpd, body.who, body.why)

@@ -11,8 +11,19 @@ from services.people.links.decisions import apply_decision
 from services.people.links.locking import LockedRecords
 from services.people.links.model import CrossPair, make_shared_site_key
 from services.people.links.store import save_pairs
+from services.people.schema import SCHEMA
 from services.people.store import PersonKey
+from shared.common.credentials import describe_credential
 from shared.config.people import PeopleSettings
+from shared.contracts.people import (
+    ActiveRestriction,
+    PairState,
+    Restriction,
+    RestrictionChange,
+    RestrictionEffect,
+    RestrictionResult,
+    RestrictionSettings,
+)
 from shared.db.facts import FactStore
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
@@ -30,10 +41,10 @@ PEOPLE_PER_PAGE: Final = 1_000
 class PeopleCommands:
     """Carries out operator commands on people. Each change is audited with who made it and why."""
 
-    def __init__(self, work: UnitOfWorkFactory, deriver: PersonDeriver, facts: FactStore) -> None:
+    def __init__(self, work: UnitOfWorkFactory, deriver: PersonDeriver) -> None:
         self._work = work
         self._deriver = deriver
-        self._facts = facts
+        self._facts = FactStore(SCHEMA)
 
     async def decide_duplicate(
         self,
@@ -45,7 +56,7 @@ class PeopleCommands:
         why: str,
         *,
         is_confirmed: bool = False,
-    ) -> dict[str, Any]:
+    ) -> PairState:
         """Decide that two records are the same person or are not, or undo that. Raises DecisionError.
 
         Both are re-derived at once. Both records stay, and one becomes the primary record.
@@ -71,11 +82,11 @@ class PeopleCommands:
             )
             group_members = {(vpd, member): NO_CAUSE for group in before.values() for member in group}
             await self._deriver.update_people(uow, rules, both | group_members)
-        return {"person_id": key[1], "other_person_id": key[2], "state": _STATES[decision]}
+        return PairState(person_id=key[1], other_person_id=key[2], state=_STATES[decision])
 
     async def decide_shared_site(
         self, own: PersonKey, other: PersonKey, decision: PairVerdict, who: str, why: str, *, is_confirmed: bool = False
-    ) -> dict[str, Any]:
+    ) -> PairState:
         """Decide about an own record and one of a trust that shares the site. Raises DecisionError."""
         _require_reason(who, why)
         await self._deriver.sync_agreements()
@@ -101,9 +112,9 @@ class PeopleCommands:
                 details |= _check_contradictions(locked, own, other, is_confirmed=is_confirmed)
             await restriction_store.record_action(uow.connection, own[0], decision, own[1], who, why, at, details)
             await self._deriver.update_people(uow, rules, dict.fromkeys(locked.stored, NO_CAUSE))
-        return {"person_id": own[1], "other_person_id": other[1], "other_trust": other[0], "state": state}
+        return PairState(person_id=own[1], other_person_id=other[1], other_trust=other[0], state=state)
 
-    async def show_restriction(self, vpd: str, limit: int) -> dict[str, Any]:
+    async def show_restriction(self, vpd: str, limit: int) -> Restriction:
         """Return the applied restriction, any pending one, and a preview of its effect.
 
         The preview is for today, and lists up to ``limit`` person IDs for each change.
@@ -116,14 +127,26 @@ class PeopleCommands:
             raise DecisionError("no restriction is applied to this trust")
         configured = self._deriver.configured_settings(vpd)
         is_pending = restriction_store.parse_settings(row.content) != configured
-        return {
-            "applied": {"content": row.content, "at": row.at.isoformat(), "who": row.who, "why": row.why},
-            "waiting": configured.model_dump(mode="json", exclude_defaults=True) if is_pending else None,
-            "effect": await self._preview_effect(vpd, configured, limit) if is_pending else {},
-            "history": history,
-        }
+        return Restriction(
+            applied=ActiveRestriction(content=RestrictionSettings(**row.content), at=row.at, who=row.who, why=row.why),
+            waiting=RestrictionSettings(**configured.model_dump(mode="json", exclude_defaults=True))
+            if is_pending
+            else None,
+            effect=await self._preview_effect(vpd, configured, limit) if is_pending else {},
+            history=[
+                RestrictionChange(
+                    at=change.at,
+                    action=change.action,
+                    subject=change.subject,
+                    who=change.who,
+                    why=change.why,
+                    **describe_credential(change.credential),
+                )
+                for change in history
+            ],
+        )
 
-    async def apply_restriction(self, vpd: str, who: str, why: str) -> dict[str, Any]:
+    async def apply_restriction(self, vpd: str, who: str, why: str) -> RestrictionResult:
         """Apply the pending restriction and queue everyone. Raises DecisionError if none is pending."""
         _require_reason(who, why)
         configured, at = self._deriver.configured_settings(vpd), self._work.clock.now()
@@ -136,7 +159,7 @@ class PeopleCommands:
             content = configured.model_dump(mode="json", exclude_defaults=True)
             await restriction_store.record_action(uow.connection, vpd, "restrict", "", who, why, at, content)
             people = await store.enqueue_trust(uow.connection, vpd)
-        return {"applied": content, "people": people}
+        return RestrictionResult(applied=RestrictionSettings(**content), people=people)
 
     async def _require_known(self, uow: UnitOfWork, both: dict[PersonKey, Any]) -> None:
         """Raise DecisionError unless both people have appeared in a file."""
@@ -144,10 +167,10 @@ class PeopleCommands:
         if len(known) < len(both):
             raise DecisionError("one or both of these people have not been received in any file")
 
-    async def _preview_effect(self, vpd: str, configured: PeopleSettings, limit: int) -> dict[str, Any]:
+    async def _preview_effect(self, vpd: str, configured: PeopleSettings, limit: int) -> dict[str, RestrictionEffect]:
         rules = {vpd: self._deriver.build_rules(vpd, configured)}
         day, after = self._work.clock.today(), ""
-        effect: dict[str, dict[str, Any]] = {}
+        effect: dict[str, RestrictionEffect] = {}
         while True:
             async with self._work.unit() as uow:
                 states = await store.page_states(uow.connection, vpd, after, PEOPLE_PER_PAGE)
@@ -157,9 +180,9 @@ class PeopleCommands:
             for key, result in derived.items():
                 state = "in scope after a full file" if result.needs_details else result.person.state
                 if state != states[key]:
-                    change = effect.setdefault(f"{states[key]} to {state}", {"people": 0, "person_ids": []})
-                    change["people"] += 1
-                    change["person_ids"] += [key[1]] if len(change["person_ids"]) < limit else []
+                    change = effect.setdefault(f"{states[key]} to {state}", RestrictionEffect(people=0, person_ids=[]))
+                    change.people += 1
+                    change.person_ids += [key[1]] if len(change.person_ids) < limit else []
             if len(states) < PEOPLE_PER_PAGE:
                 return effect
             after = max(person_id for _, person_id in states)

@@ -10,7 +10,6 @@ from typing import Final
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people import org_units, store
-from services.people.commands import PeopleCommands
 from services.people.deriver import PersonDeriver
 from services.people.duplicates import references
 from services.people.org_units import OrgUnitKey
@@ -52,7 +51,6 @@ class PeopleHandlers:
         self._work = work
         self._facts = FactStore(SCHEMA)
         self.deriver = PersonDeriver(work, config, self._facts)
-        self.commands = PeopleCommands(work, self.deriver, self._facts)
         self._trusts_to_sync = {trust.vpd for trust in config.trusts}
 
     async def on_records(self, messages: Sequence[Message]) -> None:

@@ -1,6 +1,6 @@
 """Queries for applied restrictions and the audit of operator actions."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from datetime import datetime
 from typing import Any, Final
 
@@ -10,7 +10,6 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people.derivation.partners import NO_PARTNERS, Partners
 from services.people.schema import ACTIONS, RESTRICTIONS
-from shared.common.credentials import describe_credential
 from shared.config.people import PeopleSettings
 
 
@@ -98,14 +97,10 @@ async def record_action(
     await connection.execute(insert(ACTIONS).values(row))
 
 
-async def list_history(connection: AsyncConnection, vpd: str, actions: Iterable[str]) -> list[dict[str, Any]]:
+async def list_history(connection: AsyncConnection, vpd: str, actions: Iterable[str]) -> Sequence[Row[Any]]:
     """Return a trust's audit history, oldest first."""
     query = select(ACTIONS).where(ACTIONS.c.vpd == vpd, ACTIONS.c.action.in_(list(actions))).order_by(ACTIONS.c.id)
-    return [
-        {"at": row.at.isoformat(), "action": row.action, "subject": row.subject, "who": row.who, "why": row.why}
-        | describe_credential(row.credential)
-        for row in await connection.execute(query)
-    ]
+    return (await connection.execute(query)).all()
 
 
 def parse_settings(content: Any) -> PeopleSettings:  # noqa: ANN401 - JSON

@@ -13,7 +13,6 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people.projection import PersonProjector
 from shared.common.clock import Clock
-from shared.common.json_types import Json
 from shared.contracts import starters as contract
 from shared.db.engine import TrustReader
 from shared.events import Person
@@ -39,7 +38,7 @@ def add_starter_routes(router: APIRouter, reader: TrustReader, projector: Person
     """Add the route."""
 
     @handle(router, contract.LIST_OTHER_STARTS)
-    async def list_other_starts(vpd: Vpd, query: contract.OtherStartsQuery) -> list[Json]:
+    async def list_other_starts(vpd: Vpd, query: contract.OtherStartsQuery) -> list[contract.OtherStart]:
         """List the starts in a period that are future-dated or whose employment has ended, as on the first day."""
         async with reader.trust(vpd) as connection:
             return await _list_starts(connection, projector, vpd, query, clock.today())
@@ -49,7 +48,7 @@ def add_starter_routes(router: APIRouter, reader: TrustReader, projector: Person
 
 async def _list_starts(
     connection: AsyncConnection, projector: PersonProjector, vpd: str, query: contract.OtherStartsQuery, today: date
-) -> list[Json]:
+) -> list[contract.OtherStart]:
     params = {"vpd": vpd, "first": query.first.isoformat(), "last": query.last.isoformat()}
     candidates = (await connection.execute(_CANDIDATES, params)).all()
     projection, starts = await projector.load(connection, vpd, (row.person_id for row in candidates)), []
@@ -63,7 +62,7 @@ async def _list_starts(
                 continue
             person = current
         has_left = not _is_employment_of(current, row.day)
-        starts.append(_to_json(person, own, reveal=query.reveal) | {"same_as": row.same_as, "has_left": has_left})
+        starts.append(_describe_start(person, own, row.same_as, has_left=has_left, reveal=query.reveal))
     return starts
 
 
@@ -71,9 +70,10 @@ def _is_employment_of(person: Person, hire_date: str) -> bool:
     return person.state in ("employee", "non_staff") and person.hire_date == hire_date
 
 
-def _to_json(person: Person, facts: Sequence[Fact], *, reveal: bool) -> Json:
-    names = (
-        contract.OtherStart.model_fields.keys() - {"is_placement", "has_left"} - (frozenset() if reveal else _PERSONAL)
-    )
+def _describe_start(
+    person: Person, facts: Sequence[Fact], same_as: str, *, has_left: bool, reveal: bool
+) -> contract.OtherStart:
+    names = contract.OtherStart.model_fields.keys() - {"same_as", "is_placement", "has_left"}
+    copied = {name: getattr(person, name) for name in names if reveal or name not in _PERSONAL}
     is_placement = any(fact.entity == "non_staff" and fact.data.get("employer_vpd") for fact in facts)
-    return {name: getattr(person, name) for name in sorted(names)} | {"is_placement": is_placement}
+    return contract.OtherStart(**copied, same_as=same_as, is_placement=is_placement, has_left=has_left)

@@ -153,15 +153,6 @@ async def find_by_employee_number(connection: AsyncConnection, vpd: str, number:
     return list(await connection.scalars(query.order_by(PEOPLE.c.person_id)))
 
 
-async def list_upcoming_changes(connection: AsyncConnection, vpd: str, limit: int) -> list[dict[str, Any]]:
-    """Return the next people whose state may change without a file, and when."""
-    query = select(PEOPLE.c.person_id, PEOPLE.c.state, PEOPLE.c.due).where(
-        PEOPLE.c.vpd == vpd, PEOPLE.c.due.is_not(None)
-    )
-    rows = await connection.execute(query.order_by(PEOPLE.c.due, PEOPLE.c.person_id).limit(limit))
-    return [{"person_id": row.person_id, "state": row.state, "due": row.due.isoformat()} for row in rows]
-
-
 async def page_states(connection: AsyncConnection, vpd: str, after: str, limit: int) -> dict[PersonKey, str]:
     """Return the states of the next page of a trust's people, ordered by person ID."""
     query = select(PEOPLE.c.person_id, PEOPLE.c.state).where(PEOPLE.c.vpd == vpd, PEOPLE.c.person_id > after)

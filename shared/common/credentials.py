@@ -7,7 +7,7 @@ pass it on. Background tasks have no credential.
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import Final
+from typing import Final, TypedDict
 from urllib.parse import quote
 
 from shared.common.request_context import REQUEST_HEADER, get_request
@@ -65,6 +65,13 @@ def get_relay_headers(relay_key: str) -> dict[str, str]:
     return {name: value for name, value in headers.items() if value}
 
 
-def describe_credential(credential: str) -> dict[str, str | bool]:
+class CredentialFields(TypedDict):
+    """How the actor of an audit entry was identified."""
+
+    credential: str
+    self_declared: bool
+
+
+def describe_credential(credential: str) -> CredentialFields:
     """Return the credential fields that accompany ``who`` in an audit entry."""
     return {"credential": credential, "self_declared": credential in _SELF_DECLARED}

@@ -4,14 +4,11 @@ Each service lists its tables with personal data and how to find a person's rows
 the schema, so that a new table cannot be forgotten. Values are not masked: the caller authorises and audits access.
 """
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable
 from dataclasses import dataclass
-from datetime import date, datetime
-from typing import Any, Final
+from typing import Final
 
-import msgspec
 from sqlalchemy import ColumnElement, Table, select
-from sqlalchemy.ext.asyncio import AsyncConnection
 
 from shared.db.conditions import one_of
 
@@ -74,30 +71,3 @@ def by_deleted_key(deletions: Table, facts: Table) -> Callable[[DataSubject], Co
 def by_idnumber(table: Table) -> Callable[[DataSubject], ColumnElement[bool]]:
     """Find rows by the person's LMS idnumber."""
     return lambda subject: one_of(table.c.user_idnumber, subject.idnumbers)
-
-
-async def export_sections(
-    connection: AsyncConnection, vpd: str, person_id: str, tables: Sequence[PersonalDataTable]
-) -> list[dict[str, Any]]:
-    """Return ``name``, ``about``, ``kept`` and ``rows`` for each table that has rows about the person."""
-    subject, sections = DataSubject(vpd, (person_id,)), []
-    for source in tables:
-        table = source.table
-        columns = [column for column in table.c if column.name not in ("vpd", *source.excluded_columns)]
-        query = select(*columns).where(source.matches(subject)).order_by(*table.primary_key.columns)
-        rows = [_row_to_json(dict(row)) for row in (await connection.execute(query)).mappings()]
-        if rows:
-            sections.append({"name": table.name, "about": source.description, "kept": source.retention, "rows": rows})
-    return sections
-
-
-def _row_to_json(row: Mapping[str, Any]) -> dict[str, Any]:
-    return {name: _value_to_json(value) for name, value in row.items()}
-
-
-def _value_to_json(value: Any) -> Any:  # noqa: ANN401 - a column's value, as JSON
-    if isinstance(value, datetime | date):
-        return value.isoformat()
-    if isinstance(value, bytes | memoryview):
-        return bytes(value).hex()
-    return msgspec.to_builtins(value)

@@ -1,14 +1,18 @@
 """The route with which each service exports what it stores about a person."""
 
 from collections.abc import Sequence
+from datetime import date, datetime
 from typing import Annotated, Any
 
+import msgspec
 from fastapi import APIRouter, Path
+from sqlalchemy import select
+from sqlalchemy.ext.asyncio import AsyncConnection
 
 from shared.contracts import common
 from shared.db.engine import TrustReader
 from shared.platform.service.routing import Vpd, handle, join_routers
-from shared.platform.subject_access import PersonalDataTable, export_sections
+from shared.platform.subject_access import DataSubject, PersonalDataTable
 
 PersonId = Annotated[str, Path(min_length=1, max_length=60, pattern=r"^[^\x00]+$")]
 
@@ -20,9 +24,39 @@ def add_export_route(
     combined = join_routers(router)
 
     @handle(combined, common.GET_PERSONAL_DATA, tags=["subject access export"])
-    async def get_personal_data(vpd: Vpd, person_id: PersonId) -> dict[str, Any]:
+    async def get_personal_data(vpd: Vpd, person_id: PersonId) -> common.PersonalData:
         """Export everything that this service stores about a person, unmasked. Empty tables are omitted."""
         async with reader.trust(vpd) as connection:
-            return {"service": service, "sections": await export_sections(connection, vpd, person_id, tables)}
+            return common.PersonalData(
+                service=service, sections=await _export_sections(connection, vpd, person_id, tables)
+            )
 
     return combined
+
+
+async def _export_sections(
+    connection: AsyncConnection, vpd: str, person_id: str, tables: Sequence[PersonalDataTable]
+) -> list[common.PersonalDataSection]:
+    """Return a section for each table that has rows about the person."""
+    subject, sections = DataSubject(vpd, (person_id,)), []
+    for source in tables:
+        table = source.table
+        columns = [column for column in table.c if column.name not in ("vpd", *source.excluded_columns)]
+        query = select(*columns).where(source.matches(subject)).order_by(*table.primary_key.columns)
+        rows = [
+            {name: _value_to_json(value) for name, value in row.items()}
+            for row in (await connection.execute(query)).mappings()
+        ]
+        if rows:
+            sections.append(
+                common.PersonalDataSection(name=table.name, about=source.description, kept=source.retention, rows=rows)
+            )
+    return sections
+
+
+def _value_to_json(value: Any) -> Any:  # noqa: ANN401 - a column's value, as JSON
+    if isinstance(value, datetime | date):
+        return value.isoformat()
+    if isinstance(value, bytes | memoryview):
+        return bytes(value).hex()
+    return msgspec.to_builtins(value)

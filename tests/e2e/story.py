@@ -10,7 +10,7 @@ from typing import Any
 
 from sandbox.lms.site import SandboxLms
 from services.competency import summary
-from services.confirmations import store as confirmations
+from services.confirmations import views as confirmations
 from services.console import store as console
 from services.ingest import store as ingest
 from services.outbound.store import report_store
@@ -162,8 +162,7 @@ async def observe(readers: Mapping[str, TrustReader], lms: SandboxLms, vpd: str)
         counts = await report_store.count_by_state(connection, vpd)
     async with readers["confirmations"].trust(vpd) as connection:
         items = {
-            item["sent"]["reference"]: (item["state"], item["code"])
-            for item in await confirmations.list_items(connection, vpd)
+            item.sent.reference: (item.state, item.code) for item in await confirmations.list_items(connection, vpd, {})
         }
     async with readers["competency"].trust(vpd) as connection:
         verdicts = await summary.count_by_verdict(connection, vpd)

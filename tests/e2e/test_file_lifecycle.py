@@ -310,8 +310,9 @@ async def test_a_requested_full_file_leaves_neither_gap_nor_overlap(staffed: Tru
     report = await staffed.run_night()
 
     assert first_request == second_request
-    as_at = date.fromisoformat(first_request["as_at"][:10])
-    assert first_request["as_at"] == f"{as_at}T00:00:00"
+    _, snapshot_time = first_request
+    as_at = snapshot_time.date()
+    assert snapshot_time.isoformat() == f"{as_at}T00:00:00"
     assert as_at == DAY + timedelta(days=3)  # after the newest window that is known, and not before tonight
     (request,) = (staffed.folder / staffed.vpd / "to-esr").glob("*_CSR_*")
     assert request.name == f"CS_{staffed.vpd}_CST_CSR_{as_at:%Y%m%d}_00000001.DAT"

@@ -246,8 +246,8 @@ async def test_incident_10_missed_export_runs_once_when_the_service_is_back(
     assert scheduler is not None
     async with learning.bridge.readers["outbound"].trust(learning.vpd) as connection:
         overview = await scheduler.history.get_overview(connection, learning.vpd, date(2026, 3, 3))
-    (missed,) = [step for step in overview["steps"] if step["step"] == "completion-file"]
-    assert (missed["state"], missed["late"], missed["result"]["completions"]) == ("done", True, 2)
+    (missed,) = [step for step in overview.steps if step.step == "completion-file"]
+    assert (missed.state, missed.late, missed.result["completions"]) == ("done", True, 2)
 
 
 async def test_incident_10_any_step_can_be_rerun_without_exporting_twice(
@@ -262,14 +262,14 @@ async def test_incident_10_any_step_can_be_rerun_without_exporting_twice(
     ]
     await learning.bridge.until_idle(at_once=False)
 
-    assert [run["result"]["completions"] for run in runs] == [2, 0, 0]
+    assert [run.result["completions"] for run in runs] == [2, 0, 0]
     assert _references(learning) == [_both_references(learning)]
-    (export,) = [step for step in runs[-1]["steps"] if step["step"] == "completion-file"]
+    (export,) = [step for step in runs[-1]["steps"] if step.step == "completion-file"]
     assert [request["who"] for request in export["asked"]] == ["a.nother"] * 3
     for name, component in learning.bridge.components.items():
         for step in component.nights.steps(learning.vpd) if component.nights else ():
             rerun = await component.nights.run_manually(learning.vpd, step, night, "a.nother", "an exercise")  # type: ignore[union-attr]
-            assert (name, step, rerun["code"]) == (name, step, "")
+            assert (name, step, rerun.code) == (name, step, "")
     await learning.bridge.until_idle(at_once=False)
     assert _references(learning) == [_both_references(learning)]
 

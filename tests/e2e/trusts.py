@@ -21,7 +21,7 @@ from esrbridge.lms import IN_PROCESS, embedded_site
 from esrbridge.reports.report import collect_report
 from sandbox.lms.site import SandboxLms
 from services.competency import store as competency
-from services.confirmations import store as confirmations
+from services.confirmations import schema as confirmations
 from services.console import store as console
 from services.console.dead_letters.actions import DeadLetterCommands
 from services.ingest.actions import FileAction, FileCommands

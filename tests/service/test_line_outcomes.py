@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 
 from esrbridge.embedded import as_role
-from services.ingest.file_status import get_line_outcome
+from services.ingest.listing import get_line_outcome
 from services.ingest.to_esr import store as answers_store
 from shared.accounting import Fate
 from shared.db.engine import make_engine
@@ -24,10 +24,10 @@ async def test_dead_lettered_line_reports_only_its_own_code(database: str, passw
         outcomes = {line: await get_line_outcome(connection, ledger, VPD, FILE, line) for line in range(1, 6)}
     await engine.dispose()
     assert outcomes.pop(1) is None
-    assert {line: outcome and outcome.get("code") for line, outcome in outcomes.items()} == {
+    assert {line: outcome and outcome.to_json().get("code") for line, outcome in outcomes.items()} == {
         2: "R103",
         3: "R902",
         4: None,
         5: None,
     }
-    assert [outcome["fate"] for outcome in outcomes.values() if outcome] == ["dead_lettered"] * 3 + ["applied"]
+    assert [outcome.fate for outcome in outcomes.values() if outcome] == ["dead_lettered"] * 3 + ["applied"]

@@ -12,7 +12,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from esrbridge.embedded import as_role
 from services.competency import store as competency
-from services.confirmations import store as confirmations
+from services.confirmations import schema as confirmations
 from services.console import store as console
 from services.console.dead_letters import intake
 from services.ingest import schema as ingest

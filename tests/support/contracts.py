@@ -15,10 +15,10 @@ from shared.platform.service import routing
 
 
 def validate_strictly(operation, result):
-    parsed = _get_adapter(operation.response).validate_python(result, extra="forbid")
-    sent, returned = operation.to_json(parsed), jsonable_encoder(result)
-    assert json.dumps(sent, sort_keys=True) == json.dumps(returned, sort_keys=True), operation.path
-    return parsed
+    returned = jsonable_encoder(result, exclude_unset=True)  # a model instance would not be validated again
+    parsed = _get_adapter(operation.response).validate_python(returned, extra="forbid")
+    assert json.dumps(operation.to_json(parsed), sort_keys=True) == json.dumps(returned, sort_keys=True), operation.path
+    return operation.parse(result)
 
 
 @pytest.fixture(autouse=True, scope="session")

@@ -7,7 +7,7 @@ from typing import Final
 from sqlalchemy import func, select
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.confirmations import stats, store
+from services.confirmations import stats
 from services.confirmations.schema import FINDINGS
 from shared.config import TrustConfig
 from shared.contracts.issues import Issue, IssueKind
@@ -21,7 +21,7 @@ async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig]
     issues = []
     active_vpds = await stats.active_trusts(connection, [trust.vpd for trust in trusts])
     for trust in trusts:
-        counts = await store.attention_counts(connection, trust.vpd) if trust.vpd in active_vpds else _ZERO_COUNTS
+        counts = await stats.attention_counts(connection, trust.vpd) if trust.vpd in active_vpds else _ZERO_COUNTS
         issues.append(Issue(trust.vpd, IssueKind.ANSWERS_OVERDUE, counts["overdue"]))
         latest = await connection.scalar(_LATEST.where(FINDINGS.c.vpd == trust.vpd)) if counts["unmatched"] else None
         issues.append(Issue(trust.vpd, IssueKind.ANSWERS_ODD, counts["unmatched"], latest=latest))

@@ -5,13 +5,14 @@ from typing import Any
 
 from shared.contracts.confirmation_codes.descriptions import NEXT_STEPS
 from shared.contracts.confirmation_codes.remedies import get_remedy
+from shared.contracts.confirmations import CompletionStatus, FullFileDifference, LedgerItem
 
 
 def describe_status(
     completion: Any,  # noqa: ANN401 - a row
-    items: Sequence[dict[str, Any]],
-    differences: Sequence[dict[str, Any]],
-) -> dict[str, str]:
+    items: Sequence[LedgerItem],
+    differences: Sequence[FullFileDifference],
+) -> CompletionStatus:
     """Return the state, code and next step, from the newest item and the LMS's latest report.
 
     ``completion`` is the stored completion, or None if only its items are known.
@@ -20,12 +21,12 @@ def describe_status(
     if not items:
         return _unsent_status(completion, withdrawn=withdrawn)
     last = items[-1]
-    if last["state"] == "open":
+    if last.state == "open":
         return _open_status(last)
-    if last["state"] == "rejected":
-        return _status("refused", last["code"], NEXT_STEPS[get_remedy(last["code"])])
-    state = "withdrawn" if last["sent"]["change"] == "withdrawal" else "confirmed"
-    return _status(state, last["code"], _next_step(state, withdrawn=withdrawn, differs=bool(differences)))
+    if last.state == "rejected":
+        return _status("refused", last.code, NEXT_STEPS[get_remedy(last.code)])
+    state = "withdrawn" if last.sent.change == "withdrawal" else "confirmed"
+    return _status(state, last.code, _next_step(state, withdrawn=withdrawn, differs=bool(differences)))
 
 
 def _next_step(state: str, *, withdrawn: bool, differs: bool) -> str:
@@ -36,7 +37,7 @@ def _next_step(state: str, *, withdrawn: bool, differs: bool) -> str:
     return "a later ESR full file shows different details. An operator needs to compare them" if differs else "nothing"
 
 
-def _unsent_status(completion: Any, *, withdrawn: bool) -> dict[str, str]:  # noqa: ANN401 - a row
+def _unsent_status(completion: Any, *, withdrawn: bool) -> CompletionStatus:  # noqa: ANN401 - a row
     if completion is None or withdrawn:
         return _status("withdrawn", "", "nothing, because it was never sent to ESR")
     if completion.withheld >= max(completion.revision, 1):
@@ -44,17 +45,15 @@ def _unsent_status(completion: Any, *, withdrawn: bool) -> dict[str, str]:  # no
     return _status("waiting", "", "it will be sent in the next completion file")
 
 
-def _open_status(item: dict[str, Any]) -> dict[str, str]:
-    if item["overdue"]:
+def _open_status(item: LedgerItem) -> CompletionStatus:
+    if item.overdue:
         return _status(
             "overdue", "", "ESR may still confirm it. Otherwise it will be resent or need an operator's decision"
         )
-    return _status(
-        "open",
-        "",
-        f"confirmation from ESR is due by {item['due_at']}" if item.get("due_at") else "awaiting confirmation from ESR",
-    )
+    if item.due_at:
+        return _status("open", "", f"confirmation from ESR is due by {item.due_at.isoformat()}")
+    return _status("open", "", "awaiting confirmation from ESR")
 
 
-def _status(state: str, code: str, next_step: str) -> dict[str, str]:
-    return {"state": state, "code": code, "next": next_step}
+def _status(state: str, code: str, next_step: str) -> CompletionStatus:
+    return CompletionStatus(state=state, code=code, next=next_step)

@@ -11,8 +11,9 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.confirmations.deadlines import due_at
 from services.confirmations.ledger.completion_status import describe_status
 from services.confirmations.schema import COMPLETIONS, DIFFERENCES, ITEMS
-from services.confirmations.store import item_json
+from services.confirmations.views import describe_item
 from shared.config import CompletionPolicy, FileCalendar, TrustConfig
+from shared.contracts import confirmations as contract
 from shared.contracts.choices import MAX_COMPLETION_HISTORIES
 from shared.contracts.confirmation_codes.descriptions import describe_code
 
@@ -27,7 +28,7 @@ async def load_ledger(
     trust: TrustConfig | None = None,
     after: str = "",
     limit: int = MAX_COMPLETION_HISTORIES,
-) -> dict[str, Any]:
+) -> contract.LedgerPage:
     """Return a page of completions by person and key, and the next cursor (empty after the last page).
 
     ``filters`` may hold person_id, key, reference and sent_file. Raises ValueError if ``after`` is not a valid cursor.
@@ -36,10 +37,10 @@ async def load_ledger(
     completions = await _load_completions(connection, vpd, keys)
     items = await _load_items(connection, vpd, keys, trust)
     differences = await _load_differences(connection, vpd, keys)
-    return {
-        "completions": [_ledger_entry(key, completions.get(key), items[key], differences[key]) for key in keys],
-        "next": cursor,
-    }
+    return contract.LedgerPage(
+        completions=[_ledger_entry(key, completions.get(key), items[key], differences[key]) for key in keys],
+        next=cursor,
+    )
 
 
 async def _page_keys(
@@ -79,93 +80,85 @@ async def _load_completions(
 
 async def _load_items(
     connection: AsyncConnection, vpd: str, keys: Sequence[CompletionKey], trust: TrustConfig | None
-) -> dict[CompletionKey, list[dict[str, Any]]]:
+) -> dict[CompletionKey, list[contract.LedgerItem]]:
     query = select(ITEMS).where(ITEMS.c.vpd == vpd, tuple_(ITEMS.c.person_id, ITEMS.c.key).in_(keys))
     rows = list(await connection.execute(query.order_by(ITEMS.c.sent_at, ITEMS.c.sent_file, ITEMS.c.position)))
     answers = await _load_confirmations(connection, vpd, rows)
-    grouped: dict[CompletionKey, list[dict[str, Any]]] = defaultdict(list)
+    grouped: dict[CompletionKey, list[contract.LedgerItem]] = defaultdict(list)
     for row in rows:
-        item = item_json(row)
-        item["due_at"] = _deadline(trust, row)
-        item["answers"] = answers[row.sent_file, row.reference]
+        item = contract.LedgerItem(
+            **dict(describe_item(row)), due_at=_deadline(trust, row), answers=answers[row.sent_file, row.reference]
+        )
         if row.code:
-            item["words"] = describe_code(row.code)
+            item.words = contract.CodeExplanation(**describe_code(row.code))
         grouped[row.person_id, row.key].append(item)
     return grouped
 
 
 async def _load_confirmations(
     connection: AsyncConnection, vpd: str, rows: Sequence[Row[Any]]
-) -> dict[tuple[str, str], list[dict[str, Any]]]:
+) -> dict[tuple[str, str], list[contract.RecordConfirmation]]:
     pairs = sorted({(row.sent_file, row.reference) for row in rows})
     columns = {"vpd": vpd, "file": [file for file, _ in pairs], "reference": [reference for _, reference in pairs]}
-    grouped: dict[tuple[str, str], list[dict[str, Any]]] = defaultdict(list)
+    grouped: dict[tuple[str, str], list[contract.RecordConfirmation]] = defaultdict(list)
     for row in await connection.execute(_ANSWERS, columns):
         grouped[row.sent_file, row.reference].append(
-            {
-                "file": row.file, "line": row.line, "position": row.position, "type": row.record_type,
-                "status": row.status, "level": row.kind, "code": row.code, "esr_record_id": row.esr_record_id,
-                "odd": list(row.odd or ()),
-            }
-        )  # fmt: skip
+            contract.RecordConfirmation(
+                file=row.file,
+                line=row.line,
+                position=row.position,
+                type=row.record_type,
+                status=row.status,
+                level=row.kind,
+                code=row.code,
+                esr_record_id=row.esr_record_id,
+                odd=list(row.odd or ()),
+            )
+        )
     return grouped
 
 
 async def _load_differences(
     connection: AsyncConnection, vpd: str, keys: Sequence[CompletionKey]
-) -> dict[CompletionKey, list[dict[str, Any]]]:
+) -> dict[CompletionKey, list[contract.FullFileDifference]]:
     query = select(DIFFERENCES).where(
         DIFFERENCES.c.vpd == vpd, tuple_(DIFFERENCES.c.person_id, DIFFERENCES.c.key).in_(keys)
     )
-    grouped: dict[CompletionKey, list[dict[str, Any]]] = defaultdict(list)
+    grouped: dict[CompletionKey, list[contract.FullFileDifference]] = defaultdict(list)
     for row in await connection.execute(query.order_by(DIFFERENCES.c.file_no, DIFFERENCES.c.reference)):
         grouped[row.person_id, row.key].append(
-            {"file": row.file, "reference": row.reference, "difference": row.difference, "held": row.held}
+            contract.FullFileDifference(
+                file=row.file, reference=row.reference, difference=row.difference, held=row.held
+            )
         )
     return grouped
 
 
 def _ledger_entry(
-    key: CompletionKey, completion: Row[Any] | None, items: list[dict[str, Any]], differences: list[dict[str, Any]]
-) -> dict[str, Any]:
-    return {
-        "person_id": key[0],
-        "key": key[1],
-        "completed": _describe_completion(completion) if completion is not None and completion.revision else None,
-        "withdrawn": {"reason": completion.withdrawn_reason}
-        if completion is not None and completion.withdrawn > completion.revision
-        else None,
-        "withheld": describe_withheld(completion) if completion is not None and completion.withheld else None,
-        "items": items,
-        "differences": differences,
-        "now": describe_status(completion, items, differences),
-    }
-
-
-def describe_withheld(completion: Row[Any]) -> dict[str, str]:
-    """Return the latest reason for withholding a completion."""
-    return {"code": completion.withheld_code}
-
-
-def _describe_completion(completion: Row[Any]) -> dict[str, Any]:
-    names = (
-        "stream",
-        "file",
-        "certification",
-        "competence_id",
-        "competence_name",
-        "achieved_on",
-        "expires_on",
-        "reason",
+    key: CompletionKey,
+    row: Row[Any] | None,
+    items: list[contract.LedgerItem],
+    differences: list[contract.FullFileDifference],
+) -> contract.CompletionHistory:
+    completed = None
+    if row and row.revision:
+        completed = contract.LmsCompletion(**{name: getattr(row, name) for name in contract.LmsCompletion.model_fields})
+    return contract.CompletionHistory(
+        person_id=key[0],
+        key=key[1],
+        completed=completed,
+        withdrawn=contract.Withdrawal(reason=row.withdrawn_reason) if row and row.withdrawn > row.revision else None,
+        withheld=contract.Withholding(code=row.withheld_code) if row and row.withheld else None,
+        items=items,
+        differences=differences,
+        now=describe_status(row, items, differences),
     )
-    return {name: getattr(completion, name) for name in names} | {"revision": completion.revision}
 
 
-def _deadline(trust: TrustConfig | None, row: Row[Any]) -> str | None:
+def _deadline(trust: TrustConfig | None, row: Row[Any]) -> datetime | None:
     calendar = trust.calendar if trust else FileCalendar()
     policy = trust.completions if trust else CompletionPolicy()
-    due: datetime | None = due_at(calendar, policy.answer_days, row.sent_on)
-    return due.isoformat() if due else None
+    return due_at(calendar, policy.answer_days, row.sent_on)
 
 
 _ANSWERS: Final = text(

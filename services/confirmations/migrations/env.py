@@ -1,4 +1,4 @@
-from services.confirmations.store import METADATA
+from services.confirmations.schema import METADATA
 from shared.db.migrate import run_environment
 
 run_environment(METADATA)

@@ -2,9 +2,9 @@
 
 from collections import defaultdict
 from collections.abc import Sequence
-from dataclasses import asdict
 from datetime import date, datetime, timedelta
-from typing import Any, Final
+from itertools import product
+from typing import Final
 
 from fastapi import APIRouter
 from sqlalchemy import select
@@ -31,13 +31,13 @@ def make_feed_days_router(context: Context) -> APIRouter:
     router = APIRouter(tags=["ingest"])
 
     @handle(router, contract.LIST_ALL_FEED_DAYS)
-    async def list_for_all_trusts(query: contract.FeedDayQuery) -> list[dict[str, Any]]:
+    async def list_for_all_trusts(query: contract.FeedDayQuery) -> list[contract.FeedDay]:
         """List, for each trust and day, whether ESR's file was applied that night and the issues by kind."""
         async with context.work.reading() as connection:
             return await list_feed_days(connection, context.config.trusts, query.days, context.clock.now())
 
     @handle(router, contract.LIST_FEED_DAYS)
-    async def list_for_trust(vpd: Vpd, query: contract.FeedDayQuery) -> list[dict[str, Any]]:
+    async def list_for_trust(vpd: Vpd, query: contract.FeedDayQuery) -> list[contract.FeedDay]:
         """List, for each day, whether ESR's file was applied that night, and the issues by kind."""
         trust = require_trust(context.config, vpd)
         async with context.reader.trust(vpd) as connection:
@@ -48,7 +48,7 @@ def make_feed_days_router(context: Context) -> APIRouter:
 
 async def list_feed_days(
     connection: AsyncConnection, trusts: Sequence[TrustConfig], count: int, now: datetime
-) -> list[dict[str, Any]]:
+) -> list[contract.FeedDay]:
     """Return each trust's last ``count`` days, newest first."""
     vpds = [trust.vpd for trust in trusts]
     days = [now.astimezone(LONDON).date() - timedelta(days=days_ago) for days_ago in range(count)]
@@ -64,14 +64,14 @@ async def list_feed_days(
         files[row.vpd, row.number // SEQUENCE_SPAN].append(file)
     feeds = await connection.execute(select(FEEDS).where(one_of(FEEDS.c.vpd, vpds)))
     watched_since = {row.vpd: row.watched_since.replace(tzinfo=LONDON) for row in feeds}
-    return [
-        {"vpd": trust.vpd, "day": day}
-        | asdict(
-            assess_day(day, files[trust.vpd, _as_number(day)], trust.calendar, watched_since.get(trust.vpd, now), now)
+    results = []
+    for trust, day in product(trusts, days):
+        outcome = assess_day(
+            day, files[trust.vpd, _as_number(day)], trust.calendar, watched_since.get(trust.vpd, now), now
         )
-        for trust in trusts
-        for day in days
-    ]
+        issues = {kind.value: number for kind, number in outcome.issues.items()}
+        results.append(contract.FeedDay(vpd=trust.vpd, day=day, applied=outcome.applied, issues=issues))
+    return results
 
 
 def _as_number(day: date) -> int:

@@ -31,7 +31,7 @@ def add_upload_route(
     """Add the upload route. ``sources`` is keyed by trust and origin."""
 
     @handle(router, contract.UPLOAD_FILE, openapi_extra=_BODY)
-    async def upload_file(vpd: Vpd, request: Request, query: contract.UploadQuery) -> dict[str, str]:
+    async def upload_file(vpd: Vpd, request: Request, query: contract.UploadQuery) -> contract.UploadedFile:
         """Accept a file as if it had arrived in the inbox for its origin. Use its name to look up the outcome."""
         name, origin = query.name, query.origin
         source = sources.get((vpd, origin))
@@ -52,4 +52,4 @@ def add_upload_route(
         async with work.unit() as uow:
             arrival = await versions.assign_name(uow.connection, candidate)
             await accept_file(uow, archive_path, arrival, bytes(content), work.clock.now())
-        return {"vpd": vpd, "name": arrival.name, "sha256": digest}
+        return contract.UploadedFile(vpd=vpd, name=arrival.name, sha256=digest)

@@ -19,7 +19,6 @@ from services.ingest.store import Arrival
 from services.ingest.to_esr import store as answers_store
 from shared.accounting import Fate, LineFate
 from shared.common.credentials import get_credential
-from shared.common.json_types import Json
 from shared.config import BridgeConfig
 from shared.config.shared_sites import list_neighbours
 from shared.contracts import ingest as contract
@@ -80,7 +79,7 @@ def _add_batch_route(
     router: APIRouter, config: BridgeConfig, work: UnitOfWorkFactory, archive_path: ArchivePathResolver
 ) -> None:
     @handle(router, contract.SEND_COMPLETIONS, openapi_extra=_BODY, responses=BATCH_ERRORS)
-    async def accept_completions(vpd: Vpd, request: Request, response: Response) -> Json | Response:
+    async def accept_completions(vpd: Vpd, request: Request, response: Response) -> contract.AcceptedBatch | Response:
         """Accept a batch of completions atomically. Resending a batch is safe and returns the same receipt."""
         trust = require_trust(config, vpd)
         try:
@@ -97,7 +96,7 @@ async def respond_to_batch(
     origin: str,
     batch: Batch | list[BatchFault],
     response: Response,
-) -> Json | Response:
+) -> contract.AcceptedBatch | Response:
     """Store a valid batch and return its receipt, or return its validation errors."""
     if not isinstance(batch, Batch):
         error_body = {
@@ -109,7 +108,7 @@ async def respond_to_batch(
     log.info("batch accepted", vpd=vpd, file=batch.name, records=batch.records, credential=get_credential())
     url = f"/v1/trusts/{vpd}/receipts/{batch.receipt}"
     response.headers["Location"] = url
-    return {"receipt": batch.receipt, "records": batch.records, "status_url": url}
+    return contract.AcceptedBatch(receipt=batch.receipt, records=batch.records, status_url=url)
 
 
 async def read_body(request: Request) -> bytes:
@@ -142,7 +141,7 @@ def _add_receipts(
 ) -> None:
 
     @handle(router, contract.GET_RECEIPT)
-    async def get_receipt(vpd: Vpd, receipt: Receipt, query: contract.ReceiptQuery) -> Json:
+    async def get_receipt(vpd: Vpd, receipt: Receipt, query: contract.ReceiptQuery) -> contract.Receipt:
         """Show a batch's totals and one page of its record outcomes."""
         offset, limit = query.offset, query.limit
         name = file_name(receipt)
@@ -159,18 +158,28 @@ def _add_receipts(
         purged = row.purged_at is not None or not path.exists()  # past retention, or the archive was lost
         references = [] if purged else await asyncio.to_thread(_read_references, path, vpd, row.origin)
         fates = {entry.line: entry for block in blocks for entry in block.lines()}
-        page = references[offset : offset + limit]
-        file = store.describe(row)
-        return {
-            "receipt": receipt,
-            **{key: file[key] for key in ("status", "code", "reason", "accounted", "reasons", "adds_up")},
-            "records": len(references) or row.records,
-            "purged": purged,
-            ("completions" if row.origin == "lms" else "people"): [
-                {"reference": reference} | _describe_line(line, fates.get(line), codes) for reference, line in page
-            ],
-            "next_offset": offset + limit if offset + limit < len(references) else None,
-        }
+        outcomes = [
+            _describe_record(reference, line, fates.get(line), codes)
+            for reference, line in references[offset : offset + limit]
+        ]
+        file = contract.FileSummary(**store.describe(row))
+        result = contract.Receipt(
+            receipt=receipt,
+            status=file.status,
+            code=file.code,
+            reason=file.reason,
+            accounted=file.accounted,
+            reasons=file.reasons,
+            adds_up=file.adds_up,
+            records=len(references) or row.records,
+            purged=purged,
+            next_offset=offset + limit if offset + limit < len(references) else None,
+        )
+        if row.origin == "lms":
+            result.completions = outcomes
+        else:
+            result.people = outcomes
+        return result
 
 
 def _read_references(path: FilePath, vpd: str, origin: str) -> list[tuple[str, int]]:
@@ -179,8 +188,14 @@ def _read_references(path: FilePath, vpd: str, origin: str) -> list[tuple[str, i
     return [(record.fields.get("reference", ""), record.line) for record in read_completions(path, profile, vpd)]
 
 
-def _describe_line(line: int, outcome: LineFate | None, codes: dict[int, str]) -> dict[str, Any]:
-    """Describe one line's outcome, with the error code if it was dead-lettered and the code is known."""
+def _describe_record(
+    reference: str, line: int, outcome: LineFate | None, codes: dict[int, str]
+) -> contract.RecordOutcome:
+    """Describe one record's outcome, with the error code if it was dead-lettered and the code is known."""
     fate = outcome.fate if outcome else Fate.PENDING
-    result = {"line": line, "fate": fate.group, "rule": fate.name.lower(), "reason": fate.reason}
-    return result | ({"code": codes[line]} if fate is Fate.DEAD_LETTERED and line in codes else {})
+    record = contract.RecordOutcome(
+        reference=reference, line=line, fate=fate.group, rule=fate.name.lower(), reason=fate.reason
+    )
+    if fate is Fate.DEAD_LETTERED and line in codes:
+        record.code = codes[line]
+    return record

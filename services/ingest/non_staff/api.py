@@ -9,7 +9,6 @@ from services.ingest.arrival.accept import ArchivePathResolver
 from services.ingest.lms.api import BATCH_ERRORS, read_body, respond_to_batch
 from services.ingest.lms.batch import MAX_BATCH_RECORDS, BatchTooLargeError
 from services.ingest.non_staff.batch import COLUMNS, read_people
-from shared.common.json_types import Json
 from shared.contracts import ingest as contract
 from shared.platform.service.component import Context
 from shared.platform.service.routing import Vpd, handle, require_trust
@@ -40,7 +39,7 @@ def add_non_staff_route(router: APIRouter, context: Context, archive_path: Archi
     """Add the route. As for completions, a receipt reports the batch's outcome."""
 
     @handle(router, contract.SEND_NON_STAFF, openapi_extra=_BODY, responses=BATCH_ERRORS)
-    async def accept_non_staff(vpd: Vpd, request: Request, response: Response) -> Json | Response:
+    async def accept_non_staff(vpd: Vpd, request: Request, response: Response) -> contract.AcceptedBatch | Response:
         """Accept a batch of people atomically. Resending a batch is safe and returns the same receipt."""
         require_trust(context.config, vpd)
         try:

@@ -41,8 +41,8 @@ class FullFileRequester:
         self._profiles = profiles
         self._files = files
 
-    async def request(self, vpd: str, who: str, why: str) -> dict[str, Any]:
-        """Record a request for a full file and return it. Idempotent for the same snapshot time.
+    async def request(self, vpd: str, who: str, why: str) -> tuple[str, datetime]:
+        """Record a request for a full file and return its file name and snapshot time. Idempotent for that time.
 
         Raises FileActionError if the trust's profile has no request file.
         """
@@ -65,7 +65,7 @@ class FullFileRequester:
                     events.SnapshotRequested(vpd=vpd, cause=cause, status="requested", as_at=as_at.isoformat()), name
                 )
                 log.info("full file requested", vpd=vpd, file=name)
-        return {"vpd": vpd, "file": name, "as_at": as_at.isoformat()}
+        return name, as_at
 
     async def on_window_gap(self, vpd: str) -> None:
         """Request a full file after a gap between windows, if the profile enables it. Otherwise an operator decides."""

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Final
 
-from sqlalchemy import Row, Text, cast, delete, func, insert, select, text, update
+from sqlalchemy import Row, delete, insert, select, text, update
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.ingest.schema import ANSWERS, FILES, LINE_CODES, UNANSWERED
@@ -156,17 +156,6 @@ async def save_error_codes(connection: AsyncConnection, line_codes: Sequence[tup
                 "code": [code for _, code in rows],
             },
         )
-
-
-async def list_for_file(connection: AsyncConnection, vpd: str, file: str) -> list[dict[str, Any]]:
-    """Return a file's confirmations, oldest first."""
-    delivered = cast(ANSWERS.c.delivered_at, Text)
-    query = (
-        select(ANSWERS.c.name, ANSWERS.c.status, func.coalesce(delivered, "").label("delivered_at"))
-        .where(ANSWERS.c.vpd == vpd, ANSWERS.c.file == file)
-        .order_by(ANSWERS.c.number)
-    )
-    return [dict(row._mapping) for row in await connection.execute(query)]  # noqa: SLF001 - public SQLAlchemy API
 
 
 _UPSERT_CODES: Final = build_bulk_insert(LINE_CODES, ("vpd", "file", "line", "code"), on_conflict="update")

@@ -12,25 +12,26 @@ from services.people.schema import DUPLICATES, HIERARCHY, PEOPLE
 from services.people.search.index_cache import PeopleLoader, SearchIndexCache
 from services.people.search.loading import is_future_dated
 from services.people.search.matching import CURRENT_STATES, EXACT, list_organisation_ids
-from shared.common.json_types import Json
-from shared.contracts.people import PersonFinder
+from shared.contracts.people import NamedPerson, PersonFinder, PersonMatch, PersonMatches, PersonProfile, Post
 from shared.events import Job, Person
 from shared.formats.positions import position_title
 
 _MAX_POSSIBLE_DUPLICATES: Final = 5
 
 
-async def find_people(connection: AsyncConnection, cache: SearchIndexCache, vpd: str, query: PersonFinder) -> Json:
+async def find_people(
+    connection: AsyncConnection, cache: SearchIndexCache, vpd: str, query: PersonFinder
+) -> PersonMatches:
     """Return the best matches and the number of all matches."""
     index = await cache.load(connection, vpd)
     # The LMS shows a person ID with the trust's number in front.
     matches = index.search(query.text.strip().removeprefix(f"{vpd}-"), await _load_scope(connection, vpd, query.within))
     shown = dict(matches[: query.limit])
     people = await cache.load_people(connection, vpd, list(shown))
-    return {
-        "total": len(matches),
-        "people": [_summarise(people[key]) | {"is_exact": score >= EXACT} for key, score in shown.items()],
-    }
+    return PersonMatches(
+        total=len(matches),
+        people=[PersonMatch(**dict(_summarise(people[key])), is_exact=score >= EXACT) for key, score in shown.items()],
+    )
 
 
 async def list_person_ids(connection: AsyncConnection, vpd: str) -> list[str]:
@@ -40,7 +41,7 @@ async def list_person_ids(connection: AsyncConnection, vpd: str) -> list[str]:
 
 async def load_profile(
     connection: AsyncConnection, load_people: PeopleLoader, vpd: str, person_id: str, within: str
-) -> Json | None:
+) -> PersonProfile | None:
     """Return the profile of a record's primary record; None if there is none within these organisations."""
     group = (await pairs.load_duplicate_groups(connection, [(vpd, person_id)])).get((vpd, person_id), (person_id,))
     records = await load_people(connection, vpd, list(group))
@@ -55,37 +56,38 @@ async def load_profile(
     suspected = await _list_suspected(connection, vpd, group)
     others = await load_people(connection, vpd, [*suspected, *{post.manager_person_id for post in posts}])
     organisations = await _load_organisation_names(connection, vpd, [post.organisation_id for post in posts])
-    return _summarise(person) | {
-        "staff_group": person.staff_group,
-        "job_role": person.job_role,
-        "is_absent": all(post.paused for post in posts) if person.jobs else person.paused,
-        "is_future_dated": is_future_dated(person),
-        "starts_on": person.projected_hire_date or person.hire_date,
-        "leaves_on": person.leaving.last_day if person.leaving else person.termination_date,
-        "posts": [_describe_post(post, organisations, others) for post in posts],
-        "person_ids": [person.person_id, *sorted(records.keys() - {person.person_id})],
-        "numbers": sorted({number for record in records.values() for number in _list_numbers(record)} - {""}),
-        "possible_duplicates": [key for key in suspected if key in others and _is_in_scope(others[key], scope)],
-    }
+    return PersonProfile(
+        **dict(_summarise(person)),
+        staff_group=person.staff_group,
+        job_role=person.job_role,
+        is_absent=all(post.paused for post in posts) if person.jobs else person.paused,
+        is_future_dated=is_future_dated(person),
+        starts_on=person.projected_hire_date or person.hire_date,
+        leaves_on=person.leaving.last_day if person.leaving else person.termination_date,
+        posts=[_describe_post(post, organisations, others) for post in posts],
+        person_ids=[person.person_id, *sorted(records.keys() - {person.person_id})],
+        numbers=sorted({number for record in records.values() for number in _list_numbers(record)} - {""}),
+        possible_duplicates=[key for key in suspected if key in others and _is_in_scope(others[key], scope)],
+    )
 
 
 def _format_name(person: Person) -> str:
     return " ".join(filter(None, (person.first_name, person.last_name)))
 
 
-def _summarise(person: Person) -> Json:
-    return {
-        "person_id": person.person_id,
-        "state": "applicant" if is_future_dated(person) else person.state,
-        "name": _format_name(person),
-        "preferred_name": person.preferred_name if person.preferred_name != person.first_name else "",
-        "previous_last_name": person.previous_last_name if person.previous_last_name != person.last_name else "",
-        "employee_number": person.employee_number,
-        "applicant_number": person.applicant_number,
-        "email": person.email,
-        "position": position_title(person.position_name),
-        "organisation": person.organisation_name,
-    }
+def _summarise(person: Person) -> NamedPerson:
+    return NamedPerson(
+        person_id=person.person_id,
+        state="applicant" if is_future_dated(person) else person.state,
+        name=_format_name(person),
+        preferred_name=person.preferred_name if person.preferred_name != person.first_name else "",
+        previous_last_name=person.previous_last_name if person.previous_last_name != person.last_name else "",
+        employee_number=person.employee_number,
+        applicant_number=person.applicant_number,
+        email=person.email,
+        position=position_title(person.position_name),
+        organisation=person.organisation_name,
+    )
 
 
 def _list_posts(person: Person) -> tuple[Job, ...]:
@@ -102,15 +104,15 @@ def _list_posts(person: Person) -> tuple[Job, ...]:
     return (post,)
 
 
-def _describe_post(post: Job, organisations: Mapping[str, str], people: Mapping[str, Person]) -> Json:
+def _describe_post(post: Job, organisations: Mapping[str, str], people: Mapping[str, Person]) -> Post:
     manager = people.get(post.manager_person_id)
-    return {
-        "assignment_number": post.assignment_number,
-        "position": position_title(post.position_name),
-        "organisation": organisations.get(post.organisation_id) or post.organisation_id,
-        "manager": _format_name(manager) if manager else "",
-        "is_absent": post.paused,
-    }
+    return Post(
+        assignment_number=post.assignment_number,
+        position=position_title(post.position_name),
+        organisation=organisations.get(post.organisation_id) or post.organisation_id,
+        manager=_format_name(manager) if manager else "",
+        is_absent=post.paused,
+    )
 
 
 def _list_numbers(person: Person) -> Iterable[str]:

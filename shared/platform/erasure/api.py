@@ -1,13 +1,11 @@
 """The route with which a service reports what an erasure would delete, and what stands in its way."""
 
 from collections.abc import Awaitable, Callable, Sequence
-from dataclasses import asdict
 
 from fastapi import APIRouter
 from sqlalchemy import func, select
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from shared.common.json_types import Json
 from shared.contracts import erasure as contract
 from shared.db.engine import TrustReader
 from shared.platform.erasure.findings import Findings
@@ -23,7 +21,7 @@ def add_erasure_route(
     """Add the route to a service's router, and return the router."""
 
     @handle(router, contract.CHECK_ERASURE, tags=["erasure"])
-    async def check_erasure(vpd: Vpd, query: contract.PeopleQuery) -> Json:
+    async def check_erasure(vpd: Vpd, query: contract.PeopleQuery) -> contract.ServiceCheck:
         """Count the rows that erasing these people would delete here, and give any reason not to erase them yet."""
         subject = DataSubject(vpd, tuple(query.person_ids))
         counts = [select(func.count()).where(source.matches(subject)).scalar_subquery() for source in tables]
@@ -31,6 +29,8 @@ def add_erasure_route(
             row = (await connection.execute(select(*counts))).one()
             findings = await inspect(connection, subject) if inspect else Findings()
         rows = {source.table.name: count for source, count in zip(tables, row, strict=True) if count}
-        return {"rows": rows} | asdict(findings)
+        return contract.ServiceCheck(
+            rows=rows, refusals=findings.refusals, waits=findings.waits, remains=findings.remains
+        )
 
     return router

@@ -11,7 +11,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final, Protocol
 
 import structlog
-from sqlalchemy import MetaData, delete, select, update
+from sqlalchemy import MetaData, Row, delete, select, update
 from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
@@ -62,19 +62,16 @@ class StateRepublisher:
         """Return the SQL condition under which ``run`` has something to do."""
         return self._is_pending if self._declared == self._broker.declared else ALWAYS
 
-    async def request(self, vpd: str, who: str, why: str) -> list[dict[str, Any]]:
+    async def request(self, vpd: str, who: str, why: str) -> Sequence[Row[Any]]:
         """Start republishing a trust's whole state; return the pending parts."""
         async with self._work.engine.begin() as connection:
             await self._add_requests(connection, [vpd], who, why)
             return await self.list_pending(connection, vpd)
 
-    async def list_pending(self, connection: AsyncConnection, vpd: str) -> list[dict[str, Any]]:
+    async def list_pending(self, connection: AsyncConnection, vpd: str) -> Sequence[Row[Any]]:
         """Return the parts of a trust's state that are still to be republished, with who asked and why."""
         table = self._table
-        rows = await connection.execute(select(table).where(table.c.vpd == vpd).order_by(table.c.part))
-        return [
-            {"part": row.part, "asked_at": row.asked_at.isoformat(), "who": row.who, "why": row.why} for row in rows
-        ]
+        return (await connection.execute(select(table).where(table.c.vpd == vpd).order_by(table.c.part))).all()
 
     async def run(self) -> int:
         """Check the broker's marker, then republish one page; return 1 if there was one."""

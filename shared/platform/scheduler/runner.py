@@ -10,7 +10,7 @@ import itertools
 import time
 from collections.abc import Mapping, Sequence
 from datetime import date, datetime
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 import structlog
 from sqlalchemy import MetaData
@@ -21,11 +21,14 @@ from shared.config import TrustConfig
 from shared.db.conditions import ALWAYS, NEVER
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError
-from shared.platform.scheduler.history import RunHistory
 from shared.platform.scheduler.planner import RunPlanner
 from shared.platform.scheduler.schedule import Occurrence, Step, compute_due_at, compute_retry_delay, is_late
-from shared.platform.scheduler.store import AnyRow, AttemptResult, StepKey, has_due_runs
+from shared.platform.scheduler.store import AnyRow, AttemptResult, SchedulerStore, StepKey, has_due_runs
 from shared.platform.scheduler.tasks import ScheduledTask, StepRun
+
+if TYPE_CHECKING:
+    from shared.contracts.common import StepResult
+    from shared.platform.scheduler.history import RunHistory
 
 JOB: Final = "nights"
 
@@ -52,8 +55,7 @@ class Scheduler:
             if (step := task.when(trust)) is not None:
                 self._steps[trust.vpd, step.name] = step
                 self._tasks[trust.vpd, step.name] = task
-        self.history = RunHistory(work.service, metadata, self._steps, work.clock)
-        self._store = self.history.store
+        self._store = SchedulerStore(metadata)
         self._planner = RunPlanner(self._store, self._steps)
         self._has_due_runs = has_due_runs(metadata)
         self._planned_on: date | None = None
@@ -61,6 +63,13 @@ class Scheduler:
         """The number of overdue, unfinished days for each step."""
         self.waiting: dict[str, str] = {}
         """The error codes of failed steps that will be retried, by a key such as ``completion-file 999``."""
+
+    @property
+    def history(self) -> "RunHistory":
+        """The runs so far."""
+        from shared.platform.scheduler.history import RunHistory  # noqa: PLC0415 - a quiet night needs no API models
+
+        return RunHistory(self._work.service, self._store, self._steps, self._work.clock)
 
     def steps(self, vpd: str) -> list[str]:
         """Return the names of a trust's steps."""
@@ -97,7 +106,7 @@ class Scheduler:
                 tried += await self._run_step(key)
         return tried
 
-    async def run_manually(self, vpd: str, name: str, day: date, who: str, why: str) -> dict[str, Any]:
+    async def run_manually(self, vpd: str, name: str, day: date, who: str, why: str) -> "StepResult":
         """Run a step for a day at an operator's request, even if it has already run; return that day's status.
 
         Raises DecisionError if the trust has no such step, it is not due yet, or it is running.
@@ -118,8 +127,7 @@ class Scheduler:
             await self._record_result(lock_connection, key, occurrence, now, outcome, attempts=1)
             await self._store.finish_manual_run(lock_connection, vpd, number, outcome)
         async with self._work.reading() as connection:
-            overview = await self.history.get_overview(connection, vpd, day)
-        return {"code": outcome.code, "result": dict(outcome.result), "steps": overview["steps"]}
+            return await self.history.describe_result(connection, vpd, day, outcome)
 
     async def _run_step(self, key: StepKey) -> int:
         """Run one day of a step, unless another replica is running it or has just finished it."""

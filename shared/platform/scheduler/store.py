@@ -39,7 +39,7 @@ def _select_pending(table: Table) -> Executable:
     return query.order_by(table.c.due_at, table.c.vpd, table.c.step)
 
 
-def get_steps_table(metadata: MetaData) -> Table:
+def _get_steps_table(metadata: MetaData) -> Table:
     """Return a service's table of planned runs."""
     # The console's table has another name, because its ``nights`` is older and holds something else.
     console_name = f"{metadata.schema}.scheduled_steps"
@@ -48,7 +48,7 @@ def get_steps_table(metadata: MetaData) -> Table:
 
 def has_due_runs(metadata: MetaData) -> str:
     """Return the SQL condition that a service has an unfinished run that is due."""
-    return has_rows(get_steps_table(metadata).fullname, f"state IN {PENDING} AND due_at <= :now")
+    return has_rows(_get_steps_table(metadata).fullname, f"state IN {PENDING} AND due_at <= :now")
 
 
 def _to_columns(nights: Sequence[tuple[StepKey, Occurrence]]) -> dict[str, list[Any]]:
@@ -70,9 +70,9 @@ WHERE (vpd, step, day) = (:run_vpd, :run_step, :run_day)
 class SchedulerStore:
     """Reads and writes one service's scheduled runs."""
 
-    def __init__(self, nights: Table, runs: Table) -> None:
-        self._nights = nights
-        self._runs = runs
+    def __init__(self, metadata: MetaData) -> None:
+        self._nights = nights = _get_steps_table(metadata)
+        self._runs = metadata.tables[f"{metadata.schema}.night_runs"]
         self._schema = nights.schema or ""
         self._insert = build_bulk_insert(
             nights,

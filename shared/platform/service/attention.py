@@ -1,12 +1,10 @@
 """A service's issues that need attention, and the routes that list them. They never identify a person."""
 
 from collections.abc import Callable, Sequence
-from dataclasses import asdict
 from datetime import datetime
 
 from fastapi import APIRouter, HTTPException
 
-from shared.common.json_types import Json
 from shared.config import TrustConfig
 from shared.contracts import common
 from shared.contracts.issues import Issue, IssueKind
@@ -28,22 +26,30 @@ def make_attention_router(component: Component, trusts: Callable[[], Sequence[Tr
     """Return the issue routes. ``trusts`` returns the trusts currently served."""
     router = APIRouter(tags=["attention"])
 
-    async def collect_issues(selected: Sequence[TrustConfig]) -> list[Json]:
+    async def collect_issues(selected: Sequence[TrustConfig]) -> list[common.Issue]:
         return [
-            asdict(issue) for issue in await collect_service_issues(component, selected, component.work.clock.now())
+            common.Issue(
+                vpd=issue.vpd,
+                what=issue.what,
+                number=issue.number,
+                code=issue.code,
+                since=issue.since,
+                latest=issue.latest,
+            )
+            for issue in await collect_service_issues(component, selected, component.work.clock.now())
         ]
 
     @handle(router, common.LIST_ALL_ISSUES)
-    async def list_all_issues() -> list[Json]:
+    async def list_all_issues() -> list[common.Issue]:
         """List this service's issues in all trusts."""
         return await collect_issues(trusts())
 
     @handle(router, common.LIST_ISSUES)
-    async def list_issues(vpd: Vpd) -> list[Json]:
+    async def list_issues(vpd: Vpd) -> list[common.Issue]:
         """List this service's issues in one trust."""
         selected = [trust for trust in trusts() if trust.vpd == vpd]
         if not selected:
             raise HTTPException(404, "trust not found")
-        return [issue for issue in await collect_issues(selected) if issue["vpd"] == vpd]
+        return [issue for issue in await collect_issues(selected) if issue.vpd == vpd]
 
     return router

@@ -6,7 +6,6 @@ from typing import Annotated
 from fastapi import APIRouter, HTTPException, Path
 
 from shared.common.clock import Clock
-from shared.common.json_types import Json
 from shared.contracts import common
 from shared.contracts.base import Reason
 from shared.db.engine import TrustReader
@@ -26,7 +25,7 @@ def make_scheduler_router(scheduler: Scheduler, reader: TrustReader, clock: Cloc
         return await load_night(scheduler, reader, vpd, query.day or clock.today())
 
     @handle(router, common.RUN_STEP, refusal_code=False)
-    async def run_step(vpd: Vpd, step: StepName, day: date, body: Reason) -> Json:
+    async def run_step(vpd: Vpd, step: StepName, day: date, body: Reason) -> common.StepResult:
         """Run a step for a day, whether or not it has already run."""
         if step not in scheduler.steps(vpd):
             raise HTTPException(404, "this service has no such step for the trust")
@@ -38,4 +37,4 @@ def make_scheduler_router(scheduler: Scheduler, reader: TrustReader, clock: Cloc
 async def load_night(scheduler: Scheduler, reader: TrustReader, vpd: str, day: date) -> common.Night:
     """Return one service's steps for a day."""
     async with reader.trust(vpd) as connection:
-        return common.GET_NIGHT.parse(await scheduler.history.get_overview(connection, vpd, day))
+        return await scheduler.history.get_overview(connection, vpd, day)

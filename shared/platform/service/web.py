@@ -80,15 +80,15 @@ def health_routes(name: str, context: Context, loops: ServiceLoops, follower: Co
     router = APIRouter()
 
     @handle(router, common.GET_LIVENESS)
-    async def get_liveness(response: Response) -> dict[str, object]:
+    async def get_liveness(response: Response) -> common.Liveness:
         """Report whether every loop is making progress. Waiting for an unavailable dependency counts as alive."""
         stuck = [progress.name for progress in loops.progress if progress.stuck]
         dead = loops.ended
         response.status_code = 503 if stuck or dead else 200
-        return {"stuck": stuck, "ended": dead}
+        return common.Liveness(stuck=stuck, ended=dead)
 
     @handle(router, common.GET_READINESS)
-    async def get_readiness(response: Response) -> dict[str, object]:
+    async def get_readiness(response: Response) -> common.Readiness:
         """Report whether the database and broker are available.
 
         An unavailable trust server is listed, but the status is still 200.
@@ -97,14 +97,14 @@ def health_routes(name: str, context: Context, loops: ServiceLoops, follower: Co
         waiting |= await _check_database(context)
         response.status_code = 503 if waiting else 200
         settings = {f"settings {part}": ConfigurationError.code for part in follower.faults}
-        return {"waiting": waiting | loops.waits | settings}
+        return common.Readiness(waiting=waiting | loops.waits | settings)
 
     @handle(router, common.GET_SERVING)
-    async def get_serving(response: Response) -> dict[str, object]:
+    async def get_serving(response: Response) -> common.Readiness:
         """Report whether HTTP requests can be served, which requires the database but not the broker."""
         waiting = await _check_database(context)
         response.status_code = 503 if waiting else 200
-        return {"waiting": waiting}
+        return common.Readiness(waiting=waiting)
 
     @router.get("/metrics", response_class=Response)
     async def metrics() -> Response:

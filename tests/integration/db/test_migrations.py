@@ -41,7 +41,7 @@ from shared.db.migrate import build_alembic_config, migrate
 from shared.db.releases import SERVICES
 
 METADATA: Final[dict[str, MetaData]] = {
-    service: importlib.import_module(f"services.{service}.store{'.schema' * (service == 'outbound')}").METADATA
+    service: importlib.import_module(f"services.{service}{'.store' * (service == 'outbound')}.schema").METADATA
     for service in SERVICES
 }
 TABLES: Final[list[tuple[str, Table]]] = [

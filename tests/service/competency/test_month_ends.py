@@ -57,7 +57,7 @@ async def test_past_figure_stays_when_someone_leaves(rig: ComplianceRig) -> None
     assert await run_scheduler(rig, "2026-03-31T23:00") == 1
     await rig.deliver_people(person("6", revision=2, state="leaver"))
     await run_scheduler(rig, "2026-04-02T06:00")
-    assert (await create_scheduler(rig).run_manually(VPD, "month-end", MONTH_END, "sam", "again"))["result"] == {
+    assert (await create_scheduler(rig).run_manually(VPD, "month-end", MONTH_END, "sam", "again")).result == {
         "stored": 0
     }
     rig.settings = rig.settings.model_copy(update={"target_percent": 50})
@@ -94,7 +94,7 @@ async def test_nothing_is_stored_more_than_a_week_late_or_for_another_day(rig: C
 async def test_step_waits_for_a_file_that_is_partly_applied(rig: ComplianceRig) -> None:
     await rig.deliver_records(achieved("2", FIRE, "2026-03-30", "2028-01-01"))
     assert await run_scheduler(rig, "2026-03-31T23:00") == 0
-    assert (await create_scheduler(rig).run_manually(VPD, "month-end", MONTH_END, "sam", "now"))["code"] == "DECISION"
+    assert (await create_scheduler(rig).run_manually(VPD, "month-end", MONTH_END, "sam", "now")).code == "DECISION"
     assert await rig.rows("month_ends", "day") == []
     await complete_file(rig)
     assert await run_scheduler(rig, "2026-03-31T23:10") == 1

@@ -10,7 +10,7 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from esrbridge.embedded import as_role
-from services.confirmations import stats, store
+from services.confirmations import schema, views
 from services.confirmations.domain import ConfirmationDetail
 from services.confirmations.handlers import ConfirmationHandlers
 from services.confirmations.monitor import ConfirmationMonitor
@@ -139,10 +139,8 @@ class ConfirmationsRig:
 
     async def items(self) -> dict[tuple[str, int], tuple[str, str]]:
         """State and code of each item, by file and position."""
-        result = await self.read(lambda connection: store.list_items(connection, VPD))
-        return {
-            (entry["sent"]["sent_file"], entry["sent"]["position"]): (entry["state"], entry["code"]) for entry in result
-        }
+        result = await self.read(lambda connection: views.list_items(connection, VPD, {}))
+        return {(entry.sent.sent_file, entry.sent.position): (entry.state, entry.code) for entry in result}
 
     async def rows(self, statement: str, **values: Any) -> list[tuple[Any, ...]]:
         async with self.work.engine.connect() as connection:
@@ -155,8 +153,8 @@ class ConfirmationsRig:
 
     async def anomalies(self) -> list[tuple[int, str]]:
         """Return the line and code of each unresolved anomaly."""
-        result, _ = await self.read(lambda connection: stats.list_anomalies(connection, VPD))
-        return [(entry["line"], entry["code"]) for entry in result]
+        page = await self.read(lambda connection: views.list_anomalies(connection, VPD))
+        return [(entry.line, entry.code) for entry in page.unmatched]
 
     def pop_event_names(self) -> list[str]:
         """Return the names of the events published since the last call."""
@@ -178,7 +176,7 @@ class ConfirmationsRig:
 
 
 async def clear_tables(connection: AsyncConnection) -> None:
-    for table in store.METADATA.sorted_tables:
+    for table in schema.METADATA.sorted_tables:
         await connection.execute(text(f"DELETE FROM {table.fullname}"))
 
 

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from services.confirmations import stats, store
+from services.confirmations import stats, views
 from services.confirmations.ledger.completions import load_ledger
 from shared import events
 from shared.config import TrustConfig
@@ -66,7 +66,7 @@ async def ledger_page(rig: ConfirmationsRig, after: str = "", limit: int = 50, *
     result: dict[str, Any] = await rig.read(
         lambda connection: load_ledger(connection, VPD, filters, trust, after, limit)
     )
-    return result
+    return result.to_json()
 
 
 async def only_completion(rig: ConfirmationsRig, **filters: Any) -> dict[str, Any]:
@@ -187,26 +187,27 @@ async def test_file_and_night_totals_add_up_and_list_open_items(rig: Confirmatio
     )
     rig.clock.set(datetime.fromisoformat("2026-03-04T10:00"))
     await rig.run_monitor()
-    files, last = await rig.read(lambda connection: stats.list_sent_files(connection, VPD))
+    page = (await rig.read(lambda connection: views.list_sent_files(connection, VPD))).to_json()
+    files, last = page["files"], page["next"]
     sums = ("file", "sent", "confirmed", "refused", "open", "overdue", "named")
     assert [tuple(entry[name] for name in sums) for entry in files] == [
         (OTHER, 1, 0, 0, 1, 0, ["R4"]),
         (SENT, 3, 1, 1, 1, 1, ["R3"]),
     ]
     assert (files[1]["answers"], last) == ([{"file": cmc(1), "line": 2, "status": "PARTIAL", "code": ""}], "")
-    first, cursor = await rig.read(lambda connection: stats.list_sent_files(connection, VPD, "", 1))
-    rest, _ = await rig.read(lambda connection: stats.list_sent_files(connection, VPD, cursor, 1))
-    assert [entry["file"] for entry in (*first, *rest)] == [OTHER, SENT]
-    alone, _ = await rig.read(lambda connection: stats.list_sent_files(connection, VPD, only=SENT))
-    assert [entry["file"] for entry in alone] == [SENT]
-    nights = await rig.read(lambda connection: stats.daily_totals(connection, VPD))
-    assert [(entry["day"], entry["files"], entry["sent"], entry["open"], entry["named"]) for entry in nights] == [
+    first = await rig.read(lambda connection: views.list_sent_files(connection, VPD, "", 1))
+    rest = await rig.read(lambda connection: views.list_sent_files(connection, VPD, first.next, 1))
+    assert [entry.file for entry in (*first.files, *rest.files)] == [OTHER, SENT]
+    alone = await rig.read(lambda connection: views.list_sent_files(connection, VPD, only=SENT))
+    assert [entry.file for entry in alone.files] == [SENT]
+    nights = await rig.read(lambda connection: views.daily_totals(connection, VPD))
+    assert [(str(entry.day), entry.files, entry.sent, entry.open, entry.named) for entry in nights] == [
         ("2026-03-04", 1, 1, 1, ["R4"]),
         ("2026-03-03", 1, 3, 1, ["R3"]),
     ]
-    only_one = await rig.read(lambda connection: stats.daily_totals(connection, VPD, until=date(2026, 3, 3)))
-    assert [entry["day"] for entry in only_one] == ["2026-03-03"]
-    assert await rig.read(lambda connection: store.count_by_state(connection, VPD)) == {
+    only_one = await rig.read(lambda connection: views.daily_totals(connection, VPD, until=date(2026, 3, 3)))
+    assert [str(entry.day) for entry in only_one] == ["2026-03-03"]
+    assert await rig.read(lambda connection: stats.count_by_state(connection, VPD)) == {
         "open": 2,
         "confirmed": 1,
         "rejected": 1,
@@ -221,10 +222,10 @@ async def test_rejections_are_grouped_by_code_with_meaning_and_next_step(rig: Co
         rejection_line(), rejection_line("R2", 4, position=2), rejection_line("R3", 5, code="Z999", position=3)
     )
     await rig.deliver(completion_sent("R1", file=OTHER, change="resend", sent_at=LATER))
-    first, second = await rig.read(lambda connection: stats.summarise_refusals(connection, VPD))
-    assert (first["code"], first["number"], first["standing"], first["oldest"]) == ("B201", 2, 1, "2026-03-03")
-    assert (first["meaning"], first["remedy"]) == ("Person is not known to the receiver", "person")
-    assert "resend" in first["next"]
-    assert (second["code"], second["remedy"]) == ("Z999", "operator")
-    assert "does not recognise the code" in second["meaning"]
-    assert await rig.read(lambda connection: store.count_refused(connection, VPD)) == {"B201": 2, "Z999": 1}
+    first, second = await rig.read(lambda connection: views.summarise_refusals(connection, VPD))
+    assert (first.code, first.number, first.standing, str(first.oldest)) == ("B201", 2, 1, "2026-03-03")
+    assert (first.meaning, first.remedy) == ("Person is not known to the receiver", "person")
+    assert "resend" in first.next
+    assert (second.code, second.remedy) == ("Z999", "operator")
+    assert "does not recognise the code" in second.meaning
+    assert await rig.read(lambda connection: stats.count_refused(connection, VPD)) == {"B201": 2, "Z999": 1}

@@ -15,7 +15,6 @@ from esrbridge.embedded import as_role
 from services.ingest import schema
 from services.ingest.api import make_router
 from services.ingest.arrival.archive import Archive
-from services.ingest.listing import cursor_for
 from services.ingest.to_esr.full_file_requests import FullFileRequester
 from shared.common.clock import FixedClock
 from shared.contracts.choices import FileStatus
@@ -134,3 +133,7 @@ async def test_lookup_by_name_returns_only_its_arrivals_in_order(ingest: FilesAp
     )
     response = await ingest.client.get(f"{FILES_URL}/a.DAT")
     assert [(file["vpd"], file["sha256"][0]) for file in response.json()] == [("993", "1"), ("993", "0")]
+
+
+def cursor_for(file):
+    return f"{file['received_at']}~{file['name']}~{file['sha256']}"

@@ -11,6 +11,7 @@ from sqlalchemy import text
 
 from esrbridge.embedded import as_role
 from services.people import store
+from services.people.commands import PeopleCommands
 from services.people.handlers import PeopleHandlers
 from shared import records
 from shared.common.clock import FixedClock
@@ -41,6 +42,10 @@ class PeopleRig:
     forwarded: list[Message] = field(default_factory=list)
     """Records from bundles that were forwarded for individual handling."""
     file_no: int = 0
+
+    @property
+    def commands(self) -> PeopleCommands:
+        return PeopleCommands(self.work, self.people.deriver)
 
     def messages(self, *entries: RawRecord, vpd: str = VPD, file_no: int = 0) -> list[Message]:
         """Make the messages of a file of these records."""

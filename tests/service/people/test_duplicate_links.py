@@ -45,20 +45,20 @@ async def test_proposal_ends_on_both_records_with_a_correction_deletion_or_decis
         if ending:
             await rig.process(ending)
         else:
-            await rig.people.commands.decide_duplicate(VPD, "1", "2", "different", **WHO)
+            await rig.commands.decide_duplicate(VPD, "1", "2", "different", **WHO)
         assert published_links(rig) == {"1": [], "2": []}
 
 
 async def test_every_member_of_a_group_lists_every_other_until_it_is_undone(rig: PeopleRig) -> None:
     await rig.process(person("1"), person("2"), person("3"))
-    await rig.people.commands.decide_duplicate(VPD, "1", "2", "same", **WHO)
-    await rig.people.commands.decide_duplicate(VPD, "2", "3", "same", **WHO)
+    await rig.commands.decide_duplicate(VPD, "1", "2", "same", **WHO)
+    await rig.commands.decide_duplicate(VPD, "2", "3", "same", **WHO)
     assert published_links(rig) == {
         "1": ["2 active", "3 active"],
         "2": ["1 active", "3 active"],
         "3": ["1 active", "2 active"],
     }
-    await rig.people.commands.decide_duplicate(VPD, "2", "3", "undo", **WHO)
+    await rig.commands.decide_duplicate(VPD, "2", "3", "undo", **WHO)
     assert published_links(rig) == {"1": ["2 active"], "2": ["1 active"], "3": []}
 
 
@@ -78,9 +78,9 @@ async def test_replicas_that_each_receive_one_record_of_a_pair_do_not_deadlock(
 async def test_undo_reaches_a_record_that_esr_has_deleted(rig: PeopleRig) -> None:
     await rig.process(person("1"), person("2"))
     await rig.process(deletion("person", "person_id", "1"))
-    await rig.people.commands.decide_duplicate(VPD, "1", "2", "same", **WHO)
+    await rig.commands.decide_duplicate(VPD, "1", "2", "same", **WHO)
     assert published_links(rig) == {"1": ["2 active"], "2": ["1 active"]}
-    await rig.people.commands.decide_duplicate(VPD, "1", "2", "undo", **WHO)
+    await rig.commands.decide_duplicate(VPD, "1", "2", "undo", **WHO)
     assert published_links(rig) == {"1": [], "2": []}
 
 
@@ -88,7 +88,7 @@ async def test_groups_confirmed_before_an_upgrade_publish_their_links(
     rig: PeopleRig, database: str, passwords: Mapping[str, str]
 ) -> None:
     await rig.process(person("1"), person("2"))
-    await rig.people.commands.decide_duplicate(VPD, "1", "2", "same", **WHO)
+    await rig.commands.decide_duplicate(VPD, "1", "2", "same", **WHO)
     async with engine_of(database) as engine:
         async with engine.begin() as connection:
             await connection.execute(text("UPDATE people.people SET person = person - 'links'"))

@@ -170,8 +170,8 @@ async def test_candidates_are_looked_up_by_index(rig: PeopleRig) -> None:
 async def test_same_points_the_secondary_record_at_the_primary(rig: PeopleRig) -> None:
     await rig.process(same_person("1", "APL"), application("1"), same_person("2"), assignment("2"))
     rig.take_events()
-    result = await rig.people.commands.decide_duplicate(VPD, "2", "1", "same", **WHO)
-    assert result == {"person_id": "1", "other_person_id": "2", "state": "same"}
+    result = await rig.commands.decide_duplicate(VPD, "2", "1", "same", **WHO)
+    assert result.to_json() == {"person_id": "1", "other_person_id": "2", "state": "same"}
     assert ((await rig.person("1")).same_as, (await rig.person("2")).same_as) == ("2", "")
     assert rig.take_events() == ["ApplicantOffered 1", "EmployeeChanged 2"]
     assert await duplicate_pairs(rig) == [("1", "2", ["ni_number", "birth_date", "last_name"], "same")]
@@ -179,7 +179,7 @@ async def test_same_points_the_secondary_record_at_the_primary(rig: PeopleRig) -
 
 async def test_primary_record_changes_with_employment_state(rig: PeopleRig) -> None:
     await rig.process(same_person("1"), same_person("2", "APL"), application("2"))
-    await rig.people.commands.decide_duplicate(VPD, "1", "2", "same", **WHO)
+    await rig.commands.decide_duplicate(VPD, "1", "2", "same", **WHO)
     assert (await rig.person("2")).same_as == "1"
     rig.published.clear()
     await rig.process(same_person("1", "EX_EMP"), file_no=9)
@@ -190,19 +190,19 @@ async def test_primary_record_changes_with_employment_state(rig: PeopleRig) -> N
 
 async def test_latest_hire_is_the_primary_of_three_records(rig: PeopleRig) -> None:
     await rig.process(*(same_person(person_id, hire_date=f"20{person_id}-01-01") for person_id in ("20", "22", "21")))
-    await rig.people.commands.decide_duplicate(VPD, "20", "21", "same", **WHO)
-    await rig.people.commands.decide_duplicate(VPD, "21", "22", "same", **WHO)
+    await rig.commands.decide_duplicate(VPD, "20", "21", "same", **WHO)
+    await rig.commands.decide_duplicate(VPD, "21", "22", "same", **WHO)
     assert [(await rig.person(person_id)).same_as for person_id in ("20", "21", "22")] == ["22", "22", ""]
     async with rig.work.reading() as connection:  # 20 and 22 need no decision of their own
         assert await pairs.list_pairs(connection, VPD, "open", 10) == []
         assert await find_issues(connection, [TrustConfig(vpd=VPD)], rig.work.clock.now()) == []
-    await rig.people.commands.decide_duplicate(VPD, "21", "22", "undo", **WHO)
+    await rig.commands.decide_duplicate(VPD, "21", "22", "undo", **WHO)
     assert [(await rig.person(person_id)).same_as for person_id in ("20", "21", "22")] == ["21", "", ""]
 
 
 async def test_different_is_remembered_and_not_asked_again(rig: PeopleRig) -> None:
     await rig.process(same_person("1"), same_person("2", last_name="Rowan"))
-    await rig.people.commands.decide_duplicate(VPD, "1", "2", "different", **WHO)
+    await rig.commands.decide_duplicate(VPD, "1", "2", "different", **WHO)
     rig.take_events()
     await rig.process(same_person("2"))
     assert rig.take_events() == ["EmployeeChanged 2"]
@@ -211,8 +211,8 @@ async def test_different_is_remembered_and_not_asked_again(rig: PeopleRig) -> No
 
 async def test_undo_reopens_the_pair_and_decisions_are_audited(rig: PeopleRig) -> None:
     await rig.process(same_person("1"), same_person("2"))
-    await rig.people.commands.decide_duplicate(VPD, "1", "2", "same", **WHO)
-    await rig.people.commands.decide_duplicate(VPD, "1", "2", "undo", "kim", "they are twins")
+    await rig.commands.decide_duplicate(VPD, "1", "2", "same", **WHO)
+    await rig.commands.decide_duplicate(VPD, "1", "2", "undo", "kim", "they are twins")
     assert (await duplicate_pairs(rig))[0][3] == "open"
     assert {(await rig.person(person_id)).same_as for person_id in ("1", "2")} == {""}
     assert await rig.rows("actions", "id, action, subject, who, why") == [
@@ -231,7 +231,7 @@ async def test_invalid_decision_is_rejected_and_changes_nothing(
     await rig.process(same_person("1"), same_person("2"))
     before = await rig.snapshot()
     with pytest.raises(DecisionError):
-        await rig.people.commands.decide_duplicate(VPD, one, other, decision, "sam", why)  # type: ignore[arg-type]
+        await rig.commands.decide_duplicate(VPD, one, other, decision, "sam", why)  # type: ignore[arg-type]
     assert await rig.snapshot() == before
     assert await rig.rows("actions", "id") == []
 
@@ -250,7 +250,7 @@ async def test_invalid_decision_is_rejected_and_changes_nothing(
 async def test_records_that_contradict_each_other_are_merged_only_with_a_confirmation(rig, columns, details):
     await rig.process(same_person("1", first_name="Paul"), same_person("2", **{"first_name": "Paul"} | columns))
     with pytest.raises(DecisionError, match=f"not the same: {details}"):
-        await rig.people.commands.decide_duplicate(VPD, "1", "2", "same", **WHO)
+        await rig.commands.decide_duplicate(VPD, "1", "2", "same", **WHO)
     assert ("same",) not in await rig.rows("duplicates", "state")
-    await rig.people.commands.decide_duplicate(VPD, "1", "2", "same", **WHO, is_confirmed=True)
+    await rig.commands.decide_duplicate(VPD, "1", "2", "same", **WHO, is_confirmed=True)
     assert await rig.rows("duplicates", "state") == [("same",)]

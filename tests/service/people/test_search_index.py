@@ -18,7 +18,7 @@ async def test_a_search_sees_new_and_renamed_people(module_database: str, passwo
         async def find(text: str, vpd: str = VPD) -> list[str]:
             async with rig.work.engine.connect() as connection:
                 matches = await find_people(connection, cache, vpd, PersonFinder(text=text))
-            return [match["person_id"] for match in matches["people"]]
+            return [match.person_id for match in matches.people]
 
         await rig.process(person("1", last_name="Mockford"), assignment("1"))
         assert await find("mockford") == ["1"]

@@ -11,8 +11,8 @@ from sqlalchemy import event, text
 from services.people import attention, views
 from services.people.commands import PairVerdict
 from services.people.handlers import PeopleHandlers
-from services.people.links.views import list_links
 from services.people.schema import METADATA
+from services.people.views import list_links
 from shared.config import BridgeConfig
 from shared.db.engine import TrustReader
 from shared.db.facts import FactStore
@@ -84,7 +84,7 @@ def placement(**overrides: str) -> RawRecord:
 
 
 async def decide(rig: PeopleRig, decision: PairVerdict, own: str = "1", other: str = "2") -> None:
-    await rig.people.commands.decide_shared_site((OURS, own), (THEIRS, other), decision, **WHO)
+    await rig.commands.decide_shared_site((OURS, own), (THEIRS, other), decision, **WHO)
 
 
 async def issues(rig: PeopleRig) -> set[tuple[str, str, str]]:
@@ -128,13 +128,13 @@ async def test_weaker_agreement_is_proposed_and_either_trust_decides(rig: People
     assert await issues(rig) == {(OURS, "duplicates", ""), (THEIRS, "duplicates", "")}
     decision = ((THEIRS, "2"), (OURS, "1"), "same", "kim", "Secret told me")
     with pytest.raises(DecisionError, match=r"\(not the same: first name\)"):
-        await rig.people.commands.decide_shared_site(*decision)
-    await rig.people.commands.decide_shared_site(*decision, is_confirmed=True)
+        await rig.commands.decide_shared_site(*decision)
+    await rig.commands.decide_shared_site(*decision, is_confirmed=True)
     assert (cross_links(rig), await issues(rig)) == (both("active"), set())
     async with TrustReader(rig.work.engine, "people").trust(OURS) as connection:
         [pair] = await views.list_duplicates(connection, FactStore("people"), OURS, "", 10, reveal=True)
         assert list(await connection.scalars(text("SELECT vpd FROM people.links"))) == [OURS]
-    assert (pair["other_trust"], pair["other_person_id"], pair["agree"]) == (THEIRS, "2", ["birth_date", "last_name"])
+    assert (pair.other_trust, pair.other_person_id, pair.agree) == (THEIRS, "2", ["birth_date", "last_name"])
     assert "Secret" not in str(pair)
     await decide(rig, "different")
     assert cross_links(rig) == {}
@@ -160,7 +160,7 @@ async def test_rival_is_asked_about_and_links_extend_to_confirmed_duplicates(rig
     await rig.process(same_person("2"), same_person("3", "EX_EMP"), vpd=THEIRS)
     await rig.process(same_person("1"))
     assert cross_links(rig)["1"] == ["2 proposed", "3 proposed"]
-    await rig.people.commands.decide_duplicate(THEIRS, "2", "3", "same", **WHO)
+    await rig.commands.decide_duplicate(THEIRS, "2", "3", "same", **WHO)
     assert cross_links(rig) == {"1": ["2 active", "3 active"], "2": ["1 active"], "3": ["1 active"]}
     assert await issues(rig) == set()
     await decide(rig, "different", other="3")
@@ -325,6 +325,6 @@ async def test_entry_that_cannot_be_linked_is_published_and_needs_attention(
     assert await issues(host) == {(OURS, "placements", reason)}
     async with host.work.engine.connect() as connection:
         [listed] = await list_links(connection, OURS, "unlinked", 10, "")
-    assert (listed["person_id"], listed["reason"], bool(listed["advice"])) == ("N-D1", reason, True)
+    assert (listed.person_id, listed.reason, bool(listed.advice)) == ("N-D1", reason, True)
     await host.process(placement(date_of_birth="1990-01-15"))
     assert (cross_links(host), await issues(host)) == (placed("2026-01-01 2026-06-30"), set())

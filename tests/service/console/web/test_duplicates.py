@@ -157,14 +157,14 @@ async def test_stubbed_pair_has_the_same_shape_as_a_real_one(database: str, pass
             facts = FactStore(SCHEMA)
             all_pairs = await views.list_duplicates(connection, facts, VPD, "open", 100, reveal=False)
             first = await views.list_duplicates(connection, facts, VPD, "open", 4, reveal=False)
-            cursor = f"{first[-1]['person_id']}~{first[-1]['other_person_id']}"
+            cursor = f"{first[-1].person_id}~{first[-1].other_person_id}"
             rest = await views.list_duplicates(connection, facts, VPD, "open", 100, reveal=False, after=cursor)
             revealed = await views.get_duplicate(connection, facts, VPD, "2", "1", reveal=True)
     assert (len(all_pairs), first + rest) == (6, all_pairs)
-    assert all_pairs[0].keys() == PAIR.keys()
-    assert all_pairs[0]["people"][0].keys() == PEOPLE[0].keys()
+    assert all_pairs[0].to_json().keys() == PAIR.keys()
+    assert all_pairs[0].people[0].to_json().keys() == PEOPLE[0].keys()
     assert revealed is not None
-    assert revealed["people"][0].keys() == REVEALED["people"][0].keys()
+    assert revealed.people[0].to_json().keys() == REVEALED["people"][0].keys()
     assert "Placeholder" not in str(all_pairs)
 
 

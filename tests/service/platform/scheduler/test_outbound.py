@@ -73,8 +73,8 @@ async def test_blocked_step_times_out_and_can_be_rerun(bench: CompletionBench, m
             assert await stuck.run() == 1
     assert (await states(bench))[0] == "failed"
     assert stuck.waiting == {f"completion-file {VPD}": "TimeoutError"}
-    (step,) = (await stuck.run_manually(VPD, "completion-file", DAY, "a.nother", "it was stuck"))["steps"]
-    assert (step["state"], step["result"]) == ("done", {"completions": 1})
+    (step,) = (await stuck.run_manually(VPD, "completion-file", DAY, "a.nother", "it was stuck")).steps
+    assert (step.state, step.result) == ("done", {"completions": 1})
 
 
 async def test_manual_rerun_sends_only_new_completions(bench: CompletionBench) -> None:
@@ -83,8 +83,7 @@ async def test_manual_rerun_sends_only_new_completions(bench: CompletionBench) -
     await replica.run()
     await bench.send_completion(key="later", competence_id="3100002")
     results = [
-        (await replica.run_manually(VPD, "completion-file", DAY, "a.nother", "it missed one"))["result"]
-        for _ in range(2)
+        (await replica.run_manually(VPD, "completion-file", DAY, "a.nother", "it missed one")).result for _ in range(2)
     ]
     assert results == [{"completions": 1}, {"completions": 0}]
     assert [line for line, _ in bench.lines()] == ["NEW", "NEW"]

@@ -410,7 +410,7 @@ async def test_failing_step_backs_off_and_is_reported_as_late(
     )
     async with rig.work.engine.connect() as connection:
         (late,) = await rig.nights.history.list_late(connection, VPD)
-    assert (late["step"], late["state"], late["late"], late["code"]) == (
+    assert (late.step, late.state, late.late, late.code) == (
         "evening",
         "failed",
         True,
@@ -497,18 +497,18 @@ async def test_manual_rerun_is_recorded_with_who_and_why(rig: SchedulerRig, cloc
     result = await rig.nights.run_manually(VPD, "evening", DAY, "a.nother", "the server had lost it")
 
     assert worker.ran[-1] == (VPD, DAY, True)
-    (step,) = result["steps"]
-    assert (step["state"], step["late"], step["result"]) == ("done", False, {"things": 3})
-    assert [(manual_run["who"], manual_run["why"], manual_run["code"]) for manual_run in step["asked"]] == [
+    (step,) = result.steps
+    assert (step.state, step.late, step.result) == ("done", False, {"things": 3})
+    assert [(manual_run.who, manual_run.why, manual_run.code) for manual_run in step.asked] == [
         ("a.nother", "the server had lost it", "")
     ]
-    assert step["asked"][0]["ended_at"] == "2026-03-04T09:00:00+00:00"
+    assert step.asked[0].to_json()["ended_at"] == "2026-03-04T09:00:00+00:00"
     assert await rig.run_until_idle() == 0
 
 
 async def test_a_day_before_the_trust_was_served_can_be_run_by_hand(rig: SchedulerRig, worker: Worker) -> None:
     result = await rig.nights.run_manually(VPD, "evening", date(2026, 2, 1), "a.nother", "moving over")
-    assert [entry["state"] for entry in result["steps"]] == ["done"]
+    assert [entry.state for entry in result.steps] == ["done"]
     assert worker.ran == [(VPD, date(2026, 2, 1), True)]
 
 
@@ -563,6 +563,6 @@ async def test_failed_manual_run_is_reported_and_the_day_stays_done(
     await rig.run_until_idle()
     worker.trouble = raise_disk_full
     result = await rig.nights.run_manually(VPD, "evening", DAY, "a.nother", "to see")
-    assert result["code"] == "STORAGE_UNAVAILABLE"
-    assert [entry["state"] for entry in result["steps"]] == ["done"]
+    assert result.code == "STORAGE_UNAVAILABLE"
+    assert [entry.state for entry in result.steps] == ["done"]
     assert [run.code for run in await rig.runs()] == ["STORAGE_UNAVAILABLE"]

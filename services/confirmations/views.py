@@ -1,0 +1,227 @@
+"""Operator views of items, refusals, anomalies and totals. They use indexes or per-file counts, to stay fast."""
+
+# ruff: noqa: S608 - statements are made of constants
+
+from datetime import date
+from typing import Any, Final
+
+from sqlalchemy import ColumnElement, Row, and_, case, exists, func, literal, select, text, tuple_
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.confirmations.schema import ANSWERS, FINDINGS, ITEMS, SENT_FILES
+from services.confirmations.stats import LATER, count_where, was_resent
+from shared.codes import ConfirmationCode as C
+from shared.contracts import confirmations as contract
+from shared.contracts.choices import MAX_ROWS
+from shared.contracts.confirmation_codes.descriptions import describe_code
+
+REFUSAL_LOOKBACK_DAYS: Final = 400
+"""Days after which a refusal no longer counts as unresolved."""
+
+
+def describe_item(row: Row[Any]) -> contract.Item:
+    """Describe an item: what was sent, its state, and the confirmation line that determined it."""
+    return contract.Item(
+        sent=contract.SentRecord(
+            reference=row.reference,
+            person_id=row.person_id,
+            key=row.key,
+            competence_id=row.competence_id,
+            achieved_on=row.achieved_on,
+            expires_on=row.expires_on,
+            change=row.change,
+            replaces=row.replaces,
+            sent_file=row.sent_file,
+            position=row.position,
+            sent_at=row.sent_at,
+        ),
+        state=row.state,
+        overdue=row.state == "open" and row.overdue_at is not None,
+        overdue_at=row.overdue_at,
+        code=row.code,
+        warning=row.warning,
+        esr_record_id=row.esr_record_id,
+        revision=row.revision,
+        settled_at=row.settled_at,
+        answer=contract.FileLine(file=row.answer_file, line=row.answer_line) if row.answer_file else None,
+    )
+
+
+async def list_items(
+    connection: AsyncConnection,
+    vpd: str,
+    filters: dict[str, str],
+    after: str = "",
+    limit: int = MAX_ROWS,
+    *,
+    overdue: bool = False,
+) -> list[contract.Item]:
+    """Return a page of items by file and position.
+
+    ``filters`` may hold state, sent_file, reference, person_id, key, code and change. ``overdue`` selects only items
+    that ESR should have confirmed and that have not been resent.
+    """
+    query = select(ITEMS).where(ITEMS.c.vpd == vpd, *(ITEMS.c[name] == value for name, value in filters.items()))
+    if overdue:
+        query = query.where(ITEMS.c.state == "open", ITEMS.c.overdue_at.is_not(None), ~was_resent())
+    if after:
+        file, _, position = after.rpartition("~")
+        query = query.where(tuple_(ITEMS.c.sent_file, ITEMS.c.position) > tuple_(literal(file), literal(int(position))))
+    rows = list(await connection.execute(query.order_by(ITEMS.c.sent_file, ITEMS.c.position).limit(limit)))
+    return [describe_item(row) for row in rows]
+
+
+async def summarise_refusals(connection: AsyncConnection, vpd: str) -> list[contract.RefusalGroup]:
+    """Return refusals by ESR's code, with the meaning, the remedy, the count and the oldest date.
+
+    ``standing`` counts those with nothing sent since for the same completion, within ``REFUSAL_LOOKBACK_DAYS`` of the
+    newest completion file.
+    """
+    newest = select(func.max(SENT_FILES.c.sent_on)).where(SENT_FILES.c.vpd == vpd).scalar_subquery()
+    unresolved = and_(ITEMS.c.sent_on > newest - REFUSAL_LOOKBACK_DAYS, ~_has_later_item())
+    query = (
+        select(
+            ITEMS.c.code,
+            func.count().label("number"),
+            count_where(unresolved).label("standing"),
+            func.min(ITEMS.c.sent_on).label("oldest"),
+        )
+        .where(ITEMS.c.vpd == vpd, ITEMS.c.state == "rejected")
+        .group_by(ITEMS.c.code)
+        .order_by(func.count().desc(), ITEMS.c.code)
+    )
+    return [
+        contract.RefusalGroup(**describe_code(row.code), number=row.number, standing=row.standing, oldest=row.oldest)
+        for row in await connection.execute(query)
+    ]
+
+
+def _has_later_item() -> ColumnElement[bool]:
+    """Build a condition that is true if a later item was sent for the same completion."""
+    return exists().where(
+        LATER.c.vpd == ITEMS.c.vpd,
+        LATER.c.person_id == ITEMS.c.person_id,
+        LATER.c.key == ITEMS.c.key,
+        tuple_(LATER.c.sent_at, LATER.c.sent_file) > tuple_(ITEMS.c.sent_at, ITEMS.c.sent_file),
+    )
+
+
+async def list_anomalies(
+    connection: AsyncConnection, vpd: str, after: str = "", limit: int = MAX_ROWS
+) -> contract.AnomalyPage:
+    """Return a page of unresolved anomalies."""
+    elsewhere = exists().where(ITEMS.c.vpd == FINDINGS.c.vpd, ITEMS.c.reference == FINDINGS.c.reference)
+    reason = case((and_(FINDINGS.c.reason == C.C102, elsewhere), literal(str(C.C103))), else_=FINDINGS.c.reason)
+    sort_key = tuple_(FINDINGS.c.file, FINDINGS.c.line, FINDINGS.c.reason)
+    on = and_(*(ANSWERS.c[name] == FINDINGS.c[name] for name in ("vpd", "file", "line")))
+    query = (
+        select(FINDINGS, reason.label("now"), ANSWERS.c.position)
+        .select_from(FINDINGS.outerjoin(ANSWERS, on))
+        .where(FINDINGS.c.vpd == vpd, FINDINGS.c.stands)
+        .order_by(FINDINGS.c.file, FINDINGS.c.line, FINDINGS.c.reason)
+    )
+    if after:
+        file, line, last = after.rsplit("~", 2)
+        query = query.where(sort_key > tuple_(literal(file), literal(int(line)), literal(last)))
+    rows = list(await connection.execute(query.limit(limit)))
+    entries = [
+        contract.Anomaly(
+            **describe_code(row.now),
+            file=row.file,
+            line=row.line,
+            reference=row.reference,
+            sent_file=row.sent_file,
+            position=row.position or 0,
+            found_at=row.found_at,
+        )
+        for row in rows
+    ]
+    cursor = f"{rows[-1].file}~{rows[-1].line}~{rows[-1].reason}" if len(rows) == limit else ""
+    return contract.AnomalyPage(unmatched=entries, next=cursor)
+
+
+async def daily_totals(
+    connection: AsyncConnection, vpd: str, *, since: date | None = None, until: date | None = None
+) -> list[contract.NightTotals]:
+    """Return each day's totals, newest first, with open references. Sent = confirmed + refused + open."""
+    columns = {"vpd": vpd, "since": since, "until": until, "most": MAX_ROWS}
+    rows = list(await connection.execute(_DAILY_TOTALS, columns))
+    return [
+        contract.NightTotals(
+            day=row.sent_on,
+            files=row.files,
+            sent=row.sent,
+            confirmed=row.confirmed,
+            refused=row.refused,
+            open=row.sent - row.confirmed - row.refused,
+            overdue=row.overdue,
+            named=list(row.named or ()),
+        )
+        for row in rows
+    ]
+
+
+async def list_sent_files(
+    connection: AsyncConnection, vpd: str, after: str = "", limit: int = MAX_ROWS, *, only: str = ""
+) -> contract.SentFilePage:
+    """Return a page of completion files (or just ``only``), newest first."""
+    day, _, file = after.partition("~")
+    columns = {
+        "vpd": vpd,
+        "day": date.fromisoformat(day) if day else date.max,
+        "file": file,
+        "only": only,
+        "most": limit,
+    }
+    rows = list(await connection.execute(_FILES, columns))
+    entries = [
+        contract.SentFile(
+            file=row.sent_file,
+            sent_at=row.sent_at,
+            day=row.sent_on,
+            sent=row.sent,
+            confirmed=row.confirmed,
+            refused=row.refused,
+            open=row.sent - row.confirmed - row.refused,
+            overdue=row.overdue,
+            named=list(row.named or ()),
+            answers=[contract.WholeFileConfirmation(**answer) for answer in row.answers or ()],
+        )
+        for row in rows
+    ]
+    cursor = f"{rows[-1].sent_on.isoformat()}~{rows[-1].sent_file}" if len(rows) == limit else ""
+    return contract.SentFilePage(files=entries, next=cursor)
+
+
+MAX_LISTED_REFERENCES: Final = 100
+"""Open references listed for a file or a day. `list --state open` shows them all."""
+
+_OPEN_OF: Final = (
+    "(SELECT i.reference FROM confirmations.items i WHERE i.vpd = f.vpd AND i.state = 'open' AND {same} "
+    f"ORDER BY i.sent_file, i.position LIMIT {MAX_LISTED_REFERENCES})"
+)
+_OVERDUE_OF: Final = (
+    "(SELECT CAST(count(*) AS int) FROM confirmations.items i WHERE i.vpd = f.vpd AND i.state = 'open' AND {same} "
+    "AND i.overdue_at IS NOT NULL)"
+)
+_SAME_FILE: Final = "i.sent_file = f.sent_file"
+_SAME_DAY: Final = "i.sent_on = f.sent_on"
+
+_DAILY_TOTALS: Final = text(
+    f"SELECT f.*, ARRAY{_OPEN_OF.format(same=_SAME_DAY)} AS named, {_OVERDUE_OF.format(same=_SAME_DAY)} AS overdue "
+    "FROM (SELECT vpd, sent_on, CAST(count(*) AS int) AS files, CAST(sum(sent) AS int) AS sent, "
+    "CAST(sum(confirmed) AS int) AS confirmed, CAST(sum(refused) AS int) AS refused FROM confirmations.sent_files "
+    "WHERE vpd = :vpd AND sent_on >= coalesce(CAST(:since AS date), '-infinity') "
+    "AND sent_on <= coalesce(CAST(:until AS date), 'infinity') "
+    "GROUP BY vpd, sent_on ORDER BY sent_on DESC LIMIT :most) f ORDER BY f.sent_on DESC"
+)
+
+_FILES: Final = text(
+    f"SELECT f.*, ARRAY{_OPEN_OF.format(same=_SAME_FILE)} AS named, {_OVERDUE_OF.format(same=_SAME_FILE)} AS overdue, "
+    "(SELECT jsonb_agg(jsonb_build_object('file', h.file, 'line', h.line, 'status', h.status, 'code', h.code) "
+    "ORDER BY h.file_no, h.line) FROM confirmations.file_answers h "
+    "WHERE (h.vpd, h.sent_file) = (f.vpd, f.sent_file)) AS answers "
+    "FROM confirmations.sent_files f WHERE f.vpd = :vpd AND f.sent > 0 AND (:only = '' OR f.sent_file = :only) "
+    "AND (f.sent_on < :day OR (f.sent_on = :day AND f.sent_file < :file)) "
+    "ORDER BY f.sent_on DESC, f.sent_file DESC LIMIT :most"
+)
