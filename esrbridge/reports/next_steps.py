@@ -4,7 +4,6 @@ import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from esrbridge.targets.address import is_url
 from shared.contracts.issues import IssueKind
 
 FILE_STATUSES_BY_ISSUE_KIND: Final[Mapping[str, tuple[str, ...]]] = {
@@ -20,13 +19,12 @@ _FILE_ACTIONS: Final = {
 
 
 def next_step(what: str, target: str, vpd: str) -> str:
-    """Return the command to run next, or an empty string. An unknown service URL is a placeholder in capitals."""
+    """Return the command to run next, or an empty string."""
     # A newer console may report a kind that this release does not know.
     command = IssueKind(what).declaration.command if what in list(IssueKind) else None
     if command is None:
         return ""
-    location = command.service.upper() if is_url(target) and command.service != "console" else shlex.quote(target)
-    return f"esrbridge {command.words} {location} --trust {vpd} {command.options}".rstrip()
+    return f"esrbridge {command.words} {shlex.quote(target)} --trust {vpd} {command.options}".rstrip()
 
 
 def format_file_steps(

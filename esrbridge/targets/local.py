@@ -2,34 +2,24 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
 from esrbridge.folder import select_single_vpd
 from esrbridge.local_client import create_local_client
 from esrbridge.tables import Tables
-from esrbridge.targets.session import Session
-from shared.errors import BridgeError, ConfigurationError, DecisionError
+from esrbridge.targets.session import Session, convert_refusal
+from shared.errors import BridgeError, ConfigurationError
 from shared.network.service_client import ServiceClient, ServiceError
 
 if TYPE_CHECKING:  # imports every service
     from esrbridge.embedded import Bridge
-
-_ERROR_CODE: Final = re.compile(r"[A-Z_]+: ")
 
 _OPTION_ERRORS: Final = {
     "'after' or 'before' is not a valid page cursor": "'--after' is not a valid page cursor",
     "'after' is not a valid page cursor": "--after is not a valid page cursor",
 }
 """Error messages reworded to mention the CLI option instead of the query parameter."""
-
-
-class _CodedRefusalError(DecisionError):
-    """A refusal whose text already starts with its error code."""
-
-    def __str__(self) -> str:
-        return self.sentence
 
 
 class FolderSession(Session):
@@ -65,10 +55,8 @@ class FolderSession(Session):
     def convert_error(self, error: ServiceError) -> BaseException:
         """Convert a service error to the underlying error, dropping the HTTP details."""
         detail = error.detail
-        if isinstance(detail, list):  # field validation errors; never include the values
-            return ConfigurationError("; ".join(f"{field['loc'][-1]}: {field['msg']}" for field in detail))
+        if refusal := convert_refusal(error):
+            return refusal
         if not isinstance(detail, str):
             return error.__cause__ or error
-        if error.status == 409:
-            return _CodedRefusalError(detail) if _ERROR_CODE.match(detail) else DecisionError(detail)
         return ConfigurationError(_OPTION_ERRORS.get(detail, detail)) if error.status < 500 else BridgeError(detail)

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from functools import cached_property
 from http import HTTPStatus
 
-from esrbridge.targets.session import Session
+from esrbridge.targets.session import Session, convert_refusal
 from shared.contracts.console import GET_CALLER, TokenHolder
 from shared.errors import BridgeError, ConfigurationError
 from shared.network.service_client import ServiceClient, ServiceError
@@ -62,7 +62,9 @@ class RemoteSession(Session):
         return self._holder if isinstance(self._holder, TokenHolder) else None
 
     def convert_error(self, error: ServiceError) -> BaseException:
-        """Return an error with the HTTP status and the service's reason."""
+        """Return a refusal as a folder would report it, and any other error with its HTTP status."""
+        if refusal := convert_refusal(error):
+            return refusal
         if error.status == HTTPStatus.NOT_FOUND and error.detail in (None, "Not Found"):
             return BridgeError(
                 "the service returned HTTP 404: it does not offer this request. Use the console's address and, if "

@@ -1,16 +1,39 @@
 """A connection to a target that lasts for one command."""
 
+import re
 from abc import ABC, abstractmethod
 from collections.abc import Sequence
 from dataclasses import replace
-from typing import Any, ParamSpec, TypeVar
+from http import HTTPStatus
+from typing import Any, Final, ParamSpec, TypeVar
 
 from shared.contracts.base import TRUST
 from shared.contracts.operation import Operation
+from shared.errors import BridgeError, ConfigurationError, DecisionError
 from shared.network.service_client import ServiceClient, ServiceError
 
 Fields = ParamSpec("Fields")
 Result = TypeVar("Result")
+
+
+_ERROR_CODE: Final = re.compile(r"[A-Z_]+: ")
+
+
+class _CodedRefusalError(DecisionError):
+    """A refusal whose text already starts with its error code."""
+
+    def __str__(self) -> str:
+        return self.sentence
+
+
+def convert_refusal(error: ServiceError) -> BridgeError | None:
+    """Return a service's refusal of an action or of its fields without the HTTP details, or None for other errors."""
+    detail = error.detail
+    if isinstance(detail, list):  # never include the values
+        return ConfigurationError("; ".join(f"{field['loc'][-1]}: {field['msg']}" for field in detail))
+    if error.status == HTTPStatus.CONFLICT and isinstance(detail, str):
+        return _CodedRefusalError(detail) if _ERROR_CODE.match(detail) else DecisionError(detail)
+    return None
 
 
 class Session(ABC):

@@ -34,10 +34,9 @@ class Topic(StrEnum):
 
 
 class Command(NamedTuple):
-    """The command that shows an issue's details, and the service that answers it."""
+    """The command that shows an issue's details."""
 
     words: str
-    service: str
     options: str = ""
 
 
@@ -137,7 +136,7 @@ class IssueKind(StrEnum):
         advice="Ask the ESR service desk for the file.",
         page="files",
         section="files",
-        command=Command("files alarms", "ingest"),
+        command=Command("files alarms"),
         alert=Alert("FileLate", after="5m"),
         topic=Topic.FILES,
         runbook="""
@@ -152,7 +151,7 @@ class IssueKind(StrEnum):
         severity=Severity.URGENT,
         page="files",
         section="files",
-        command=Command("files alarms", "ingest"),
+        command=Command("files alarms"),
         alert=Alert("FeedSilent", after="5m", critical=True),
         topic=Topic.FILES,
         runbook="""
@@ -168,7 +167,7 @@ class IssueKind(StrEnum):
         notify_after=timedelta(hours=1),
         page="files",
         section="files",
-        command=Command("files list", "ingest"),
+        command=Command("files list"),
         alert=Alert("FileHeld", after="2h", by_code=True),
         topic=Topic.FILES,
         runbook="""
@@ -217,7 +216,7 @@ class IssueKind(StrEnum):
         severity=Severity.URGENT,
         page="files",
         section="files",
-        command=Command("files list", "ingest"),
+        command=Command("files list"),
         alert=Alert("FileRefused", after="5m", by_code=True),
         topic=Topic.FILES,
         runbook="""
@@ -237,7 +236,7 @@ class IssueKind(StrEnum):
         severity=Severity.URGENT,
         page="files",
         section="files",
-        command=Command("files list", "ingest"),
+        command=Command("files list"),
         alert=Alert("FileStuck", after="10m", critical=True),
         topic=Topic.FILES,
         runbook="""
@@ -252,7 +251,7 @@ class IssueKind(StrEnum):
         severity=Severity.URGENT,
         page="files",
         section="files",
-        command=Command("files list", "ingest"),
+        command=Command("files list"),
         alert=Alert("FileLost", after="5m"),
         topic=Topic.FILES,
         runbook="""
@@ -265,7 +264,7 @@ class IssueKind(StrEnum):
         meaning="a scheduled step did not finish on time",
         advice="Check what is blocking the step. Fix the cause, then run the step.",
         section="steps",
-        command=Command("nights show", "ingest"),
+        command=Command("nights show"),
         alert=Alert(
             "NightlyStepLate",
             after="5m",
@@ -352,7 +351,7 @@ class IssueKind(StrEnum):
         advice="Ask HR whether these people have left. Then decide with `esrbridge approvals`.",
         severity=Severity.URGENT,
         page="guards",
-        command=Command("approvals list", "outbound"),
+        command=Command("approvals list"),
         alert=Alert("SuspensionsWait", after="15m"),
         topic=Topic.LMS,
         runbook="""
@@ -376,7 +375,7 @@ class IssueKind(StrEnum):
         meaning="a person may already have an account, or theirs was deleted",
         advice="Decide which account is theirs, or whether they get a new one.",
         page="matches",
-        command=Command("accounts matches", "outbound"),
+        command=Command("accounts matches"),
         alert=Alert("MatchesWait"),
         topic=Topic.LMS,
         runbook="""
@@ -401,7 +400,7 @@ class IssueKind(StrEnum):
         meaning="work on the LMS has been pending for more than a day",
         advice="Check why the LMS is not taking the changes. It may be busy, slow or not collecting its files.",
         page="lms",
-        command=Command("doctor", "console"),
+        command=Command("doctor"),
         alert=Alert("ChangesOverdue"),
         topic=Topic.LMS,
         runbook="""
@@ -416,7 +415,7 @@ class IssueKind(StrEnum):
         meaning="the LMS rejected an account",
         advice="Fix the problem shown by the error code.",
         page="lms",
-        command=Command("accounts waiting", "outbound"),
+        command=Command("accounts waiting"),
         alert=Alert("AccountsRefused", by_code=True),
         topic=Topic.LMS,
         runbook="""
@@ -442,7 +441,7 @@ class IssueKind(StrEnum):
         advice="Fix the problem shown by the error code. Then resend the completion or abandon it.",
         page="completions/cases",
         section="sent",
-        command=Command("completions cases", "outbound"),
+        command=Command("completions cases"),
         alert=Alert("CompletionsNeedSomebody", by_code=True),
         topic=Topic.COMPLETIONS,
         runbook="""
@@ -464,7 +463,7 @@ class IssueKind(StrEnum):
         advice="Ask the ESR service desk what happened to the file.",
         page="completions",
         section="sent",
-        command=Command("completions files", "confirmations"),
+        command=Command("completions files"),
         alert=Alert(
             "CompletionsOverdue",
             after="5m",
@@ -501,7 +500,7 @@ class IssueKind(StrEnum):
         advice="Follow the advice for its code.",
         page="completions/unmatched",
         section="sent",
-        command=Command("completions unmatched", "confirmations"),
+        command=Command("completions unmatched"),
         alert=Alert(
             "ConfirmationsUnmatched",
             after="5m",
@@ -523,7 +522,7 @@ class IssueKind(StrEnum):
         advice="Fix the cause, then replay the record.",
         page="dead-letters",
         section="letters",
-        command=Command("dead groups", "console"),
+        command=Command("dead groups"),
         alert=Alert(
             "DeadLettersWaitTooLong",
             after="5m",
@@ -561,7 +560,7 @@ class IssueKind(StrEnum):
         advice="Approve it, or fix the cause and resume it.",
         page="dead-letter-runs",
         section="letters",
-        command=Command("dead runs", "console"),
+        command=Command("dead runs"),
         alert=Alert("ReplaysWait", by_code=True),
         topic=Topic.FAILED_RECORDS,
         runbook="""
@@ -574,7 +573,7 @@ class IssueKind(StrEnum):
         meaning="2 ESR records may be the same person",
         advice="Decide whether they are the same person. If they are, ask for ESR to be corrected.",
         page="duplicates",
-        command=Command("people duplicates", "people"),
+        command=Command("people duplicates"),
         alert=Alert("DuplicatesSuspected"),
         topic=Topic.PEOPLE,
         runbook="""
@@ -586,7 +585,7 @@ class IssueKind(StrEnum):
         "placements",
         meaning="a placement is not linked to the employer's record, so no training crosses",
         advice="List the unlinked placements and follow the advice for each one.",
-        command=Command("people links", "people", "--state unlinked"),
+        command=Command("people links", "--state unlinked"),
         alert=Alert(
             "PlacementsNotLinked",
             query=(
@@ -606,7 +605,7 @@ class IssueKind(StrEnum):
         "restriction",
         meaning="a restriction was changed in bridge.yaml but has not been applied yet",
         advice="Check who it affects, then apply it.",
-        command=Command("people restriction show", "people"),
+        command=Command("people restriction show"),
         alert=Alert("RestrictionNotApplied"),
         topic=Topic.PEOPLE,
         runbook="""
@@ -653,7 +652,7 @@ class IssueKind(StrEnum):
         advice="Request a full file from ESR.",
         page="full-file",
         section="files",
-        command=Command("files request", "ingest", "--why REASON"),
+        command=Command("files request", "--why REASON"),
         alert=Alert("FullFileNeeded"),
         topic=Topic.FILES,
         runbook="""
@@ -682,7 +681,7 @@ class IssueKind(StrEnum):
         advice="Map competences to certifications.",
         page="mappings",
         section="mappings",
-        command=Command("mappings proposal", "competency"),
+        command=Command("mappings proposal"),
         alert=Alert("NothingMapped"),
         topic=Topic.TRAINING,
         runbook="""
@@ -696,7 +695,7 @@ class IssueKind(StrEnum):
         advice="Preview it, then apply or discard it.",
         page="mappings",
         section="mappings",
-        command=Command("mappings preview", "competency"),
+        command=Command("mappings preview"),
         alert=Alert("MappingDraftWaits", after="1d"),
         topic=Topic.TRAINING,
         runbook="""
@@ -710,7 +709,7 @@ class IssueKind(StrEnum):
         advice="Correct the mapping, or acknowledge this issue if it is intended.",
         page="mappings",
         section="mappings",
-        command=Command("mappings check", "competency"),
+        command=Command("mappings check"),
         alert=Alert("SubjectsDiffer"),
         topic=Topic.TRAINING,
         runbook="""
@@ -739,7 +738,7 @@ class IssueKind(StrEnum):
         advice="Ask the ESR service desk whether it was removed on purpose.",
         page="completions",
         section="sent",
-        command=Command("completions differences", "competency"),
+        command=Command("completions differences"),
         alert=Alert("MissingInEsr"),
         topic=Topic.TRAINING,
         runbook="""
@@ -767,7 +766,7 @@ class IssueKind(StrEnum):
         advice="Check the learner's ID number in the LMS.",
         page="files",
         section="sent",
-        command=Command("files list", "ingest"),
+        command=Command("files list"),
         alert=Alert("CompletionsParked"),
         topic=Topic.TRAINING,
         runbook="""
@@ -785,7 +784,7 @@ class IssueKind(StrEnum):
         ),
         page="reconciliation",
         section="reconciliation",
-        command=Command("approvals list", "outbound"),
+        command=Command("approvals list"),
         alert=Alert("RepairsHeld", after="5m"),
         topic=Topic.RECONCILIATION,
         runbook="""
@@ -808,7 +807,7 @@ class IssueKind(StrEnum):
         advice="Run `esrbridge reconcile`, or wait for the nightly run.",
         page="reconciliation",
         section="reconciliation",
-        command=Command("reconcile", "outbound"),
+        command=Command("reconcile"),
         alert=Alert("LmsDiffers"),
         topic=Topic.RECONCILIATION,
         runbook="""
@@ -822,7 +821,7 @@ class IssueKind(StrEnum):
         advice="Follow the advice for each one, then repair or accept it.",
         page="reconciliation",
         section="reconciliation",
-        command=Command("reconciliation list", "outbound"),
+        command=Command("reconciliation list"),
         alert=Alert("DifferencesNeedDecision"),
         topic=Topic.RECONCILIATION,
         runbook="""
@@ -836,7 +835,7 @@ class IssueKind(StrEnum):
         advice="Fix the problem shown by the error code, then run `esrbridge reconcile`.",
         page="reconciliation",
         section="reconciliation",
-        command=Command("reconcile", "outbound"),
+        command=Command("reconcile"),
         alert=Alert("LmsUnchecked"),
         topic=Topic.RECONCILIATION,
         runbook="""
@@ -849,7 +848,7 @@ class IssueKind(StrEnum):
         meaning="the number of completions to withdraw from ESR is over the trust's daily limit",
         advice="Check whether the LMS has lost data. Then decide with `esrbridge approvals`.",
         page="guards",
-        command=Command("approvals list", "outbound"),
+        command=Command("approvals list"),
         alert=Alert("EsrWithdrawalsHeld", after="15m"),
         topic=Topic.TRAINING,
         runbook="""
@@ -871,7 +870,7 @@ class IssueKind(StrEnum):
         meaning="the number of training records to withdraw from the LMS is over the trust's daily limit",
         advice="Check that they were removed from ESR on purpose. Then decide with `esrbridge approvals`.",
         page="guards",
-        command=Command("approvals list", "outbound"),
+        command=Command("approvals list"),
         alert=Alert("LmsWithdrawalsHeld", after="15m"),
         topic=Topic.TRAINING,
         runbook="""
@@ -883,7 +882,7 @@ class IssueKind(StrEnum):
         "values-not-cleared",
         meaning="ESR has cleared a value, but the import cannot clear it in the LMS",
         advice="Clear the value in the LMS, then acknowledge this issue.",
-        command=Command("accounts waiting", "outbound"),
+        command=Command("accounts waiting"),
         alert=Alert("ValuesNotCleared"),
         topic=Topic.LMS,
         runbook="""
@@ -898,7 +897,7 @@ class IssueKind(StrEnum):
         advice="Check the leavers with HR, then approve that day in advance with `esrbridge approvals`.",
         severity=Severity.ADVANCE,
         page="guards",
-        command=Command("approvals list", "outbound"),
+        command=Command("approvals list"),
         alert=Alert("UpcomingSuspensionsOverLimit"),
         topic=Topic.LMS,
         runbook="""
@@ -911,7 +910,7 @@ class IssueKind(StrEnum):
         "erasure-unfinished",
         meaning="an erasure from an earlier day has not finished, so some of the person's data is still stored",
         advice="Check that the services that have not finished are running. In a folder, the next run finishes it.",
-        command=Command("people retention", "console"),
+        command=Command("people retention"),
         alert=Alert("ErasureUnfinished"),
         topic=Topic.PEOPLE,
         runbook="""
@@ -928,7 +927,7 @@ class IssueKind(StrEnum):
         meaning="unusually many people are past their retention period, so their erasure needs approval",
         advice="Check their leaving dates and the periods. Then decide with `esrbridge approvals`.",
         page="guards",
-        command=Command("approvals list", "outbound"),
+        command=Command("approvals list"),
         alert=Alert("ErasuresHeld"),
         topic=Topic.PEOPLE,
         runbook="""
@@ -942,7 +941,7 @@ class IssueKind(StrEnum):
         "erasure-record",
         meaning="the record of erasures could not be applied, so erased people may be stored again",
         advice="Follow the runbook's advice for the code.",
-        command=Command("people retention", "console"),
+        command=Command("people retention"),
         alert=Alert("ErasureRecord", by_code=True),
         topic=Topic.PEOPLE,
         runbook="""
@@ -962,7 +961,7 @@ class IssueKind(StrEnum):
         "lms-unhealthy",
         meaning="the plugin reports a problem in the LMS",
         advice="Run `esrbridge doctor`, and follow its advice.",
-        command=Command("doctor", "console"),
+        command=Command("doctor"),
         alert=Alert("LmsUnhealthy", by_code=True),
         topic=Topic.LMS,
         runbook="""
@@ -975,7 +974,7 @@ class IssueKind(StrEnum):
         "certification-missing",
         meaning="a mapping names a certification or course that the LMS does not have",
         advice="Correct its ID number in the LMS, or the mapping.",
-        command=Command("mappings check", "competency"),
+        command=Command("mappings check"),
         alert=Alert("CertificationMissing"),
         topic=Topic.LMS,
         runbook="""
@@ -987,7 +986,7 @@ class IssueKind(StrEnum):
         "cannot-sign-in",
         meaning="an account has no working e-mail address, so no password can be sent to its owner",
         advice="Add an address in ESR, or set a password in the LMS and acknowledge this issue.",
-        command=Command("accounts waiting", "outbound", "--warnings"),
+        command=Command("accounts waiting", "--warnings"),
         alert=Alert("CannotSignIn"),
         topic=Topic.LMS,
         runbook="""

@@ -153,9 +153,9 @@ class PageRequest:
         faults = self.site.faults()
         return tuple(dict.fromkeys((*faults.get(self.vpd, ()), *faults.get("files", ()))))
 
-    def may(self, right: Right) -> bool:
+    def may(self, right: Right | OpenAccess) -> bool:
         """Whether the user has this right at the trust in the URL."""
-        return self.session is not None and self.caller.may(self.vpd, right)
+        return self.session is not None and (isinstance(right, OpenAccess) or self.caller.may(self.vpd, right))
 
     def require(self, right: Right) -> None:
         """Raise PageError unless the user has this right at the trust in the URL."""

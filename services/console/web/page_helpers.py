@@ -1,6 +1,7 @@
 """Helpers for pages that call other services: auditing, error pages and form fields."""
 
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
+from contextlib import asynccontextmanager
 from dataclasses import replace
 from typing import Any, Final, ParamSpec, TypeVar
 
@@ -11,6 +12,7 @@ from services.console.audit_store import AuditStore
 from services.console.search_hashes import hash_staff_number
 from services.console.web.context import PageError, PageRequest
 from shared.contracts.operation import AnyOperation, Audit, Operation
+from shared.errors import DecisionError
 from shared.messaging.audit import Outcome
 from shared.network.service_client import NotFoundError, RefusedError, ServiceError, ServiceUnavailableError
 from shared.platform.service.auditing import create_audit_entry
@@ -104,6 +106,23 @@ async def call_action(
         raise PageError(503, message) from None
     await record_action(context, operation, fields, "done")
     return result
+
+
+@asynccontextmanager
+async def run_own_action(context: PageRequest, operation: AnyOperation, **fields: object) -> AsyncIterator[None]:
+    """Check the right for one of the console's own actions, and audit it as its route would.
+
+    A refusal is a DecisionError, which is raised again.
+    """
+    context.require(operation.right)
+    fields["why"] = form_reason(context)
+    try:
+        yield
+    except DecisionError:
+        await record_action(context, operation, fields, "refused")
+        raise
+    if operation.audit and not operation.audit.stored_by_handler:
+        await record_action(context, operation, fields, "done")
 
 
 async def record_action(

@@ -15,7 +15,8 @@ from pydantic import BaseModel
 from esrbridge.embedded import Bridge, open_bridge
 from services.console import audit_trail, main
 from services.console.audit_trail import AuditFilter
-from services.console.web.access.rights import ROLES
+from services.console.web.access.rights import ROLES, Caller
+from services.console.web.access.sessions import SessionStore
 from shared.common.clock import FixedClock
 from shared.config import BridgeConfig
 from shared.platform.service.authentication import create_token_guard
@@ -89,6 +90,14 @@ class GuardedBridge:
     def connect(self, token, service="console", **headers):
         transport = httpx2.ASGITransport(self.apps[service])
         return httpx2.AsyncClient(transport=transport, base_url=f"http://{service}", headers=bearer(token) | headers)
+
+    async def sign_in(self, role):
+        """Return a browser with a session, and its CSRF token."""
+        sessions = SessionStore(self.bridge.components["console"].work.engine, self.bridge.config.console.session)
+        cookie = await sessions.open(Caller(get_holder(role), "A Person", {"991": frozenset({role})}))
+        transport, cookies = httpx2.ASGITransport(self.apps["console"]), {"__Host-esrbridge-session": cookie}
+        browser = httpx2.AsyncClient(transport=transport, base_url="https://console", cookies=cookies)
+        return browser, re.search(r'name="csrf" value="([^"]+)"', (await browser.get("/accessibility")).text)[1]
 
     async def list_audit_entries(self):
         """Return the trail as the Audit page lists it, newest first."""

@@ -1,9 +1,18 @@
 """Every action needs the right that it declares and leaves one audit entry, whichever way it is requested."""
 
+import asyncio
+from datetime import datetime
+from enum import EnumType
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Literal, get_args, get_origin
+
 import pytest
 
+from esrbridge.documents.cli_page import list_commands
 from services.console.web.access.rights import ROLES, SHARED_TOKEN_RIGHTS
 from shared.contracts import accounts, compliance, ingest, plan
+from shared.contracts.catalogue import list_commands as list_declared_commands
 from shared.contracts.rights import Right
 from tests.service.console.guarded_bridge import (
     RELAY_KEY,
@@ -14,12 +23,18 @@ from tests.service.console.guarded_bridge import (
     open_guarded_bridge,
     send,
 )
+from tests.service.console.web.rig import ConsoleRig
+from tests.service.harness import listening
+from tests.support.cli import run_cli
 from tests.support.responses import OPERATIONS
 
 OFFERED = {
     name: operation
     for name, operation in OPERATIONS.items()
-    if operation.right is not Right.INTERNAL and operation.service and "{vpd}" in operation.path
+    if operation.right is not Right.INTERNAL
+    and operation.service
+    and "{vpd}" in operation.path
+    and "_sheet." not in name  # these modules import an operation for its command
 }
 AUDITED = {name: operation for name, operation in OFFERED.items() if operation.audit}
 DECISIONS = {name: operation for name, operation in OFFERED.items() if operation.is_decision}
@@ -110,3 +125,154 @@ async def test_without_the_setting_the_shared_token_decides_as_before(tmp_path):
             is_refused = operation.service == "console" and operation.right not in SHARED_TOKEN_RIGHTS
             assert (response.status_code == 403) == is_refused, name
         assert {entry["credential"] for entry in await site.list_audit_entries()} == {"shared-token"}
+
+
+_LETTER, _RUN = "dead-letters/1", "dead-letter-runs/1"
+FORMS = {
+    "accounts.DECIDE_MATCHES": ("guards/questions", {"decision-1": "new"}),
+    "accounts.RETRY_LMS": ("lms", {}),
+    "approvals.APPROVE_HOLD": ("guards/holds/repairs", {"decision": "approve", "checksum": "1"}),
+    "approvals.REJECT_HOLD": ("guards/holds/repairs", {"decision": "reject", "checksum": "1"}),
+    "console.ACKNOWLEDGE_ISSUE": ("acknowledge/file-late", {}),
+    "console.UNACKNOWLEDGE_ISSUE": ("acknowledge/file-late", {"undo": "yes"}),
+    "console.START_FULL_RESYNC": ("retelling", {}),
+    "dead_letter_runs.PLAN_RUN": ("dead-letter-runs", {"kind": "replay", "ids": "1"}),
+    **{
+        f"dead_letter_runs.{verb.upper()}_RUN": (f"{_RUN}/{verb}", {})
+        for verb in ("approve", "start", "pause", "resume", "stop", "undo")
+    },
+    "dead_letters.ASSIGN_LETTERS": (f"{_LETTER}/look-after", {"kind": "assign", "value": "sam"}),
+    "dead_letters.HOLD_LETTERS": (f"{_LETTER}/look-after", {"kind": "hold"}),
+    "dead_letters.ADD_NOTE": (f"{_LETTER}/look-after", {"kind": "note"}),
+    "dead_letters.LINK_TICKET": (f"{_LETTER}/look-after", {"kind": "link", "value": "T-1"}),
+    "dead_letters.REPLAY_LETTER": (f"{_LETTER}/replay", {}),
+    "dead_letters.DISCARD_LETTER": (f"{_LETTER}/discard", {}),
+    "dead_letters.REOPEN_LETTER": (f"{_LETTER}/undo", {}),
+    "dead_letters.EDIT_LETTER": (f"{_LETTER}/edit", {"column": "surname"}),
+    "dead_letters.EDIT_AND_REPLAY_LETTER": (f"{_LETTER}/edit", {"column": "surname", "then": "replay"}),
+    "erasure.PREVIEW_ERASURE": ("erasure/preview", {"person": "1"}),
+    **{
+        f"ingest.{verb.upper()}_FILE": ("guards/files/a-file.csv", {"decision": verb})
+        for verb in ("release", "discard", "recheck")
+    },
+    "ingest.UPLOAD_FILE": ("hand-in", {"origin": "esr"}),
+    "ingest.REQUEST_FULL_FILE": ("full-file", {}),
+    **{
+        f"{part}.{name}": (f"{part}/{verb}", {})
+        for part in ("mappings", "requirements")
+        for name, verb in (("DISCARD_DRAFT", "discard"), ("APPLY_DRAFT", "apply"), ("UNDO_VERSION", "undo"))
+    },
+    "mappings.SAVE_DRAFT": ("mappings/draft", {}),
+    "requirements.SAVE_DRAFT": ("requirements/versions/0", {}),
+    "outbound.WRITE_COMPLETION_FILE": ("completions/write", {}),
+    "outbound.DECIDE_COMPLETION": ("completions/decide", {"decision": "resend", "code": "B201"}),
+    "people.FIND_PEOPLE": ("people", {"text": "a"}),
+    "plan.REQUEST_PLAN": ("plan/make", {}),
+    "plan.APPROVE_STAGE": ("plan/apply", {"stage": "accounts", "plan": "1", "organisation": "*"}),
+    "plan.ROLL_BACK_STAGE": ("plan/rollback", {"stage": "accounts"}),
+    "plan.GO_LIVE": ("go-live/confirm", {}),
+    "plan.RETURN_TO_PLAN": ("go-live/return", {}),
+    "reconciliation.START_RUN": ("reconciliation/run", {}),
+    "reconciliation.DECIDE_DIFFERENCES": ("reconciliation/differences", {"decision": "accept", "selection": "1"}),
+    "suspensions.REVOKE_UPCOMING": ("guards/upcoming/2099-01-01", {"decision": "revoke"}),
+}
+"""The page that sends each action, and the fields of its form."""
+FORMS_ABOUT_A_PERSON = {
+    "accounts.DECIDE_MATCH": ("matches/1/decide", {}),
+    "console.EXPORT_PERSON": ("person/file", {}),
+    "erasure.ERASE_PERSON": ("erasure/confirm", {}),
+    "erasure.READMIT_PERSON": ("erasure/1/readmit", {}),
+    "people.DECIDE_DUPLICATE": ("duplicates/decide", {}),
+}
+"""These pages stop before the action if there is no such person. Their own tests check the audit entry."""
+WITHOUT_A_PAGE = {
+    # The pages decide these holds by checksum.
+    *("accounts.RELEASE_SUSPENSIONS", "accounts.REFUSE_SUSPENSIONS", "suspensions.APPROVE_UPCOMING"),
+    *("reconciliation.APPROVE_REPAIRS", "reconciliation.REJECT_REPAIRS"),
+    *("withdrawals.APPROVE_WITHDRAWALS", "withdrawals.REJECT_WITHDRAWALS"),
+    *("console.TEST_NOTIFICATIONS", "console.RUN_STEP_EVERYWHERE", "mergers.IMPORT_NUMBERS"),
+    *("outbound.SET_LAST_FILE", "people.APPLY_RESTRICTION", "reconciliation.UNDO_REPAIRS"),
+}
+
+
+async def test_a_page_needs_the_same_right_and_leaves_the_same_entry(site):
+    actions = {name for name, operation in OFFERED.items() if operation.method == "POST"}
+    assert actions == {*FORMS, *FORMS_ABOUT_A_PERSON, *WITHOUT_A_PAGE}
+    browsers = {role: await site.sign_in(role) for role in TRUST_WIDE_ROLES}
+    for name, (path, form) in (FORMS | FORMS_ABOUT_A_PERSON).items():
+        operation, before = OFFERED[name], await site.list_audit_entries()
+        files = {"file": ("a-file.csv", b"x")} if operation.has_raw_body else None
+        allowed = next(role for role in ("operator", *TRUST_WIDE_ROLES) if operation.right in ROLES[role])
+        for role, (browser, csrf) in browsers.items():
+            if role == allowed or operation.right not in ROLES[role]:
+                data = form | {"csrf": csrf, "why": "a test"}
+                response = await browser.post(f"/trusts/991/{path}", data=data, files=files)
+                assert (response.status_code == 403) == (role != allowed), (name, role)
+        if name in FORMS:
+            entries = await site.list_audit_entries()
+            added = [entry for entry in entries if entry not in before and "reveal" not in entry["deed"]]
+            assert [(entry["who"], entry["credential"]) for entry in added] == [(get_holder(allowed), "sign-in")], name
+            assert added[0]["deed"].startswith(operation.audit.action.partition("{")[0]), name
+
+
+EXTRA_ARGUMENTS = {
+    "mappings add": ["--competence-id", "1"],
+    **{f"completions {verb}": ["--reference", "1"] for verb in ("resend", "settle", "withdraw")},
+    **{f"dead {verb}": ["letter-1"] for verb in ("assign", "hold", "link", "note", "plan", "replay", "undo")},
+    "dead edit": ["--set", "last_name=Example"],
+    **{f"reconciliation {verb}": ["1"] for verb in ("accept", "repair", "undo")},
+}
+"""What a command needs besides its required parameters."""
+INPUT_FILES = {
+    "mappings import": ("in.yaml", "mappings: [{competence_id: '1', certification: '1'}]"),
+    "requirements import": ("in.yaml", "rules: []"),
+    "accounts decide": ("in.csv", "Person ID,LMS ID,Decision\n1,,new\n"),
+    "accounts merger import": ("in.csv", "Old person ID,New person ID\n1,2\n"),
+}
+
+
+def make_arguments(name, command, url, folder):
+    """Return a command line with a value for each required parameter."""
+    arguments = [*name.split(), "--trust", "991"]
+    samples = {"target": url, "step": "retention", "kind": "file-late", "other": "2", "letter": "letter-1"}
+    for parameter in command.params:
+        kind, value = parameter.type_descriptor.annotation, samples.get(parameter.name, "1")
+        if parameter.name == "wait":  # nothing does the work here
+            value = "0"
+        elif not (parameter.required or parameter.name == "why"):
+            continue
+        elif isinstance(kind, EnumType) or get_origin(kind) is Literal:
+            value = next(iter(get_args(kind) or kind))
+        elif kind is datetime:
+            value = "2099-01-01"
+        elif kind is Path:
+            value = folder / INPUT_FILES[name][0]
+            value.write_text(INPUT_FILES[name][1], encoding="utf-8")
+        arguments += [value] if parameter.param_type_name == "argument" else [parameter.opts[0], value]
+    return [*arguments, *EXTRA_ARGUMENTS.get(name, ())]
+
+
+async def test_a_command_needs_the_same_right_and_is_audited_under_the_tokens_name(site, tmp_path):
+    roles = {command.name: choose_role(command.operation) for command in list_declared_commands()}
+    roles |= {"dead approve": "approver"}
+    actions = {
+        name: command
+        for name, command in list_commands().items()
+        if {"target", "why"} <= {parameter.name for parameter in command.params}
+    }
+    # The commands for a failed record look it up before they act.
+    await ConsoleRig.add_dead_letter(SimpleNamespace(site=site.bridge.components["console"]))
+    async with listening(SimpleNamespace(app=site.apps["console"])) as address:
+
+        async def run(name, role):
+            arguments = make_arguments(name, actions[name], address.url, tmp_path)
+            return await asyncio.to_thread(run_cli, *arguments, code=None, env={"ESRBRIDGE_API_TOKEN": get_token(role)})
+
+        for name in actions:
+            role = roles.get(name, "learning manager" if name.startswith(("mappings", "requirements")) else "operator")
+            before, refused = await site.list_audit_entries(), await run(name, "viewer")
+            assert (refused.exit_code, "HTTP 403" in refused.stderr) == (2, True), (name, refused.stderr)
+            result, entries = await run(name, role), await site.list_audit_entries()
+            added = [(entry["who"], entry["credential"]) for entry in entries if entry not in before]
+            assert set(added) == {(get_holder(role), f"token:{get_holder(role)}")}, (name, result.stderr)
+            assert len(added) == 1 or name.startswith("dead "), name  # these add an entry for each record

@@ -68,7 +68,7 @@ def test_each_issue_is_followed_by_the_next_command() -> None:
     assert lines[position + 1] == "    next: esrbridge approvals list /srv/esr --trust 951"
 
 
-def test_next_command_names_the_running_service_to_call() -> None:
+def test_next_command_uses_the_consoles_address() -> None:
     screen = Screen(file=io.StringIO(), width=80)
     issues = with_issue(IssueKind.SUSPENSIONS)["needs_somebody"] + with_issue(IssueKind.DEAD_LETTERS)["needs_somebody"]
     trusts = {
@@ -78,7 +78,7 @@ def test_next_command_names_the_running_service_to_call() -> None:
     print_service_report({"trusts": trusts}, screen, "https://bridge.example")
     assert isinstance(screen.file, io.StringIO)
     text = screen.file.getvalue()
-    assert "    next: esrbridge approvals list OUTBOUND --trust 951\n" in text
+    assert "    next: esrbridge approvals list https://bridge.example --trust 951\n" in text
     assert "    next: esrbridge dead groups https://bridge.example --trust 951\n" in text
     assert "  people did not respond" in text
     assert text.endswith("Trust 952 Example Clinic\n  Nothing needs attention.\n")

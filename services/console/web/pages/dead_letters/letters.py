@@ -17,13 +17,20 @@ from services.console.domain import DeadLetterError
 from services.console.schema import AUDIT_EVENTS
 from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.form_dates import DATE_FORMAT_MESSAGE
-from services.console.web.page_helpers import load_person_hasher, record_action
+from services.console.web.page_helpers import (
+    REASON_REQUIRED_MESSAGE,
+    form_reason,
+    load_person_hasher,
+    record_action,
+    run_own_action,
+)
 from services.console.web.pages.dead_letters.explanation import Explanation, explain_record
 from shared.codes import LmsCode
 from shared.common.clock import LONDON
+from shared.contracts import dead_letters as contract
 from shared.contracts import people
 from shared.contracts.choices import DeadLetterState
-from shared.contracts.operation import Audit
+from shared.contracts.operation import AnyOperation, Audit
 from shared.contracts.rights import Right
 from shared.formats.parsing.dates import parse_datetime
 from shared.network.service_client import RefusedError, ServiceError
@@ -43,6 +50,17 @@ SUCCESS_MESSAGES: Final = {
 }
 SEARCH_FIELDS: Final = ("code", "cause", "file", "line", "assignee", "staff_hash")
 """The search fields passed on when records are selected for a replay plan."""
+_OPERATIONS: Final[dict[str, AnyOperation]] = {
+    "replay": contract.REPLAY_LETTER,
+    "edit": contract.EDIT_LETTER,
+    "edit-replay": contract.EDIT_AND_REPLAY_LETTER,
+    "discard": contract.DISCARD_LETTER,
+    "undo": contract.REOPEN_LETTER,
+    "assign": contract.ASSIGN_LETTERS,
+    "hold": contract.HOLD_LETTERS,
+    "link": contract.LINK_TICKET,
+    "note": contract.ADD_NOTE,
+}
 _LINE_DIGITS_LIMIT: Final = 10
 _VIEW_OWNER: Final = replace(people.GET_PROFILE, audit=Audit("viewed a person's failed record", people=("person_id",)))
 
@@ -144,7 +162,7 @@ async def show(context: PageRequest) -> Response:
 
 async def reveal(context: PageRequest) -> Response:
     """Reveal one value of a dead letter, after auditing who viewed it and why."""
-    column, why = context.form.get("column", ""), _form_reason(context)
+    column, why = context.form.get("column", ""), form_reason(context)
     row = await _load_dead_letter(context)
     fields = views.decode_fields(store.decode_current(row))
     if column not in fields:
@@ -228,21 +246,17 @@ _Action = Callable[[DeadLetterCommands, str, str], Awaitable[Any]]
 
 async def _run_action(context: PageRequest, form: str, action: _Action, done: str = "") -> Response:
     letter_id = str(context.request.path_params["letter"])
-    why = _form_reason(context)
+    why = form_reason(context)
     if not why:
-        return await _render_detail(
-            context, 422, problem=(f"{form}-why", "Enter a reason, so that others can understand this later")
-        )
+        return await _render_detail(context, 422, problem=(f"{form}-why", REASON_REQUIRED_MESSAGE))
     operator = DeadLetterCommands(context.site.work, context.caller.who, RecordValidator(context.site.config))
+    operation = _OPERATIONS[done or form].at(context.vpd)
     try:
-        await action(operator, letter_id, why)
+        async with run_own_action(context, operation.at(letter_id) if "{letter}" in operation.path else operation):
+            await action(operator, letter_id, why)
     except DeadLetterError as error:
         return await _render_detail(context, 409, problem=(f"{form}-why", error.sentence))
     return RedirectResponse(context.path("dead-letters", letter_id, done=done or form), 303)
-
-
-def _form_reason(context: PageRequest) -> str:
-    return context.form.get("why", "").strip()[:1000]
 
 
 async def _load_dead_letter(context: PageRequest) -> store.AnyRow:

@@ -11,8 +11,11 @@ from services.console.domain import DeadLetterError, is_same_person
 from services.console.limits import DeadLetterLimits
 from services.console.runs.operations import get_operation, list_items, list_operations
 from services.console.runs.planning import BulkPlanner, RunOptions
-from services.console.web.context import Page, PageError, PageHandler, PageRequest
+from services.console.web.context import Page, PageError, PageRequest
+from services.console.web.page_helpers import REASON_REQUIRED_MESSAGE, form_reason, run_own_action
 from services.console.web.pages.dead_letters import letters as dead_letter_pages
+from shared.contracts import dead_letter_runs as contract
+from shared.contracts.operation import AnyOperation
 from shared.contracts.rights import Right
 
 PAGE_SIZE: Final = 50
@@ -114,17 +117,18 @@ async def create_plan(context: PageRequest) -> Response:
     kind: Literal["replay", "discard"] = "discard" if context.form.get("kind") == "discard" else "replay"
     if context.form.get("kind") not in ("replay", "discard"):
         return _render_form(context, ids, ("kind", "Select what to do"))
-    if kind == "discard" and not context.may(Right.DISCARD):
-        raise PageError(403, "You do not have permission to discard records at this trust.")
     pace, problem = _parse_pace(context.form)
-    why = context.form.get("why", "").strip()[:1000]
+    why = form_reason(context)
     if not why:
-        problem = problem or ("why", "Enter a reason, so that others can understand this later")
+        problem = problem or ("why", REASON_REQUIRED_MESSAGE)
     if problem:
         return _render_form(context, ids, problem)
     selection = Selection(ids=ids) if ids else Selection(search=dead_letter_pages.search_from_form(context.form))
     try:
-        plan = await _planner(context).plan(context.vpd, kind, selection, context.caller.who, why, pace, at_once=False)
+        async with run_own_action(context, contract.PLAN_RUN.at(context.vpd), kind=kind):
+            plan = await _planner(context).plan(
+                context.vpd, kind, selection, context.caller.who, why, pace, at_once=False
+            )
     except DeadLetterError as error:
         return _render_form(context, ids, ("why", error.sentence), status=409)
     return RedirectResponse(context.path("dead-letter-runs", str(plan["operation"]), done="plan"), 303)
@@ -167,37 +171,33 @@ def _render_form(
 _Decision = Callable[[BulkPlanner, str, int, str, str], Awaitable[dict[str, Any]]]
 
 
-def _decision_handler(name: str, decide: _Decision) -> PageHandler:
+def _create_decision_page(name: str, operation: AnyOperation, decide: _Decision) -> Page:
     async def act(context: PageRequest) -> Response:
-        why = context.form.get("why", "").strip()[:1000]
+        why = form_reason(context)
         if not why:
-            return await _render_plan(
-                context, 422, problem=(f"{name}-why", "Enter a reason, so that others can understand this later")
-            )
+            return await _render_plan(context, 422, problem=(f"{name}-why", REASON_REQUIRED_MESSAGE))
         number = _plan_number(context)
         try:
-            if name == "start":
-                await _check_start(context, number)
-            await decide(_planner(context), context.vpd, number, context.caller.who, why)
+            async with run_own_action(context, operation.at(context.vpd, number)):
+                await decide(_planner(context), context.vpd, number, context.caller.who, why)
         except DeadLetterError as error:
             return await _render_plan(context, 409, problem=(f"{name}-why", error.sentence))
         return RedirectResponse(context.path("dead-letter-runs", str(number), done=name), 303)
 
-    return act
+    return Page(act, operation.right)
 
 
-approve: Final = _decision_handler("approve", BulkPlanner.approve)
-start: Final = _decision_handler("start", BulkPlanner.start)
-pause: Final = _decision_handler("pause", BulkPlanner.pause)
-resume: Final = _decision_handler("resume", BulkPlanner.resume)
-stop: Final = _decision_handler("stop", BulkPlanner.stop)
-undo: Final = _decision_handler("undo", BulkPlanner.undo)
-
-
-async def _check_start(context: PageRequest, number: int) -> None:
-    plan = await _planner(context).show(context.vpd, number)
-    if plan["kind"] == "discard" and not context.may(Right.DISCARD):
-        raise PageError(403, "You do not have permission to discard records at this trust.")
+_DECISIONS: Final = {
+    name: _create_decision_page(name, operation, decide)
+    for name, operation, decide in (
+        ("approve", contract.APPROVE_RUN, BulkPlanner.approve),
+        ("start", contract.START_RUN, BulkPlanner.start),
+        ("pause", contract.PAUSE_RUN, BulkPlanner.pause),
+        ("resume", contract.RESUME_RUN, BulkPlanner.resume),
+        ("stop", contract.STOP_RUN, BulkPlanner.stop),
+        ("undo", contract.UNDO_RUN, BulkPlanner.undo),
+    )
+}
 
 
 def _planner(context: PageRequest) -> BulkPlanner:
@@ -269,8 +269,7 @@ def _available_actions(context: PageRequest, plan: Mapping[str, Any]) -> list[st
         "done": ["undo"] if closes else [],
         "stopped": ["undo"] if closes else [],
     }
-    rights = {"approve": Right.APPROVE, "undo": Right.DISCARD, "start": Right.DISCARD if closes else Right.RESOLVE}
-    offered = [action for action in by_state[plan["state"]] if context.may(rights.get(action, Right.RESOLVE))]
+    offered = [action for action in by_state[plan["state"]] if context.may(_DECISIONS[action].right)]
     if is_same_person(plan["who"], context.caller.who):
         offered = [action for action in offered if action != "approve"]
     if not plan["letters"].get("discarded"):
@@ -283,10 +282,5 @@ PAGES: Final = {
     ("POST", "/trusts/{vpd}/dead-letter-runs"): Page(create_plan, Right.RESOLVE),
     ("POST", "/trusts/{vpd}/dead-letter-runs/new"): Page(prepare, Right.RESOLVE),
     ("GET", "/trusts/{vpd}/dead-letter-runs/{number}"): Page(show, Right.SEE),
-    ("POST", "/trusts/{vpd}/dead-letter-runs/{number}/approve"): Page(approve, Right.APPROVE),
-    ("POST", "/trusts/{vpd}/dead-letter-runs/{number}/start"): Page(start, Right.RESOLVE),
-    ("POST", "/trusts/{vpd}/dead-letter-runs/{number}/pause"): Page(pause, Right.RESOLVE),
-    ("POST", "/trusts/{vpd}/dead-letter-runs/{number}/resume"): Page(resume, Right.RESOLVE),
-    ("POST", "/trusts/{vpd}/dead-letter-runs/{number}/stop"): Page(stop, Right.RESOLVE),
-    ("POST", "/trusts/{vpd}/dead-letter-runs/{number}/undo"): Page(undo, Right.DISCARD),
+    **{("POST", f"/trusts/{{vpd}}/dead-letter-runs/{{number}}/{name}"): page for name, page in _DECISIONS.items()},
 }

@@ -6,7 +6,8 @@ from starlette.responses import RedirectResponse, Response
 
 from services.console.issues import acknowledgements
 from services.console.web.context import Page, PageError, PageRequest
-from services.console.web.page_helpers import REASON_REQUIRED_MESSAGE, form_reason, parse_number
+from services.console.web.page_helpers import REASON_REQUIRED_MESSAGE, form_reason, parse_number, run_own_action
+from shared.contracts.console import ACKNOWLEDGE_ISSUE, UNACKNOWLEDGE_ISSUE
 from shared.contracts.issues import IssueKind
 from shared.contracts.rights import Right
 from shared.errors import DecisionError
@@ -37,8 +38,9 @@ async def decide(context: PageRequest) -> Response:
         return await show(context, 422, ("why", REASON_REQUIRED_MESSAGE))
     what, displayed_count = IssueKind(context.request.path_params["what"]), parse_number(context.form.get("number", ""))
     issues = (await context.site.fetch_issues([context.trust])).of(context.vpd)
+    operation = (UNACKNOWLEDGE_ISSUE if context.form.get("undo") else ACKNOWLEDGE_ISSUE).at(context.vpd)
     try:
-        async with context.site.work.engine.begin() as connection:
+        async with run_own_action(context, operation, what=what), context.site.work.engine.begin() as connection:
             if context.form.get("undo"):
                 await acknowledgements.withdraw(connection, context.vpd, what, code, who, why)
             else:

@@ -6,16 +6,17 @@ from typing import Final
 from starlette.responses import RedirectResponse, Response
 
 from services.console.peers import SERVICES
-from services.console.web.context import Page, PageRequest
+from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
-    call_action,
     fetch_optional,
     form_reason,
+    record_action,
 )
 from shared.contracts import common
+from shared.contracts.console import START_FULL_RESYNC
 from shared.contracts.rights import Right
-from shared.network.service_client import RefusedError
+from shared.network.service_client import ServiceError
 
 SUCCESS_MESSAGE: Final = "All services have started to resync. This page shows the remaining work."
 
@@ -30,11 +31,16 @@ async def start_resync(context: PageRequest) -> Response:
     why = form_reason(context)
     if not why:
         return await _render(context, 422, problem=("why", REASON_REQUIRED_MESSAGE))
+    operation = START_FULL_RESYNC.at(context.vpd)
     try:
         for service in SERVICES:
-            await call_action(context, common.START_RESYNC.on(service).at(context.vpd), who=context.caller.who, why=why)
-    except RefusedError as error:
-        return await _render(context, 409, problem=("why", error.sentence))
+            await context.site.client.call(
+                common.START_RESYNC.on(service).at(context.vpd), who=context.caller.who, why=why
+            )
+    except ServiceError as error:
+        await record_action(context, operation, {"why": why}, "no answer")
+        raise PageError(503, f"The {error.service} service did not respond. It is safe to try again.") from None
+    await record_action(context, operation, {"why": why}, "done")
     return RedirectResponse(context.path("retelling", done="yes"), 303)
 
 
@@ -53,4 +59,7 @@ async def _render(context: PageRequest, status: int = 200, **extra: object) -> R
 
 
 _BASE_PATH: Final = "/trusts/{vpd}/retelling"
-PAGES: Final = {("GET", _BASE_PATH): Page(show, Right.SEE), ("POST", _BASE_PATH): Page(start_resync, Right.RESOLVE)}
+PAGES: Final = {
+    ("GET", _BASE_PATH): Page(show, Right.SEE),
+    ("POST", _BASE_PATH): Page(start_resync, START_FULL_RESYNC.right),
+}

@@ -16,6 +16,7 @@ from services.console.web.page_helpers import (
     form_reason,
     load_person_hasher,
     record_action,
+    run_own_action,
 )
 from services.console.web.pages.people import search
 from shared.contracts import erasure as contract
@@ -144,17 +145,14 @@ async def show_progress(context: PageRequest, status: int = 200, problem: Proble
 async def readmit(context: PageRequest) -> Response:
     """Accept records under an erased person's ID again."""
     operation, requests = contract.READMIT_PERSON.at(context.vpd), _open_requests(context)
-    context.require(operation.right)
     person_id = await requests.find_erased(context.vpd, str(context.request.path_params["person"]))
     if not person_id or not form_reason(context):
         return await show_progress(context, 422, ("why", REASON_REQUIRED_MESSAGE))
-    fields = {"person_id": person_id, "why": form_reason(context)}
     try:
-        await requests.readmit(context.vpd, person_id)
+        async with run_own_action(context, operation, person_id=person_id):
+            await requests.readmit(context.vpd, person_id)
     except DecisionError as error:
-        await record_action(context, operation, fields, "refused")
         raise PageError(409, error.sentence) from None
-    await record_action(context, operation, fields, "done")
     return RedirectResponse(context.path("erasure", done="readmitted"), 303)
 
 
