@@ -122,6 +122,21 @@ async def test_the_public_port_serves_only_sender_routes_and_pages(start, servic
     assert served == {*expected, ("GET", "/health/serving")}
 
 
+async def test_the_public_port_takes_a_console_token_for_the_api_alone(start, tmp_path):
+    token = {"name": "anna", "token_file": "new", "grants": [{"trust": "991", "roles": ["viewer"]}]}
+    write_settings(tmp_path, {"vpd": "991"}, console={"tokens": [token]})
+    async with start("console", follows=True, public_port=8001) as started:
+        transport = httpx2.ASGITransport(started.app)
+        async with httpx2.AsyncClient(transport=transport, base_url="http://console:8001") as client:
+            for sent, path, status in (
+                (NEW, "/v1/trusts/991/dead-letters", 200),
+                (NEW, "/metrics", 404),
+                (TOKEN, "/v1/trusts/991/dead-letters", 404),
+                (OLD, "/v1/trusts/991/dead-letters", 404),
+            ):
+                assert (await client.get(path, headers=bearer(sent))).status_code == status, (sent, path)
+
+
 async def test_service_without_the_shared_token_is_not_treated_as_embedded(start, monkeypatch):
     waits = []
     monkeypatch.setattr(

@@ -20,6 +20,7 @@ from shared.messaging.topology import QUEUES
 from tests.integration.faulty_network import FaultyNetwork
 from tests.service.conftest import Serve
 from tests.service.harness import TOKEN, RunningService, bearer
+from tests.support.requests import make_sample
 from tests.support.waiting import TIMEOUT_SECONDS, eventually
 
 each_service = pytest.mark.parametrize("service", SERVICES)
@@ -322,49 +323,19 @@ VOLUNTEER = {
     "last_name": "Placeholder",
     "start": "2026-03-03",
 }
-BODIES = {
-    "/starters/report": {"first": "2026-03-01", "last": "2026-03-31"},
-    "/search": {"text": "a"},
-    "/completions": {"completions": [COMPLETION]},
-    "/non-staff": {"people": [VOLUNTEER]},
-    "/try": {"who": "an operator", "why": "a test"},
-    "/reconciliation/runs": {"who": "an operator", "why": "a test"},
-    "/plan/live": {"who": "an operator", "why": "a test"},
-    "/plan/return": {"who": "an operator", "why": "a test"},
-    "/plans": {"who": "an operator", "why": "a test"},
-    "/plan/approval": {"who": "an operator", "why": "a test", "stage": "accounts"},
-    "/plan/rollback": {"who": "an operator", "why": "a test", "stage": "accounts"},
-    "/repairs/approve": {"who": "an operator", "why": "a test", "expected": 1},
-    "/repairs/reject": {"who": "an operator", "why": "a test", "expected": 1},
-    "/differences/decision": {"who": "an operator", "why": "a test", "decision": "accept", "id": "1"},
-    "/decision": {"who": "an operator", "why": "a test", "decision": "new"},
-    "/matches/decisions": {"who": "an operator", "why": "a test", "decisions": [{"person_id": "1", "decision": "new"}]},
-    "/merger/numbers": {"who": "an operator", "why": "a test", "rows": [{"old_person_id": "1", "new_person_id": "2"}]},
-    "/completion-files": {"who": "an operator", "why": "a test"},
-    "/completion-decisions": {"who": "an operator", "why": "a test", "decision": "resend", "code": "B201"},
-    "/completion-numbers": {"who": "an operator", "why": "a test", "last_file": "CS_991_CST_CMP_20260303_00000001.DAT"},
-    "/upcoming-suspensions/approve": {"who": "an operator", "why": "a test", "day": "2099-01-01", "expected": 1},
-    "/upcoming-suspensions/revoke": {"who": "an operator", "why": "a test", "day": "2099-01-01"},
-    "/withdrawals/approve": {"who": "an operator", "why": "a test", "system": "esr", "expected": 1},
-    "/withdrawals/reject": {"who": "an operator", "why": "a test", "system": "lms", "expected": 1},
-    "/suspensions/approve": {"who": "an operator", "why": "a test", "checksum": "0"},
-    "/suspensions/reject": {"who": "an operator", "why": "a test", "checksum": "0"},
-    "/retention/admission": {"people": {}, "limit": 1},
-    "/overwritten/undo": {"who": "an operator", "why": "a test", "only": "1"},
-    "/release": {"who": "an operator", "why": "a test", "expected": 1},
-    "/refuse": {"who": "an operator", "why": "a test", "expected": 1},
-    "/people/file": {"who": "an operator", "why": "a test", "person_id": "1"},
-    "/erasure": {"who": "an operator", "why": "a test", "person_id": "1"},
-    "/erasure/readmit": {"who": "an operator", "why": "a test", "person_id": "1"},
-    "/erasure/preview": {"who": "an operator", "person_id": "1"},
-    "acknowledge": {"who": "an operator", "why": "a test", "what": "file-late"},
-    "/draft": {"who": "an operator", "why": "a test", "content": {}},
-    "/a/ax": {"who": "an operator", "why": "a test", "decision": "same"},
-}
-"""Request bodies by path suffix."""
+BODIES = {"/completions": {"completions": [COMPLETION]}, "/non-staff": {"people": [VOLUNTEER]}}
+"""The bodies that a handler reads itself, by path suffix."""
 
 
 async def send_request(running: RunningService, method: str, path: str) -> httpx2.Response:
-    bodies = [body for suffix, body in BODIES.items() if path.partition("?")[0].endswith(suffix)]
-    body = bodies[0] if bodies else {"who": "an operator", "why": "a test", "columns": {}}
-    return await running.client.request(method, path, json=body if method == "POST" else None)
+    """Send a request with a valid body."""
+    if method == "GET":
+        return await running.client.get(path)
+    route = path.partition("?")[0]
+    operation = next(
+        found.endpoint.operation
+        for found in api_routes(running.app.routes)
+        if method in found.methods and found.path_regex.match(route)
+    )
+    body = next((body for suffix, body in BODIES.items() if route.endswith(suffix)), None)
+    return await running.client.post(path, json=body or make_sample("", operation.request))

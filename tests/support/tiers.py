@@ -28,6 +28,7 @@ TIERS = {
     "tests/service/console/dead_letters/test_killed.py": SYSTEM,
     "tests/service/ingest/test_completions_api.py": SYSTEM,
     "tests/service/month/": SYSTEM,
+    "tests/service/test_go_live.py": SYSTEM,
     "tests/service/people/test_histories.py": SYSTEM,
     "tests/service/people/test_order_independence.py": SYSTEM,
     "tests/service/network/transport/": SYSTEM,

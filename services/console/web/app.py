@@ -25,7 +25,7 @@ from services.console.web.pages.frame import sign_in
 from services.console.web.pages.go_live import plan, task_list
 from services.console.web.pages.mappings import versions as mappings
 from services.console.web.pages.oversight import audit, settings
-from services.console.web.pages.overview import acknowledge, menu, resync, tonight
+from services.console.web.pages.overview import acknowledge, resync, tonight
 from services.console.web.pages.people import duplicates, training
 from services.console.web.pages.privacy import erasure, subject_access
 from services.console.web.pages.requirements import versions as requirements
@@ -39,7 +39,7 @@ log = structlog.get_logger(__name__)
 PAGES: Final[Mapping[tuple[str, str], Page]] = {
     route: page
     for module in (
-        *(sign_in, tonight, menu, acknowledge, resync, audit, settings),
+        *(sign_in, tonight, acknowledge, resync, audit, settings),
         *(arrivals, full_file, upload, letters, runs, completions),
         *(training, duplicates, subject_access, erasure),
         *(inbox, upcoming, task_list, plan, matches, reconciliation, lms),

@@ -51,6 +51,21 @@ def test_first_plan_can_name_a_ward_of_the_file_that_waits(folder):
     assert "no organisation with this ID" in run("plan", folder, "--organisation", "12", *NOW, code=2)
 
 
+def test_a_ward_is_chosen_by_name_and_the_workbook_names_people_only_on_request(folder):
+    def read_new_accounts(*options):
+        run("plan", folder, "--organisation", " ward  20", "--xlsx", folder / "plan.xlsx", *options, *NOW)
+        headings, *rows = openpyxl.load_workbook(folder / "plan.xlsx")["New accounts"].values
+        return [(row[headings.index("Ward")], bool(row[headings.index("Name")])) for row in rows]
+
+    assert (read_new_accounts(), read_new_accounts("--reveal")) == ([("Ward 20", False)], [("Ward 20", True)])
+    output = run("apply", folder, "--stage", "accounts", "--organisation", "Ward 20", *WHY)
+    assert (list_accounts(folder), "--stage training --organisation 'Ward 20'" in output) == ({"3": "open"}, True)
+
+    day, twin = date(2026, 3, 4), ("ORA", make_organisation("21")[1] | {"organisation_name": "Ward 20"})
+    story.put(folder, VPD, feed.name(VPD, day, 2), feed.feed(VPD, day, 2, [twin]))
+    assert "Use one of their IDs: 20, 21" in run("plan", folder, "--organisation", "Ward 20", *NOW, code=2)
+
+
 def test_stage_is_applied_for_one_organisation_shown_again_when_stale_widened_and_rolled_back(folder):
     def apply(stage, *options, code=0):
         return run("apply", folder, "--stage", stage, *options, *WHY, code=code)

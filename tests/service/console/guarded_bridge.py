@@ -3,14 +3,9 @@
 import re
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
-from datetime import date, datetime
-from enum import Enum
-from types import NoneType, UnionType
-from typing import Annotated, Literal, Union, get_args, get_origin
 
 import httpx2
 from fastapi import FastAPI
-from pydantic import BaseModel
 
 from esrbridge.embedded import Bridge, open_bridge
 from services.console import audit_trail, main
@@ -24,26 +19,11 @@ from shared.platform.service.component import Context
 from shared.platform.service.web import add_api_routes
 from tests.service.console.web.rig import NOON
 from tests.service.harness import bearer
+from tests.support.requests import SAMPLES, make_sample
 
 SHARED = "the token that the services share"
 RELAY_KEY = "the key in the database"
 WARD = "5000010"
-
-_CHOICES = ("ids", "id", "reference", "only")
-"""Optional fields of which a request needs one."""
-_SCALARS = {str: "1", int: 1, bool: False, date: "2026-03-04", datetime: "2026-03-04T06:00:00Z"}
-_SAMPLES = {
-    "day": "2026-03-04",
-    "step": "retention",
-    "number": "1",
-    "name": "a-file.csv",
-    "content": {},
-    "columns": {"surname": "Example"},
-    "ids": ["1"],
-    "other": "2",
-    "id": "0123456789abcdef",
-    "until": None,
-}
 
 
 def get_token(role):
@@ -54,28 +34,9 @@ def get_holder(role):
     return role.replace(" ", "-")
 
 
-def make_sample(name, annotation):
-    """Return a valid value for a request's field. The action may still find nothing to act on."""
-    origin, arguments = get_origin(annotation), get_args(annotation)
-    if name in _SAMPLES:
-        return _SAMPLES[name]
-    if origin in (Annotated, Union, UnionType):
-        return make_sample(name, next(kind for kind in arguments if kind is not NoneType))
-    if origin is Literal:
-        return arguments[0]
-    if origin is list:
-        return [make_sample(name, arguments[0])]
-    if issubclass(annotation, BaseModel):
-        fields = annotation.model_fields.items()
-        return {
-            key: make_sample(key, field.annotation) for key, field in fields if field.is_required() or key in _CHOICES
-        }
-    return next(iter(annotation)).value if issubclass(annotation, Enum) else _SCALARS[annotation]
-
-
 async def send(client, operation, who, vpd="991", **overrides):
     """Call an operation with sample values."""
-    path = re.sub(r"\{(\w+)\}", lambda name: vpd if name[1] == "vpd" else _SAMPLES.get(name[1], "1"), operation.path)
+    path = re.sub(r"\{(\w+)\}", lambda name: vpd if name[1] == "vpd" else SAMPLES.get(name[1], "1"), operation.path)
     fields = make_sample("", operation.request) | ({"reveal": True} if "reveal" in operation.fields else {})
     if operation.method == "GET" or operation.has_raw_body:
         return await client.request(operation.method, path, params=fields | overrides, content=b"x")

@@ -219,7 +219,6 @@ EXTRA_ARGUMENTS = {
     "mappings add": ["--competence-id", "1"],
     **{f"completions {verb}": ["--reference", "1"] for verb in ("resend", "settle", "withdraw")},
     **{f"dead {verb}": ["letter-1"] for verb in ("assign", "hold", "link", "note", "plan", "replay", "undo")},
-    "dead edit": ["--set", "last_name=Example"],
     **{f"reconciliation {verb}": ["1"] for verb in ("accept", "repair", "undo")},
 }
 """What a command needs besides its required parameters."""
@@ -234,7 +233,14 @@ INPUT_FILES = {
 def make_arguments(name, command, url, folder):
     """Return a command line with a value for each required parameter."""
     arguments = [*name.split(), "--trust", "991"]
-    samples = {"target": url, "step": "retention", "kind": "file-late", "other": "2", "letter": "letter-1"}
+    samples = {
+        "target": url,
+        "step": "retention",
+        "kind": "file-late",
+        "other": "2",
+        "letter": "letter-1",
+        "set_": "last_name=Example",
+    }
     for parameter in command.params:
         kind, value = parameter.type_descriptor.annotation, samples.get(parameter.name, "1")
         if parameter.name == "wait":  # nothing does the work here
@@ -273,6 +279,7 @@ async def test_a_command_needs_the_same_right_and_is_audited_under_the_tokens_na
             before, refused = await site.list_audit_entries(), await run(name, "viewer")
             assert (refused.exit_code, "HTTP 403" in refused.stderr) == (2, True), (name, refused.stderr)
             result, entries = await run(name, role), await site.list_audit_entries()
-            added = [(entry["who"], entry["credential"]) for entry in entries if entry not in before]
+            # The console's own steps, such as finishing a replay, have no credential.
+            added = [(row["who"], row["credential"]) for row in entries if row not in before and row["credential"]]
             assert set(added) == {(get_holder(role), f"token:{get_holder(role)}")}, (name, result.stderr)
             assert len(added) == 1 or name.startswith("dead "), name  # these add an entry for each record

@@ -110,6 +110,8 @@ def _describe_stage(stage: StageStatus, status: PlanStatus) -> Task:
         hint = f"Applied for {format_count(len(stage.organisations), 'organisation')}. Next, apply it for everyone."
         return Task(title, hint, "In progress", page)
     hint = " ".join(("Applied for everyone.", *_describe_remainder(stage)))
+    if stage.refused:
+        return Task(title, hint, "Needs attention", "tonight")
     return Task(title, hint, "In progress" if stage.remaining else "Completed", "plan")
 
 

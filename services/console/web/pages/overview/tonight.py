@@ -14,7 +14,7 @@ from services.console.issues.collection import rank_issue
 from services.console.issues.history import Night
 from services.console.web.access.rights import OpenAccess
 from services.console.web.context import Page, PageError, PageRequest
-from services.console.web.navigation import find_start_page
+from services.console.web.navigation import find_start_page, list_entries
 from services.console.web.page_helpers import (
     fetch_optional,
 )
@@ -92,6 +92,13 @@ async def switch(context: PageRequest) -> Response:
     if not page:
         raise PageError(404, "This trust does not exist, or you do not have a role there.")
     return RedirectResponse(page, 303)
+
+
+async def show_menu(context: PageRequest) -> Response:
+    """List the other pages that the user may open."""
+    main = context.menu
+    entries = [entry for entry in list_entries(context, context.trust) if entry not in main]
+    return context.page("overview/menu.html", trust=context.trust, entries=entries)
 
 
 async def tonight(context: PageRequest) -> Response:
@@ -176,6 +183,7 @@ async def _fetch_recent_files(context: PageRequest) -> list[ingest.FileSummary]:
 
 
 PAGES: Final = {
+    ("GET", "/trusts/{vpd}/menu"): Page(show_menu, Right.SEE),
     ("GET", "/"): Page(home, OpenAccess.SIGNED_IN),
     ("GET", "/switch"): Page(switch, OpenAccess.SIGNED_IN),
     ("GET", "/trusts/{vpd}/tonight"): Page(tonight, Right.SEE),
