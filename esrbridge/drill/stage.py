@@ -17,7 +17,7 @@ from sandbox.lms.site import SandboxLms
 from services.confirmations import views as confirmations
 from services.console import audit, store
 from services.ingest.schema import ACTIONS as FILE_ACTIONS
-from services.outbound.store import case_store, decision_store
+from services.outbound.store import case_store, view_store
 from shared.esr.profile import load_profile
 from shared.esr.writer import write_file
 
@@ -211,10 +211,8 @@ async def read_trust_state(bridge: Bridge, drill_trust: DrillTrust, report: dict
         result = await connection.execute(select(FILE_ACTIONS).where(FILE_ACTIONS.c.vpd == vpd))
         audit_events += [dict(row) for row in result.mappings()]
     async with bridge.readers["outbound"].trust(vpd) as connection:
-        decided, cases = (
-            await decision_store.list_decisions(connection, vpd),
-            await case_store.list_open_cases(connection, vpd),
-        )
+        decided = [decision.to_json() for decision in await view_store.list_decisions(connection, vpd)]
+        cases = [case.to_json() for case in await case_store.list_open_cases(connection, vpd)]
     async with bridge.readers["confirmations"].trust(vpd) as connection:
         items = [item.to_json() for item in await confirmations.list_items(connection, vpd, {})]
     accounts = {item["idnumber"].partition("-")[2]: item for item in SandboxLms(drill_trust.lms, vpd).accounts()}

@@ -12,7 +12,7 @@ from sandbox.products import KNOWN_USER_IDNUMBER, create_moodle_site
 from services.outbound.api.matches import list_open_matches
 from services.outbound.lms.ldap_directory import LdapDirectory
 from services.outbound.rules import account_values
-from services.outbound.store import report_store, run_store
+from services.outbound.store import run_store, view_store
 from tests.e2e import feed
 from tests.e2e.test_lms_products import FIRST, VPD, applicant, employee, serve_app
 from tests.e2e.trusts import advance_clock, open_trust
@@ -61,14 +61,13 @@ class Hospital:
         async with self._work.reading() as connection:
             matches = await list_open_matches(connection, VPD, reveal=False)
         return {
-            match["person_id"]: (match["reason"], [int(account["lms_id"]) for account in match["candidates"]])
-            for match in matches
+            match.person_id: (match.reason, [int(account.lms_id) for account in match.candidates]) for match in matches
         }
 
     async def warnings(self):
         async with self._work.reading() as connection:
-            listed = await report_store.list_pending_accounts(connection, VPD, warnings=True)
-        return {account["person_id"]: account["warnings"] for account in listed}
+            listed = await view_store.list_pending_accounts(connection, VPD, warnings=True)
+        return {account.person_id: account.warnings for account in listed}
 
 
 @pytest.fixture

@@ -4,8 +4,7 @@ from time import monotonic
 
 from fastapi import APIRouter, HTTPException
 
-from services.outbound.store import report_store, retry_store, site_store
-from shared.common.json_types import Json
+from services.outbound.store import report_store, retry_store, site_store, view_store
 from shared.config import BridgeConfig
 from shared.contracts import accounts as contract
 from shared.contracts import starters, training_record
@@ -20,22 +19,22 @@ def make_people_router(work: UnitOfWorkFactory, reader: TrustReader, config: Bri
     router = APIRouter(tags=["accounts"])
 
     @handle(router, contract.LIST_ACCOUNTS)
-    async def list_accounts(vpd: Vpd, query: contract.AccountQuery) -> list[Json]:
+    async def list_accounts(vpd: Vpd, query: contract.AccountQuery) -> list[contract.Account]:
         """List accounts that have not been created yet or were rejected.
 
         To get the next page, set ``after`` to the last ID. Set ``warnings`` to list instead the accounts in which a
         value was substituted because the LMS would reject it.
         """
         async with reader.trust(vpd) as connection:
-            return await report_store.list_pending_accounts(
+            return await view_store.list_pending_accounts(
                 connection, vpd, query.after, query.limit, warnings=query.warnings
             )
 
     @handle(router, contract.GET_ACCOUNT)
-    async def get_account(vpd: Vpd, person_id: str) -> Json:
+    async def get_account(vpd: Vpd, person_id: str) -> contract.Account:
         """Show the status of a person's account."""
         async with reader.trust(vpd) as connection:
-            account = await report_store.get_account_status(connection, vpd, person_id)
+            account = await view_store.get_account_status(connection, vpd, person_id)
         if account is None:
             raise HTTPException(404, "no account found for this person")
         return account
@@ -47,35 +46,37 @@ def make_people_router(work: UnitOfWorkFactory, reader: TrustReader, config: Bri
             return await report_store.load_starter_statuses(connection, vpd, query.first, query.last)
 
     @handle(router, training_record.GET_DELIVERIES)
-    async def get_deliveries(vpd: Vpd, person_id: str, query: training_record.DeliveryQuery) -> Json:
+    async def get_deliveries(
+        vpd: Vpd, person_id: str, query: training_record.DeliveryQuery
+    ) -> training_record.Deliveries:
         """Show a person's account, and the status of their training on its way to the LMS and to ESR."""
         trust = config.trust(vpd)
         people = [person_id, *filter(None, query.other_records.split(","))]
         async with reader.trust(vpd) as connection:
-            return await report_store.load_learner_status(
+            return await view_store.load_learner_status(
                 connection, vpd, people, is_planning=bool(trust and trust.is_planning)
             )
 
     @handle(router, contract.GET_LMS_STATUS)
-    async def get_lms_status(vpd: Vpd) -> Json:
+    async def get_lms_status(vpd: Vpd) -> contract.LmsStatus:
         """Show whether calls to the LMS are paused, and any configuration problems."""
         require_trust(config, vpd)
         async with reader.trust(vpd) as connection:
             state = (await site_store.load_states(connection, [vpd]))[vpd]
-        return {
-            "waits": not state.circuit.allows_calls(monotonic()),
-            "code": state.circuit.code,
-            "failures": state.circuit.failures,
-            "findings": [{"code": finding.code, "sentence": finding.sentence} for finding in state.findings],
-        }
+        return contract.LmsStatus(
+            waits=not state.circuit.allows_calls(monotonic()),
+            code=state.circuit.code,
+            failures=state.circuit.failures,
+            findings=[contract.LmsFinding(code=finding.code, sentence=finding.sentence) for finding in state.findings],
+        )
 
     @handle(router, contract.RETRY_LMS)
-    async def retry_lms(vpd: Vpd, _: StrictReason) -> Json:
+    async def retry_lms(vpd: Vpd, _: StrictReason) -> contract.LmsRetry:
         """Reset the backoff and retry all rejected changes, for example after fixing the LMS configuration."""
         require_trust(config, vpd)
         async with work.engine.begin() as connection:
             await site_store.end_backoff(connection, vpd)
             await retry_store.retry_all(connection, vpd)
-        return {"vpd": vpd}
+        return contract.LmsRetry(vpd=vpd)
 
     return router

@@ -5,7 +5,6 @@ from fastapi import APIRouter
 from services.outbound.store import case_store, report_store
 from services.outbound.store.case_store import CompletionCommands
 from services.outbound.to_esr.completions import CompletionFileService
-from shared.common.json_types import Json
 from shared.config import BridgeConfig
 from shared.contracts import outbound as contract
 from shared.db.engine import TrustReader
@@ -20,13 +19,13 @@ def make_router(
     router = APIRouter(tags=["outbound"])
 
     @handle(router, contract.GET_SUMMARY)
-    async def get_summary(vpd: Vpd) -> Json:
+    async def get_summary(vpd: Vpd) -> contract.OutboundSummary:
         """Count accounts, certifications, evidence items and completions by state."""
         async with reader.trust(vpd) as connection:
-            return await report_store.count_by_state(connection, vpd)
+            return contract.OutboundSummary(**await report_store.count_by_state(connection, vpd))
 
     @handle(router, contract.WRITE_COMPLETION_FILE, refusal_code=False)
-    async def write_completion_file(vpd: Vpd, body: contract.FileOrder | None = None) -> Json:
+    async def write_completion_file(vpd: Vpd, body: contract.FileOrder | None = None) -> contract.WrittenFile:
         """Write and deliver a completion file now, or rerun a given day's cut-off. Empty files are skipped."""
         require_trust(config, vpd)
         day = int(body.day.strftime("%Y%m%d")) if body and body.day else 0
@@ -34,10 +33,10 @@ def make_router(
         await completions.deliver()
         if body:
             await CompletionCommands(work, body.who).record_file_request(vpd, body.why, day, written)
-        return {"completions": written}
+        return contract.WrittenFile(completions=written)
 
     @handle(router, contract.LIST_CASES)
-    async def list_cases(vpd: Vpd, query: contract.CaseQuery) -> list[Json]:
+    async def list_cases(vpd: Vpd, query: contract.CaseQuery) -> list[contract.CompletionCase]:
         """List completions awaiting an operator. To get the next page, pass the last person ID and key."""
         async with reader.trust(vpd) as connection:
             return await case_store.list_open_cases(
@@ -45,12 +44,12 @@ def make_router(
             )
 
     @handle(router, contract.SET_LAST_FILE, refusal_code=False)
-    async def set_last_file(vpd: Vpd, body: contract.LastFile) -> Json:
+    async def set_last_file(vpd: Vpd, body: contract.LastFile) -> contract.FileNumbering:
         """Continue numbering from the last file that ESR received. Returns 409 if that would lower the number."""
         return await completions.numbers.continue_after(vpd, body.last_file, body.until, body.who, body.why)
 
     @handle(router, contract.DECIDE_COMPLETION, refusal_code=False)
-    async def decide_completion(vpd: Vpd, body: contract.CompletionDecision) -> Json:
+    async def decide_completion(vpd: Vpd, body: contract.CompletionDecision) -> contract.CompletionResult:
         """Resend, withdraw or abandon a completion in the next file. Returns 409 if its state does not allow it."""
         return await CompletionCommands(work, body.who).apply(vpd, body)
 

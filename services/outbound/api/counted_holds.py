@@ -1,6 +1,6 @@
 """The routes that show one kind of hold, and decide it by its count instead of its checksum."""
 
-from datetime import timedelta
+from datetime import date, timedelta
 from typing import Final
 
 from fastapi import APIRouter
@@ -11,12 +11,11 @@ from services.outbound.rules.admission import compute_suspension_limit
 from services.outbound.store import (
     hold_store,
     people_store,
-    report_store,
     run_store,
     suspension_store,
+    view_store,
     withdrawal_store,
 )
-from shared.common.json_types import Json
 from shared.config import TrustConfig
 from shared.contracts import accounts, reconciliation, suspensions, withdrawals
 from shared.contracts.base import Reason
@@ -32,28 +31,28 @@ def make_counted_router(work: UnitOfWorkFactory, reader: TrustReader, get_trust:
     router = APIRouter(tags=["approvals"])
 
     @handle(router, accounts.LIST_GUARD_DAYS)
-    async def list_guard_days(vpd: Vpd) -> list[Json]:
+    async def list_guard_days(vpd: Vpd) -> list[accounts.GuardDay]:
         """List the days on which suspensions were held."""
         async with reader.trust(vpd) as connection:
-            return await report_store.list_guard_days(connection, vpd)
+            return await view_store.list_guard_days(connection, vpd)
 
     @handle(router, accounts.GET_SUSPENSIONS)
-    async def get_suspensions(vpd: Vpd, query: accounts.SuspensionQuery) -> Json:
+    async def get_suspensions(vpd: Vpd, query: accounts.SuspensionQuery) -> accounts.PendingSuspensions:
         """Count due suspensions and active accounts, and list a sample of the people affected."""
         return await describe_suspensions(work, get_trust(vpd), query.limit)
 
     @handle(router, suspensions.LIST_UPCOMING)
-    async def list_upcoming_suspensions(vpd: Vpd, query: suspensions.UpcomingQuery) -> list[Json]:
+    async def list_upcoming_suspensions(vpd: Vpd, query: suspensions.UpcomingQuery) -> list[suspensions.UpcomingDay]:
         """List the coming days on which accounts will be suspended, and whether they would be held."""
         return await describe_upcoming(work, get_trust(vpd), query)
 
     @handle(router, withdrawals.GET_WITHDRAWALS)
-    async def get_withdrawals(vpd: Vpd, query: withdrawals.WithdrawalQuery) -> Json:
+    async def get_withdrawals(vpd: Vpd, query: withdrawals.WithdrawalQuery) -> withdrawals.HeldWithdrawals:
         """Count the withdrawals from ESR and from the LMS that are on hold, and list a sample."""
-        trust = get_trust(vpd)
-        return {
-            name: await describe_withdrawals(work, trust, kind, query.limit) for name, kind in _WITHDRAWAL_KINDS.items()
-        }
+        return withdrawals.HeldWithdrawals(
+            esr=await describe_withdrawals(work, get_trust(vpd), HoldKind.ESR_WITHDRAWALS, query.limit),
+            lms=await describe_withdrawals(work, get_trust(vpd), HoldKind.LMS_WITHDRAWALS, query.limit),
+        )
 
     _add_decisions(router, work, get_trust)
     return router
@@ -64,55 +63,71 @@ def _add_decisions(router: APIRouter, work: UnitOfWorkFactory, get_trust: TrustL
         return (await TrustHolds(work, get_trust(vpd)).decide(hold_id, verdict, reason, expected=expected))[0]
 
     @handle(router, accounts.RELEASE_SUSPENSIONS, refusal_code=False)
-    async def release_suspensions(vpd: Vpd, body: accounts.SuspensionDecision) -> Json:
+    async def release_suspensions(vpd: Vpd, body: accounts.SuspensionDecision) -> accounts.ReleasedSuspensions:
         """Release the held suspensions. Returns 409 unless they are the ``expected`` ones that were shown."""
-        return {"released": await decide(vpd, HoldKind.SUSPENSIONS, "approve", body, body.expected)}
+        return accounts.ReleasedSuspensions(
+            released=await decide(vpd, HoldKind.SUSPENSIONS, "approve", body, body.expected)
+        )
 
     @handle(router, accounts.REFUSE_SUSPENSIONS, refusal_code=False)
-    async def refuse_suspensions(vpd: Vpd, body: accounts.SuspensionDecision) -> Json:
+    async def refuse_suspensions(vpd: Vpd, body: accounts.SuspensionDecision) -> accounts.RefusedSuspensions:
         """Keep the suspensions on hold. Returns 409 unless they are the ``expected`` ones that were shown."""
-        return {"refused": await decide(vpd, HoldKind.SUSPENSIONS, "reject", body, body.expected)}
+        return accounts.RefusedSuspensions(
+            refused=await decide(vpd, HoldKind.SUSPENSIONS, "reject", body, body.expected)
+        )
 
     @handle(router, suspensions.APPROVE_UPCOMING, refusal_code=False)
-    async def approve_upcoming_suspensions(vpd: Vpd, body: suspensions.AdvanceApproval) -> Json:
+    async def approve_upcoming_suspensions(
+        vpd: Vpd, body: suspensions.AdvanceApproval
+    ) -> suspensions.ApprovedSuspensions:
         """Approve a day's suspensions in advance. Returns 409 if the unapproved ones are not ``expected`` in number."""
         approved = await decide(vpd, f"{HoldKind.SUSPENSIONS}-{body.day}", "approve", body, body.expected)
-        return {"day": body.day.isoformat(), "approved": approved}
+        return suspensions.ApprovedSuspensions(day=body.day, approved=approved)
 
     @handle(router, suspensions.REVOKE_UPCOMING, refusal_code=False)
-    async def revoke_upcoming_suspensions(vpd: Vpd, body: suspensions.ApprovalRevocation) -> Json:
+    async def revoke_upcoming_suspensions(
+        vpd: Vpd, body: suspensions.ApprovalRevocation
+    ) -> suspensions.RevokedSuspensions:
         """Take back the approval of a day's suspensions. Returns 409 if none of them is still to come."""
-        return {"day": body.day.isoformat(), "revoked": await TrustHolds(work, get_trust(vpd)).revoke(body.day, body)}
+        return suspensions.RevokedSuspensions(
+            day=body.day, revoked=await TrustHolds(work, get_trust(vpd)).revoke(body.day, body)
+        )
 
     @handle(router, withdrawals.APPROVE_WITHDRAWALS, refusal_code=False)
-    async def approve_withdrawals(vpd: Vpd, body: withdrawals.WithdrawalDecision) -> Json:
+    async def approve_withdrawals(vpd: Vpd, body: withdrawals.WithdrawalDecision) -> withdrawals.ApprovedWithdrawals:
         """Approve the held withdrawals from one system. Returns 409 if their count differs from ``expected``."""
-        return {"approved": await decide(vpd, _WITHDRAWAL_KINDS[body.system], "approve", body, body.expected)}
+        return withdrawals.ApprovedWithdrawals(
+            approved=await decide(vpd, _WITHDRAWAL_KINDS[body.system], "approve", body, body.expected)
+        )
 
     @handle(router, withdrawals.REJECT_WITHDRAWALS, refusal_code=False)
-    async def reject_withdrawals(vpd: Vpd, body: withdrawals.WithdrawalDecision) -> Json:
+    async def reject_withdrawals(vpd: Vpd, body: withdrawals.WithdrawalDecision) -> withdrawals.RejectedWithdrawals:
         """Keep the records in that system. Those kept in ESR are also written back to the LMS.
 
         Returns 409 if their count differs from ``expected``.
         """
         count = await decide(vpd, _WITHDRAWAL_KINDS[body.system], "reject", body, body.expected)
         is_restoring = body.system == "esr" and get_trust(vpd).lms.learning_driver is not None
-        return {"rejected": count, "restoring": count if is_restoring else 0}
+        return withdrawals.RejectedWithdrawals(rejected=count, restoring=count if is_restoring else 0)
 
     @handle(router, reconciliation.APPROVE_REPAIRS, refusal_code=False)
-    async def approve_repairs(vpd: Vpd, body: reconciliation.RepairDecision) -> Json:
+    async def approve_repairs(vpd: Vpd, body: reconciliation.RepairDecision) -> reconciliation.ApprovedRepairs:
         """Approve the held repairs. Returns 409 if their count differs from ``expected``."""
         approved = await decide(vpd, HoldKind.REPAIRS, "approve", body, body.expected)
         async with work.reading() as connection:
-            return {"approved": approved, "run": await run_store.get_last_number(connection, vpd)}
+            return reconciliation.ApprovedRepairs(
+                approved=approved, run=await run_store.get_last_number(connection, vpd)
+            )
 
     @handle(router, reconciliation.REJECT_REPAIRS, refusal_code=False)
-    async def reject_repairs(vpd: Vpd, body: reconciliation.RepairDecision) -> Json:
+    async def reject_repairs(vpd: Vpd, body: reconciliation.RepairDecision) -> reconciliation.RejectedRepairs:
         """Record that the repairs must stay held. Returns 409 if their count differs from ``expected``."""
-        return {"rejected": await decide(vpd, HoldKind.REPAIRS, "reject", body, body.expected)}
+        return reconciliation.RejectedRepairs(
+            rejected=await decide(vpd, HoldKind.REPAIRS, "reject", body, body.expected)
+        )
 
 
-async def describe_suspensions(work: UnitOfWorkFactory, trust: TrustConfig, limit: int) -> Json:
+async def describe_suspensions(work: UnitOfWorkFactory, trust: TrustConfig, limit: int) -> accounts.PendingSuspensions:
     """Return the due suspensions. ``held`` is whether an operator must decide. If not, they go ahead by themselves."""
     holds, kind, today = TrustHolds(work, trust), HoldKind.SUSPENSIONS, work.clock.today()
     changes = (await holds.show(kind, includes_new=True, is_shown=bool(limit))).changes
@@ -120,22 +135,24 @@ async def describe_suspensions(work: UnitOfWorkFactory, trust: TrustConfig, limi
     async with work.reading() as connection:
         accounts_today = await suspension_store.count_active(connection, trust.vpd, closed_on=today)
         rows = await people_store.load_accounts(connection, trust.vpd, [change.person_id for change in changes[:limit]])
-        return {
-            "suspensions": len(changes),
-            "closed_today": await hold_store.count_admitted(connection, trust.vpd, kind, today),
-            "accounts": await suspension_store.count_active(connection, trust.vpd),
-            "allowed": compute_suspension_limit(trust.accounts, accounts_today),
-            "held": is_held,
-            "people": [
-                {"person_id": row.person_id, "state": row.person.state, "closes_on": str(row.closes_on or today)}
+        return accounts.PendingSuspensions(
+            suspensions=len(changes),
+            closed_today=await hold_store.count_admitted(connection, trust.vpd, kind, today),
+            accounts=await suspension_store.count_active(connection, trust.vpd),
+            allowed=compute_suspension_limit(trust.accounts, accounts_today),
+            held=is_held,
+            people=[
+                accounts.PendingSuspension(
+                    person_id=row.person_id, state=row.person.state, closes_on=row.closes_on or today
+                )
                 for row in rows
             ],
-        }
+        )
 
 
 async def describe_upcoming(
     work: UnitOfWorkFactory, trust: TrustConfig, query: suspensions.UpcomingQuery
-) -> list[Json]:
+) -> list[suspensions.UpcomingDay]:
     """Return the days after today that have suspensions, each with its limit and the first people."""
     today = work.clock.today()
     last = query.day or today + timedelta(days=query.days)
@@ -148,34 +165,43 @@ async def describe_upcoming(
             hold = Hold(HoldKind.UPCOMING_SUSPENSIONS, [item for item in items if item.state == "held"], day)
             await hold_store.save_list(connection, trust.vpd, hold, is_shown=bool(query.limit))
     return [
-        {
-            "day": day.day.isoformat(),
-            "suspensions": day.suspensions,
-            "approved": day.suspensions - day.unapproved,
-            "unapproved": day.unapproved,
-            "accounts": open_accounts,
-            "allowed": allowed,
-            "held": day.is_held(allowed),
-            "people": [_describe_leaver(item) for item in changes[day.day] if item.key > query.after][: query.limit],
-        }
+        suspensions.UpcomingDay(
+            day=day.day,
+            suspensions=day.suspensions,
+            approved=day.suspensions - day.unapproved,
+            unapproved=day.unapproved,
+            accounts=open_accounts,
+            allowed=allowed,
+            held=day.is_held(allowed),
+            people=[_describe_leaver(item) for item in changes[day.day] if item.key > query.after][: query.limit],
+        )
         for day, open_accounts, allowed in suspension_store.forecast_limits(trust, days, active)
         if day.day in changes
     ]
 
 
-async def describe_withdrawals(work: UnitOfWorkFactory, trust: TrustConfig, kind: HoldKind, limit: int) -> Json:
+async def describe_withdrawals(
+    work: UnitOfWorkFactory, trust: TrustConfig, kind: HoldKind, limit: int
+) -> withdrawals.SystemWithdrawals:
     """Return the number of withdrawals on hold, the system's records, the daily limit and the first withdrawals."""
     changes = (await TrustHolds(work, trust).show(kind, is_shown=bool(limit))).changes
     async with work.reading() as connection:
         records = await withdrawal_store.count_records(connection, trust.vpd, kind)
     items = [
-        {"person_id": item.person_id, "key": item.own_key, "competence_name": item.subject, "achieved_on": item.before}
+        withdrawals.HeldWithdrawal(
+            person_id=item.person_id,
+            key=item.own_key,
+            competence_name=item.subject,
+            achieved_on=date.fromisoformat(item.before),
+        )
         for item in changes[:limit]
     ]
     allowed = trust.reconciliation.get_daily_limit(records)
-    return {"withdrawals": len(changes), "records": records, "allowed": allowed, "items": items}
+    return withdrawals.SystemWithdrawals(withdrawals=len(changes), records=records, allowed=allowed, items=items)
 
 
-def _describe_leaver(change: HeldChange) -> Json:
+def _describe_leaver(change: HeldChange) -> suspensions.UpcomingSuspension:
     last_day = change.fingerprint if change.fingerprint[:1].isdecimal() else ""
-    return {"person_id": change.key, "state": change.subject, "last_day": last_day, "approved": change.state != "held"}
+    return suspensions.UpcomingSuspension(
+        person_id=change.key, state=change.subject, last_day=last_day, approved=change.state != "held"
+    )

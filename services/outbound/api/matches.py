@@ -3,7 +3,7 @@
 Personal values are masked unless ``reveal``.
 """
 
-from dataclasses import asdict
+from datetime import datetime
 from typing import Final
 
 import msgspec
@@ -15,12 +15,12 @@ from services.outbound.decisions.matches import MatchDecision, refuse_neighbours
 from services.outbound.decisions.merger_table import import_table
 from services.outbound.model.matches import StoredMatch
 from services.outbound.model.mergers import find_partners
-from services.outbound.store import decision_store, handover_store, match_store, people_store, report_store
+from services.outbound.store import handover_store, match_store, people_store, report_store, view_store
 from shared.common.json_types import Json
 from shared.config import BridgeConfig
 from shared.contracts import accounts as contract
 from shared.contracts import mergers
-from shared.contracts.base import RevealQuery
+from shared.contracts.base import PersonLabel, RevealQuery
 from shared.contracts.choices import MAX_ROWS
 from shared.contracts.plan import MASK
 from shared.db.engine import TrustReader
@@ -47,20 +47,20 @@ def make_match_router(work: UnitOfWorkFactory, reader: TrustReader, config: Brid
     router, policies = APIRouter(tags=["accounts"]), {trust.vpd: trust.accounts for trust in config.trusts}
 
     @handle(router, contract.LIST_MATCHES)
-    async def list_matches(vpd: Vpd, query: RevealQuery) -> list[Json]:
+    async def list_matches(vpd: Vpd, query: RevealQuery) -> list[contract.OpenMatch]:
         """List people with uncertain matches and their candidate accounts. Set ``reveal`` to see personal values."""
         async with reader.trust(vpd) as connection:
             return await list_open_matches(connection, vpd, reveal=query.reveal, limit=MAX_ROWS)
 
     @handle(router, contract.DECIDE_MATCH, refusal_code=False)
-    async def decide_match(vpd: Vpd, person_id: str, body: contract.MatchDecision) -> Json:
+    async def decide_match(vpd: Vpd, person_id: str, body: contract.MatchDecision) -> contract.MatchResult:
         """Link an account, create a new one or undo a link. Returns 409 if the match's state does not allow it."""
         decisions = [MatchDecision(person_id, body.decision, body.lms_id, body.confirmed)]
         await refuse_neighbours_accounts(work, config, vpd, decisions)
         return (await matches.decide_matches(work, vpd, decisions, body.who, body.why, policies=policies))[0]
 
     @handle(router, contract.DECIDE_MATCHES, refusal_code=False)
-    async def decide_matches(vpd: Vpd, body: contract.MatchDecisions) -> list[Json]:
+    async def decide_matches(vpd: Vpd, body: contract.MatchDecisions) -> list[contract.MatchResult]:
         """Decide several matches. Returns 409, and stores nothing, if any decision is not possible."""
         decisions = [
             MatchDecision(item.person_id, item.decision, item.lms_id, item.confirmed) for item in body.decisions
@@ -69,20 +69,20 @@ def make_match_router(work: UnitOfWorkFactory, reader: TrustReader, config: Brid
         return await matches.decide_matches(work, vpd, decisions, body.who, body.why, policies=policies, is_bulk=True)
 
     @handle(router, contract.LIST_UNMATCHED_ACCOUNTS)
-    async def list_unmatched_accounts(vpd: Vpd, query: contract.UnmatchedQuery) -> list[Json]:
+    async def list_unmatched_accounts(vpd: Vpd, query: contract.UnmatchedQuery) -> list[contract.UnmatchedAccount]:
         """List the LMS accounts that matched nobody. To get the next page, set ``after`` to the last LMS ID."""
         async with reader.trust(vpd) as connection:
             return await describe_unmatched(connection, vpd, reveal=query.reveal, after=query.after, limit=query.limit)
 
     @handle(router, contract.LIST_DECISIONS)
-    async def list_decisions(vpd: Vpd, query: contract.DecisionQuery) -> list[Json]:
+    async def list_decisions(vpd: Vpd, query: contract.DecisionQuery) -> list[contract.StoredDecision]:
         """List automatic and operator decisions, newest first.
 
         To get the next page, set ``after`` to the last decision's number. Set ``accounts`` to list only match
         decisions.
         """
         async with reader.trust(vpd) as connection:
-            return await decision_store.list_decisions(
+            return await view_store.list_decisions(
                 connection, vpd, query.subject, accounts=query.accounts, after=query.after, limit=query.limit
             )
 
@@ -91,7 +91,7 @@ def make_match_router(work: UnitOfWorkFactory, reader: TrustReader, config: Brid
 
 async def list_open_matches(
     connection: AsyncConnection, vpd: str, *, reveal: bool, limit: int | None = None
-) -> list[Json]:
+) -> list[contract.OpenMatch]:
     """Return the matches waiting for an operator, each with its candidate accounts and what agrees and differs."""
     questions = await match_store.list_questions(connection, vpd, limit)
     rows = await people_store.load_accounts(connection, vpd, [match.person_id for match in questions])
@@ -99,8 +99,9 @@ async def list_open_matches(
     asked_at = await match_store.load_change_times(connection, vpd, [match.person_id for match in questions])
     labels = await report_store.load_labels(connection, vpd, asked_at, reveal=reveal)
     return [
-        _question_json(match, people.get(match.person_id, {}), reveal=reveal)
-        | {"since": asked_at[match.person_id], **labels[match.person_id].to_json()}
+        _describe_question(
+            match, people.get(match.person_id, {}), labels[match.person_id], asked_at[match.person_id], reveal=reveal
+        )
         for match in questions
         if match.person_id in asked_at
     ]
@@ -108,27 +109,40 @@ async def list_open_matches(
 
 async def describe_unmatched(
     connection: AsyncConnection, vpd: str, *, reveal: bool, after: str = "", limit: int | None = None
-) -> list[Json]:
+) -> list[contract.UnmatchedAccount]:
     """Return the accounts that match nobody. ``possible_leaver`` is a leaver whose account it may be, or empty."""
     return [
-        _account_json(account, reveal=reveal) | {"possible_leaver": person_id}
+        contract.UnmatchedAccount(**vars(_describe_account(account, reveal=reveal)), possible_leaver=person_id)
         for account, person_id in await match_store.load_unmatched_page(connection, vpd, after, limit)
     ]
 
 
-def _question_json(match: StoredMatch, person: Json, *, reveal: bool) -> Json:
+def _describe_question(
+    match: StoredMatch, person: Json, label: PersonLabel, since: datetime, *, reveal: bool
+) -> contract.OpenMatch:
     names = (*_PERSON_FIELDS, *(name for name in ("middle_names",) if person.get(name)))
-    return {
-        "person_id": match.person_id,
-        "reason": match.reason,
-        "person": _mask({name: person.get(name, "") for name in names}, reveal=reveal),
-        "candidates": [
-            _account_json(account, reveal=reveal)
-            | _evidence_json(match.evidence.get(account.lms_id) or _compare_plainly(person, account))
-            for account in match.candidates
-        ],
-        "excluded": list(match.excluded),
-    }
+    return contract.OpenMatch(
+        name=label.name,
+        ward=label.ward,
+        person_id=match.person_id,
+        reason=match.reason,
+        person=_mask({name: person.get(name, "") for name in names}, reveal=reveal),
+        candidates=[_describe_candidate(match, person, account, reveal=reveal) for account in match.candidates],
+        excluded=list(match.excluded),
+        since=since,
+    )
+
+
+def _describe_candidate(
+    match: StoredMatch, person: Json, account: Candidate, *, reveal: bool
+) -> contract.CandidateAccount:
+    evidence = match.evidence.get(account.lms_id) or _compare_plainly(person, account)
+    return contract.CandidateAccount(
+        **vars(_describe_account(account, reveal=reveal)),
+        agrees=list(evidence.agrees),
+        similar=list(evidence.similar),
+        differs=list(evidence.differs),
+    )
 
 
 def _compare_plainly(person: Json, account: Candidate) -> Evidence:
@@ -138,21 +152,17 @@ def _compare_plainly(person: Json, account: Candidate) -> Evidence:
     return Evidence(tuple(name for name in names if ours[name] == normalise_name(getattr(account, name)) != ""))
 
 
-def _evidence_json(evidence: Evidence | None) -> Json:
-    return {name: list(details) for name, details in asdict(evidence or Evidence()).items()}
-
-
-def _account_json(account: Candidate, *, reveal: bool) -> Json:
+def _describe_account(account: Candidate, *, reveal: bool) -> contract.ExistingAccount:
     values = {name: getattr(account, name) for name in ("first_name", "last_name", "email", "username")}
     values |= {"middle_names": account.middle_names} if account.middle_names else {}
-    return {
-        "lms_id": account.lms_id,
-        "idnumber": account.lms_idnumber,
-        "suspended": account.suspended,
-        "last_login": account.last_login,
-        "learning_records": account.learning_records,
-        "account": _mask({**values, **account.fields}, reveal=reveal),
-    }
+    return contract.ExistingAccount(
+        lms_id=account.lms_id,
+        idnumber=account.lms_idnumber,
+        suspended=account.suspended,
+        last_login=account.last_login,
+        learning_records=account.learning_records,
+        account=_mask({**values, **account.fields}, reveal=reveal),
+    )
 
 
 def _mask(values: dict[str, str], *, reveal: bool) -> dict[str, str]:
@@ -164,19 +174,21 @@ def make_merger_router(work: UnitOfWorkFactory, reader: TrustReader, config: Bri
     router = APIRouter(tags=["mergers"])
 
     @handle(router, mergers.GET_MERGER)
-    async def get_merger(vpd: Vpd) -> Json:
+    async def get_merger(vpd: Vpd) -> mergers.MergerStatus:
         """Show the trust's merger partners, count the accounts handed over, and list the leavers that still wait."""
         partners = find_partners(config, vpd)
         async with reader.trust(vpd) as connection:
-            progress = await handover_store.describe_progress(connection, vpd, mergers.MAX_LISTED)
-        return {
-            "old_trusts": list(partners.old_trusts),
-            "new_trusts": list(partners.new_trusts),
-            "problems": _list_problems(config, vpd),
-        } | progress
+            counts, waiting = await handover_store.load_progress(connection, vpd, mergers.MAX_LISTED)
+        return mergers.MergerStatus(
+            old_trusts=list(partners.old_trusts),
+            new_trusts=list(partners.new_trusts),
+            problems=_list_problems(config, vpd),
+            **counts,
+            kept_open_people=[mergers.WaitingLeaver(person_id=key, since=since) for key, since in waiting.items()],
+        )
 
     @handle(router, mergers.IMPORT_NUMBERS, refusal_code=False)
-    async def import_numbers(vpd: Vpd, body: mergers.NumberTable) -> Json:
+    async def import_numbers(vpd: Vpd, body: mergers.NumberTable) -> mergers.ImportedNumbers:
         """Link the new trust's people to their old accounts. Returns 409, and stores nothing, if any row is wrong."""
         if not (old_trusts := find_partners(config, vpd).old_trusts):
             raise DecisionError("; ".join(_list_problems(config, vpd)) or _NOT_THE_NEW_TRUST.format(vpd=vpd))

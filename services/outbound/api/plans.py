@@ -2,7 +2,7 @@
 
 import hashlib
 from collections import Counter
-from datetime import date
+from datetime import date, datetime
 from typing import Final
 
 from fastapi import APIRouter, HTTPException
@@ -18,7 +18,6 @@ from services.outbound.decisions.stages import (
 from services.outbound.model.plans import ADVISORY_KINDS, PlanGaps, Scope, Stage, StoredPlan, StoredStage
 from services.outbound.store import match_store, plan_store, report_store, site_store, stage_store
 from shared.common.counts import format_count
-from shared.common.json_types import Json
 from shared.config import TrustConfig
 from shared.contracts import plan as contract
 from shared.contracts.base import StrictReason
@@ -37,7 +36,7 @@ def make_plan_router(work: UnitOfWorkFactory, reader: TrustReader, get_trust: Tr
     router = APIRouter(tags=["plan"])
 
     @handle(router, contract.REQUEST_PLAN, refusal_code=False)
-    async def request_plan(vpd: Vpd, body: StrictReason) -> Json:
+    async def request_plan(vpd: Vpd, body: StrictReason) -> contract.Plan:
         """Request a plan. Poll it until it has finished. Returns 409 if the trust is live."""
         require_plan_mode(get_trust(vpd))
         async with work.engine.begin() as connection:
@@ -45,7 +44,7 @@ def make_plan_router(work: UnitOfWorkFactory, reader: TrustReader, get_trust: Tr
         return await get_plan(vpd, number, contract.PlanQuery())
 
     @handle(router, contract.GET_PLAN, refusal_code=False)
-    async def get_plan(vpd: Vpd, number: contract.PlanNumber, query: contract.PlanQuery) -> Json:
+    async def get_plan(vpd: Vpd, number: contract.PlanNumber, query: contract.PlanQuery) -> contract.Plan:
         """Show the state and the counts of a plan."""
         async with reader.trust(vpd) as connection:
             plan = await _get_plan(connection, vpd, number)
@@ -53,7 +52,9 @@ def make_plan_router(work: UnitOfWorkFactory, reader: TrustReader, get_trust: Tr
             return await describe_plan(connection, vpd, plan, scope)
 
     @handle(router, contract.LIST_PLAN_ITEMS, refusal_code=False)
-    async def list_plan_items(vpd: Vpd, number: contract.PlanNumber, query: contract.PlanItemQuery) -> list[Json]:
+    async def list_plan_items(
+        vpd: Vpd, number: contract.PlanNumber, query: contract.PlanItemQuery
+    ) -> list[contract.PlanItem]:
         """List what the latest plan would do. To get the next page, set ``after`` to the last ``position``."""
         async with reader.trust(vpd) as connection:
             await _get_plan(connection, vpd, number)
@@ -71,34 +72,33 @@ def make_plan_router(work: UnitOfWorkFactory, reader: TrustReader, get_trust: Tr
 
 def _add_stage_routes(router: APIRouter, work: UnitOfWorkFactory, reader: TrustReader, get_trust: TrustLookup) -> None:
     @handle(router, contract.GET_PLAN_STATUS, refusal_code=False)
-    async def get_plan_status(vpd: Vpd, query: contract.PlanQuery) -> Json:
+    async def get_plan_status(vpd: Vpd, query: contract.PlanQuery) -> contract.PlanStatus:
         """Show the latest plan, and the approval and progress of each stage."""
         trust = get_trust(vpd)
         async with work.reading() as connection:  # the settings take a moment to follow a change of mode
             since = None if trust.is_live_in_files else await live_trusts.get_start(connection, vpd)
-        mode = {"mode": "live" if since or trust.is_live_in_files else "plan", "live_since": since}
         async with reader.trust(vpd) as connection:
-            return mode | await _describe_status(connection, trust, work.clock.today(), query.organisation)
+            return await _describe_status(connection, trust, work.clock.today(), query.organisation, since)
 
     @handle(router, contract.APPROVE_STAGE, refusal_code=False)
-    async def approve_stage(vpd: Vpd, body: contract.StageApproval) -> Json:
+    async def approve_stage(vpd: Vpd, body: contract.StageApproval) -> contract.ApprovalResult:
         """Plan again, and approve the stage if it is unchanged. Poll the returned plan for the outcome."""
-        return {"plan": await request_approval(work, get_trust(vpd), body)}
+        return contract.ApprovalResult(plan=await request_approval(work, get_trust(vpd), body))
 
     @handle(router, contract.ROLL_BACK_STAGE, refusal_code=False)
-    async def roll_back_stage(vpd: Vpd, body: contract.StageRollback) -> Json:
+    async def roll_back_stage(vpd: Vpd, body: contract.StageRollback) -> contract.PlanStatus:
         """Start to reverse what was written under a stage. Poll the status until the stage is not approved."""
         await start_rollback(work, get_trust(vpd), body)
         return await get_plan_status(vpd, contract.PlanQuery())
 
     @handle(router, contract.GO_LIVE, refusal_code=False)
-    async def approve_go_live(vpd: Vpd, body: StrictReason) -> Json:
+    async def approve_go_live(vpd: Vpd, body: StrictReason) -> contract.PlanStatus:
         """End plan mode, once every stage is approved for everyone. The nightly check starts to repair the LMS."""
         await go_live(work, get_trust(vpd), body)
         return await get_plan_status(vpd, contract.PlanQuery())
 
     @handle(router, contract.RETURN_TO_PLAN, refusal_code=False)
-    async def return_to_plan_mode(vpd: Vpd, body: StrictReason) -> Json:
+    async def return_to_plan_mode(vpd: Vpd, body: StrictReason) -> contract.PlanStatus:
         """Return to plan mode, so that stages can be rolled back. Until then they stay approved."""
         await return_to_plan(work, get_trust(vpd), body)
         return await get_plan_status(vpd, contract.PlanQuery())
@@ -110,7 +110,9 @@ async def _get_plan(connection: AsyncConnection, vpd: str, number: int) -> Store
     return plan
 
 
-async def _describe_status(connection: AsyncConnection, trust: TrustConfig, day: date, organisation: str) -> Json:
+async def _describe_status(
+    connection: AsyncConnection, trust: TrustConfig, day: date, organisation: str, live_since: datetime | None
+) -> contract.PlanStatus:
     """Return the latest plan and the state of each stage. Raises DecisionError for an unknown organisation."""
     vpd = trust.vpd
     organisation = await stage_store.resolve_organisation(connection, vpd, organisation)
@@ -119,19 +121,21 @@ async def _describe_status(connection: AsyncConnection, trust: TrustConfig, day:
     request = newest if newest and newest.state in ("requested", "matched", "failed") else None
     stages = await stage_store.load_stages(connection, vpd)
     decisions = await report_store.count_pending_decisions(connection, vpd)
-    return {
-        "organisation": organisation,
-        "plan": shown and await describe_plan(connection, vpd, shown, scope),
-        "request": request and await describe_plan(connection, vpd, request, scope),
-        "stages": [await _describe_stage(connection, trust, stage, stages.get(stage), day) for stage in STAGE_LABELS],
-        "is_fully_approved": all(stage in stages and stages[stage].covers(None) for stage in STAGE_LABELS),
-        "questions": decisions["matches"],
-        "held_suspensions": decisions["suspensions"],
-        "lms_error": await site_store.get_error(connection, vpd),
-    }
+    return contract.PlanStatus(
+        mode="live" if live_since or trust.is_live_in_files else "plan",
+        live_since=live_since,
+        organisation=organisation,
+        plan=await describe_plan(connection, vpd, shown, scope) if shown else None,
+        request=await describe_plan(connection, vpd, request, scope) if request else None,
+        stages=[await _describe_stage(connection, trust, stage, stages.get(stage), day) for stage in STAGE_LABELS],
+        is_fully_approved=all(stage in stages and stages[stage].covers(None) for stage in STAGE_LABELS),
+        questions=decisions["matches"],
+        held_suspensions=decisions["suspensions"],
+        lms_error=await site_store.get_error(connection, vpd),
+    )
 
 
-async def describe_plan(connection: AsyncConnection, vpd: str, plan: StoredPlan, scope: Scope = None) -> Json:
+async def describe_plan(connection: AsyncConnection, vpd: str, plan: StoredPlan, scope: Scope = None) -> contract.Plan:
     """Return a plan's summary for the people in ``scope``."""
     counts: dict[str, Counter[str]] = {stage: Counter() for stage in STAGE_LABELS}
     digests = {stage: hashlib.sha256() for stage in STAGE_LABELS}
@@ -140,21 +144,21 @@ async def describe_plan(connection: AsyncConnection, vpd: str, plan: StoredPlan,
             counts[row.stage][row.kind] += row.number
             if row.kind not in ADVISORY_KINDS:
                 digests[row.stage].update(f"{row.organisation_id} {row.kind} {row.digest}\n".encode())
-    return {
-        "number": plan.number,
-        "state": plan.state,
-        "requested_at": plan.requested_at,
-        "finished_at": plan.finished_at,
-        "error": plan.code or ("" if plan.finished_at else await site_store.get_error(connection, vpd)),
-        "counts": {
+    return contract.Plan(
+        number=plan.number,
+        state=plan.state,
+        requested_at=plan.requested_at,
+        finished_at=plan.finished_at,
+        error=plan.code or ("" if plan.finished_at else await site_store.get_error(connection, vpd)),
+        counts={
             stage: {kind: by_kind[kind] for kind in (*KIND_LABELS, *by_kind) if by_kind[kind]}
             for stage, by_kind in counts.items()
         },
-        "digests": {stage: digest.hexdigest()[:16] for stage, digest in digests.items()},
-        "notes": _describe_gaps(plan.gaps),
-        "can_withdraw_training": plan.gaps.can_withdraw_training,
-        "changed": list(plan.approval.changed) if plan.approval else [],
-    }
+        digests={stage: digest.hexdigest()[:16] for stage, digest in digests.items()},
+        notes=_describe_gaps(plan.gaps),
+        can_withdraw_training=plan.gaps.can_withdraw_training,
+        changed=list(plan.approval.changed) if plan.approval else [],
+    )
 
 
 async def count_changes(connection: AsyncConnection, vpd: str, number: int, scope: Scope = None) -> Counter[str]:
@@ -166,35 +170,56 @@ async def count_changes(connection: AsyncConnection, vpd: str, number: int, scop
     return counts
 
 
-async def list_masked_items(connection: AsyncConnection, vpd: str, number: int, query: PlanItemQuery) -> list[Json]:
+async def list_masked_items(
+    connection: AsyncConnection, vpd: str, number: int, query: PlanItemQuery
+) -> list[contract.PlanItem]:
     """Return a page of the latest plan's items. Raises DecisionError for any other plan."""
     shown = await plan_store.get_shown(connection, vpd)
     if shown is None or shown.number != number:
         raise DecisionError("only the latest plan keeps its items. Open that plan instead")
     scope = await stage_store.resolve_scope(connection, vpd, query.organisation)
-    items = await plan_store.list_items(connection, vpd, number, query, scope)
-    labels = await report_store.load_labels(connection, vpd, {item["person_id"] for item in items}, reveal=query.reveal)
-    linked = [item["person_id"] for item in items if item["kind"] == "link"]
+    rows = await plan_store.list_items(connection, vpd, number, query, scope)
+    labels = await report_store.load_labels(connection, vpd, {row.person_id for row in rows}, reveal=query.reveal)
+    linked = [row.person_id for row in rows if row.kind == "link"]
     links = await match_store.load_matches(connection, vpd, linked) if linked else {}
-    for item in items:
-        link = links.get(item["person_id"]) if item["kind"] == "link" else None
-        item.update(labels[item["person_id"]].to_json(), evidence=link.describe_evidence() if link else "")
-        if not query.reveal and item["stage"] == "accounts" and item["kind"] not in _IMPERSONAL_ACCOUNT_KINDS:
-            item.update({name: MASK for name in ("before", "after") if item[name]})
+    items = []
+    for position, stage, kind, person_id, organisation_id, subject, before, after in rows:
+        link = links.get(person_id) if kind == "link" else None
+        is_masked = not query.reveal and stage == "accounts" and kind not in _IMPERSONAL_ACCOUNT_KINDS
+        item = contract.PlanItem(
+            name=labels[person_id].name,
+            ward=labels[person_id].ward,
+            position=position,
+            stage=stage,
+            kind=kind,
+            person_id=person_id,
+            organisation_id=organisation_id,
+            subject=subject,
+            before=MASK if is_masked and before else before,
+            after=MASK if is_masked and after else after,
+            evidence=link.describe_evidence() if link else "",
+        )
+        items.append(item)
     return items
 
 
 async def _describe_stage(
     connection: AsyncConnection, trust: TrustConfig, stage: Stage, stored: StoredStage | None, day: date
-) -> Json:
+) -> contract.StageStatus:
     remaining = refused = 0
     if stored and stored.state == "approved":
         remaining, refused = await stage_store.count_progress(connection, trust, stage, day)
     elif stored:
         remaining = await stage_store.count_to_restore(connection, trust.vpd, stage)
-    state, scope = (stored.state, stored.scope) if stored else ("not-approved", frozenset())
+    scope = stored.scope if stored else frozenset()
     organisations = None if scope is None else sorted(scope)
-    return {"stage": stage, "state": state, "organisations": organisations, "remaining": remaining, "refused": refused}
+    return contract.StageStatus(
+        stage=stage,
+        state=stored.state if stored else "not-approved",
+        organisations=organisations,
+        remaining=remaining,
+        refused=refused,
+    )
 
 
 def _describe_gaps(gaps: PlanGaps) -> list[str]:

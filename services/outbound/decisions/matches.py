@@ -18,6 +18,7 @@ from shared.common.json_types import Json
 from shared.config import BridgeConfig
 from shared.config.accounts import AccountPolicy
 from shared.config.shared_sites import list_same_site
+from shared.contracts.accounts import MatchResult
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
 from shared.events import Person, PersonLinked
@@ -59,7 +60,7 @@ async def decide_matches(
     *,
     policies: Policies,
     is_bulk: bool = False,
-) -> list[Json]:
+) -> list[MatchResult]:
     """Store all the decisions or none. Raises DecisionError, which names every decision that is not possible.
 
     A bulk list may be old or sent twice, so it skips what is decided that way already, and never replaces an account.
@@ -109,7 +110,7 @@ async def decide_matches(
             state = "linked" if after.state == "chosen" else after.state
             is_unsuggested = decision.verdict == "link" and before.candidate(decision.lms_id) is None
             note = _UNSUGGESTED_NOTE if is_unsuggested else ""
-            results.append({"person_id": person_id, "decision": verdict, "state": state, "note": note})
+            results.append(MatchResult(person_id=person_id, decision=verdict, state=state, note=note))
         if problems:
             raise DecisionError(_join_problems(problems) if is_bulk else problems[0][1])
     return results
@@ -117,9 +118,9 @@ async def decide_matches(
 
 async def _apply_to_groups(
     uow: UnitOfWork, vpd: str, decisions: Sequence[MatchDecision], policies: Policies, who: str, why: str
-) -> tuple[list[MatchDecision], list[Json], list[_Problem]]:
+) -> tuple[list[MatchDecision], list[MatchResult], list[_Problem]]:
     """Carry out the choices between a person's own accounts. Return the other decisions, the results and problems."""
-    results: list[Json] = []
+    results: list[MatchResult] = []
     problems: list[_Problem] = []
     now = datetime.fromtimestamp(uow.timestamp, UTC)
     remaining = []
@@ -139,7 +140,7 @@ async def _apply_to_groups(
             continue
         entry = AuditedDecision(decision.person_id, "choose", who, why, {"lms_id": decision.lms_id})
         await decision_store.record_decision(uow.connection, vpd, entry, now)
-        results.append({"person_id": decision.person_id, "decision": "link", "state": "linked", "note": ""})
+        results.append(MatchResult(person_id=decision.person_id, decision="link", state="linked", note=""))
     return remaining, results, problems
 
 

@@ -8,8 +8,7 @@ from services.outbound.model.keys import make_idnumber
 from services.outbound.model.mergers import FormerOwner
 from services.outbound.store import handover_store, match_store, people_store
 from services.outbound.store.desired_store import Policies
-from shared.common.json_types import Json
-from shared.contracts.mergers import NumberPair, NumberTable, build_refusal
+from shared.contracts.mergers import ImportedNumbers, NumberPair, NumberTable, build_refusal
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError
 from shared.events import Person
@@ -53,7 +52,7 @@ class _PeopleIndex:
 
 async def import_table(
     work: UnitOfWorkFactory, vpd: str, old_trusts: Sequence[str], table: NumberTable, policies: Policies
-) -> Json:
+) -> ImportedNumbers:
     """Link each new person to their old account, and return the counts. Raises DecisionError, and then links none."""
     async with work.reading() as connection:
         owners = await handover_store.load_former_owners(connection, vpd, old_trusts, includes_all=True)
@@ -67,16 +66,16 @@ async def import_table(
     linked = {person_id for person_id, match in matches.items() if match.lms_id}
     taken = set() if table.replace else {row.person_id for row in rows if row.seen} | linked
     confirmed = {pair.row or position for position, pair in enumerate(table.rows, 1) if pair.confirmed}
-    decisions, counts = [], {"linked": 0, "already_linked": 0, "without_account": 0}
+    decisions, counts = [], ImportedNumbers(linked=0, already_linked=0, without_account=0)
     for line, owner, person_id in pairs:
         holder = holders.get(owner.lms_id)
         evidence = compare_records(everyone[person_id].person, owner.person)
         if not owner.has_account:
-            counts["without_account"] += 1
+            counts.without_account += 1
         elif not owner.lms_id:
             problems[line] = f"the old account has not been read yet. Run 'esrbridge reconcile --trust {owner.vpd}'"
         elif holder == person_id:
-            counts["already_linked"] += 1
+            counts.already_linked += 1
         elif holder:
             problems[line] = f"the old account is linked to person {holder}. Undo that link first"
         elif owner.handed_to:
@@ -91,12 +90,12 @@ async def import_table(
                 "the person has another account already. To give that up for the old one, import with --replace"
             )
         else:
-            counts["linked"] += 1
+            counts.linked += 1
             decisions.append(MatchDecision(person_id, "link", owner.lms_id, line in confirmed, evidence))
     if problems:
         raise build_refusal([f"row {line}: {problem}" for line, problem in sorted(problems.items())])
     await decide_matches(work, vpd, decisions, table.who, table.why, policies=policies, is_bulk=not table.replace)
-    return dict(counts)
+    return counts
 
 
 def _resolve(

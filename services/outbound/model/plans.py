@@ -56,7 +56,7 @@ class StoredPlan:
     """A plan's request and outcome, without its items."""
 
     number: int
-    state: str
+    state: Literal["requested", "matched", "ready", "approved", "stale", "incomplete", "failed"]
     requested_at: datetime
     finished_at: datetime | None
     code: str
@@ -72,7 +72,7 @@ Scope = frozenset[str] | None
 class StoredStage:
     """A stage that is approved or being rolled back."""
 
-    state: str
+    state: Literal["approved", "rolling-back"]
     scope: Scope
 
     def covers(self, scope: Scope) -> bool:

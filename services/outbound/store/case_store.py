@@ -12,7 +12,7 @@ from services.outbound.store.schema import COMPLETION_CASES
 from shared.common.json_types import Json
 from shared.contracts.choices import MAX_ROWS
 from shared.contracts.confirmation_codes.descriptions import describe_code
-from shared.contracts.outbound import CompletionDecision
+from shared.contracts.outbound import CompletionCase, CompletionDecision, CompletionResult
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError
 
@@ -27,14 +27,16 @@ class CompletionCommands:
         self._work = work
         self._who = who
 
-    async def apply(self, vpd: str, request: CompletionDecision) -> Json:
+    async def apply(self, vpd: str, request: CompletionDecision) -> CompletionResult:
         """Apply a decision of any kind. Raises DecisionError."""
         verdict, why, reference = request.decision, request.why, request.reference
         if verdict == "resend":
             return await self.resend(vpd, why, reference=reference, file=request.file, code=request.code)
         return await self.decide(vpd, verdict, why, reference=reference, person_id=request.person_id, key=request.key)
 
-    async def resend(self, vpd: str, why: str, *, reference: str = "", file: str = "", code: str = "") -> Json:
+    async def resend(
+        self, vpd: str, why: str, *, reference: str = "", file: str = "", code: str = ""
+    ) -> CompletionResult:
         """Resend the completions with a reference, in a file or refused with a code, unless ESR loaded them.
 
         Only a completion's newest item is considered. Raises DecisionError if there is nothing to resend, or unless
@@ -51,11 +53,11 @@ class CompletionCommands:
             if not count:
                 raise DecisionError("there is nothing to resend. Either ESR has loaded it or no sent completions match")
             await self._audit(uow.connection, vpd, subject, "resend", why, {kind: subject, "completions": count})
-        return {"decision": "resend", "completions": count}
+        return CompletionResult(decision="resend", completions=count)
 
     async def decide(
         self, vpd: str, verdict: CompletionVerdict, why: str, *, reference: str = "", person_id: str = "", key: str = ""
-    ) -> Json:
+    ) -> CompletionResult:
         """Decide on one completion, identified by any of its references or by person and key.
 
         Raises DecisionError if it is unknown or its state does not allow the decision.
@@ -70,7 +72,7 @@ class CompletionCommands:
                 raise DecisionError(_NOT_APPLICABLE_MESSAGES[verdict])
             details = {"person_id": person_id, "key": key, "reference": reference}
             await self._audit(uow.connection, vpd, reference or person_id, verdict, why, details)
-        return {"decision": verdict, "person_id": person_id, "key": key, "state": updated.state}
+        return CompletionResult(decision=verdict, person_id=person_id, key=key, state=updated.state)
 
     async def record_file_request(self, vpd: str, why: str, day: int, completions: int) -> None:
         """Audit a request to write a file, for the cut-off of ``day`` (yyyymmdd), or 0 for now."""
@@ -87,11 +89,12 @@ class CompletionCommands:
 
 async def list_open_cases(
     connection: AsyncConnection, vpd: str, *, person_id: str = "", key: str = "", limit: int = MAX_ROWS
-) -> list[Json]:
+) -> list[CompletionCase]:
     """Return the completions that need attention, ordered by person and key, after the one given."""
     params = {"vpd": vpd, "person_id": person_id, "key": key, "limit": min(limit, MAX_ROWS)}
     cases = (await connection.execute(_OPEN_CASES, params)).mappings()
-    return [{**case, **{key: describe_code(case["code"])[key] for key in ("meaning", "advice")}} for case in cases]
+    described = ((case, describe_code(case["code"])) for case in cases)
+    return [CompletionCase(**case, meaning=code["meaning"], advice=code["advice"]) for case, code in described]
 
 
 _RETRY_WITHOUT_FREE_TEXT: Final = text(f"""

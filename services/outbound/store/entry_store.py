@@ -22,7 +22,6 @@ from services.outbound.store.conditions import IS_LIVE, UNWANTED_COPIES
 from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.store.handover_store import IS_HANDED_OVER
 from services.outbound.store.schema import UNWANTED_IN_LMS
-from shared.common.json_types import Json
 from shared.errors import DecisionError
 from shared.events import ConflictCode
 
@@ -34,27 +33,13 @@ EntryRow = Row[*tuple[Any, ...]]
 
 SUBJECT: Final = "differences"
 
-_ADVICE_BY_STATE: Final = {
-    "returned": "It came back after a repair, so another system may be changing it. Stop that, then repair it again.",
-    "refused": "The LMS rejected the repair. Fix the problem shown by the error code. It is tried again at each check.",
-    "found": "It will be repaired by the next reconciliation.",
-    "held": "The repair is waiting for approval.",
-    "queued": "The repair is queued.",
-    "watched": "It will be checked again, in case the LMS has not reported a change yet.",
-    "undoing": "The earlier value will be put back by the next reconciliation.",
-    "repaired": "",
-}
 
-_CONFLICT_ADVICE: Final = "Correct the record in ESR or in the LMS, or accept it."
-
-
-async def list_entries(connection: AsyncConnection, vpd: str, day: date, query: DifferenceQuery) -> list[Json]:
+async def list_entries(connection: AsyncConnection, vpd: str, day: date, query: DifferenceQuery) -> Sequence[EntryRow]:
     """Return a page of the entries in a view, in order of person and ID."""
     person_id, _, entry_id = query.after.rpartition("/")
     params = {"vpds": [vpd], "day": day, "view": query.view, "code": query.code, "limit": query.limit}
     rows = await connection.execute(_PAGE, params | {"person_id": person_id, "id": entry_id})
-    entries = [_describe(row) for row in rows]
-    if not entries:
+    if not (entries := rows.all()):
         _check_code(query.code)
     return entries
 
@@ -64,8 +49,10 @@ async def count_entries(connection: AsyncConnection, vpds: Sequence[str], day: d
     return (await connection.execute(text(COUNT_QUERY), {"vpds": list(vpds), "day": day})).all()
 
 
-async def decide(connection: AsyncConnection, vpd: str, now: datetime, decision: DifferenceDecision) -> Json:
-    """Accept or repair one entry, or all with a code. Raises DecisionError."""
+async def decide(
+    connection: AsyncConnection, vpd: str, now: datetime, decision: DifferenceDecision
+) -> tuple[int, int | None]:
+    """Accept or repair one entry, or all with a code. Return their number and any repair run. Raises DecisionError."""
     params = {"vpds": [vpd], "day": now.date(), "id": decision.id, "code": decision.code}
     rows = (await connection.execute(_CHOSEN, params)).all()
     if not rows:
@@ -84,7 +71,7 @@ async def decide(connection: AsyncConnection, vpd: str, now: datetime, decision:
     subject = rows[0].person_id if decision.id else SUBJECT
     audited = AuditedDecision(subject, decision.decision, decision.who, decision.why, details)
     await decision_store.record_decision(connection, vpd, audited, now)
-    return {"decision": decision.decision, "differences": len(rows), "run": run}
+    return len(rows), run
 
 
 async def prune_acceptances(connection: AsyncConnection, vpd: str, day: date) -> None:
@@ -100,7 +87,7 @@ def _check_code(code: str) -> None:
 
 
 async def _repair(connection: AsyncConnection, vpd: str, now: datetime, rows: Sequence[EntryRow]) -> int:
-    if not all(map(_can_repair, rows)):
+    if not all(map(can_repair, rows)):
         raise DecisionError("the bridge cannot repair this difference. Follow its advice, or accept it")
     kept = {(vpd, row.source_person_id, row.key): _withdraw_copies for row in rows if row.source == "delivery"}
     await delivery_store.change_deliveries(connection, kept)
@@ -115,27 +102,12 @@ def _withdraw_copies(delivery: Delivery) -> Delivery:
     return replace(delivery, state="withdrawing", ended="withdrawn", retired=retired, withdrawals=delivery.written)
 
 
-def _can_repair(row: EntryRow) -> bool:
+def can_repair(row: EntryRow) -> bool:
+    """Whether an operator can have the bridge repair an entry."""
     if row.source == "check":
         is_by_hand = row.code in (DifferenceCode.ACCOUNT_LEFT_OVER, DifferenceCode.JOB_LEFT_OVER)
         return row.state in ("conflict", "returned", "refused") and not is_by_hand
     return bool(row.code == DifferenceCode.COPY_KEPT)
-
-
-def _describe(row: EntryRow) -> Json:
-    if row.source == "competency":
-        meaning, advice = row.message, _CONFLICT_ADVICE
-    else:
-        code = DifferenceCode(row.code)
-        meaning, advice = code.meaning, _ADVICE_BY_STATE.get(row.state, code.advice)
-    names = ("id", "person_id", "code", "state", "kind", "reference", "completed_on", "lms_completed_on", "refusal")
-    return {name: getattr(row, name) for name in names} | {
-        "name": row.name or "",
-        "meaning": meaning,
-        "advice": "" if row.view == "accepted" else advice,
-        "can_repair": _can_repair(row),
-        "cursor": f"{row.person_id}/{row.id}",
-    }
 
 
 _OF_TRUSTS: Final = "= ANY(CAST(:vpds AS text[]))"

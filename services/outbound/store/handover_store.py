@@ -7,6 +7,7 @@ gets ``inherited``, so that it never has to read the old trust's rows again.
 
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
+from datetime import date
 from typing import Final
 
 import msgspec
@@ -17,7 +18,6 @@ from services.outbound.model.accounts import MatchState
 from services.outbound.model.copies import InheritedCopy
 from services.outbound.model.matches import StoredMatch
 from services.outbound.model.mergers import FormerOwner, PendingHandover, Transfer
-from shared.common.json_types import Json
 from shared.config import TrustConfig
 from shared.db.bulk import build_unnest, execute_bulk, to_columns
 from shared.db.unit_of_work import UnitOfWorkFactory
@@ -114,11 +114,11 @@ async def keep_accounts_open(work: UnitOfWorkFactory, trust: TrustConfig, new_tr
         return (await connection.execute(_KEEP_OPEN, values)).rowcount
 
 
-async def describe_progress(connection: AsyncConnection, vpd: str, limit: int) -> Json:
-    """Count the accounts taken over, handed over and kept open, and list the first of the last."""
+async def load_progress(connection: AsyncConnection, vpd: str, limit: int) -> tuple[dict[str, int], dict[str, date]]:
+    """Count the accounts taken over, handed over and kept open, and list the first of the last with their dates."""
     counts = (await connection.execute(_COUNTS, {"vpd": vpd})).one()._asdict()
     waiting = await connection.execute(_WAITING, {"vpd": vpd, "limit": limit})
-    return counts | {"kept_open_people": [{"person_id": key, "since": since.isoformat()} for key, since in waiting]}
+    return counts, {row.person_id: row.kept_open_since for row in waiting}
 
 
 _IS_MAINTAINED: Final = """o.seen IS NOT NULL AND COALESCE(o.person->>'same_as', '') = '' AND NOT EXISTS (

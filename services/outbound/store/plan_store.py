@@ -5,7 +5,7 @@ from datetime import datetime
 from typing import Any, Final
 
 import msgspec
-from sqlalchemy import ColumnElement, delete, insert, select, text, update
+from sqlalchemy import ColumnElement, Row, delete, insert, select, text, update
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.plans import Approval, PlannedChange, StoredPlan
@@ -116,7 +116,7 @@ async def load_totals(connection: AsyncConnection, vpd: str, plan: int) -> Seque
 
 async def list_items(
     connection: AsyncConnection, vpd: str, plan: int, query: PlanItemQuery, organisations: Collection[str] | None
-) -> list[dict[str, Any]]:
+) -> Sequence[Row[*tuple[Any, ...]]]:
     """Return a page of a plan's items, unmasked."""
     items = PLAN_ITEMS.c
     conditions = [items.vpd == vpd, items.plan == plan, items.position > query.after]
@@ -124,8 +124,7 @@ async def list_items(
     conditions += [items.kind == query.kind] if query.kind else []
     conditions += [items.organisation_id.in_(organisations)] if organisations is not None else []
     page = select(items.position, *(items[name] for name in ITEM_COLUMNS)).where(*conditions)
-    rows = await connection.execute(page.order_by(items.position).limit(query.limit))
-    return [dict(row) for row in rows.mappings()]
+    return (await connection.execute(page.order_by(items.position).limit(query.limit))).all()
 
 
 _C: Final = PLANS.c

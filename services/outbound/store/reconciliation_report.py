@@ -1,13 +1,11 @@
 """Reports the outcome of reconciliation: a run's summary, and the issues that it leaves."""
 
-from datetime import datetime
 from typing import Final
 
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.drift import Run, RunResult
-from services.outbound.model.holds import HoldKind
-from services.outbound.store import decision_store, difference_store, entry_store, run_store, site_store
+from services.outbound.store import run_store
 from services.outbound.store.entry_store import COUNT_QUERY
 from services.outbound.store.schema import OPEN_RUN
 from shared.common.counts import format_count
@@ -15,35 +13,10 @@ from shared.common.json_types import Json
 from shared.contracts.issues import IssueKind
 
 
-async def describe_reconciliation(connection: AsyncConnection, vpd: str, now: datetime) -> Json:
-    """Return the latest result, any run in progress, and what is waiting for an operator now."""
-    running = await run_store.get_open(connection, vpd, is_dry_run=False)
-    attention = await _count_attention(connection, vpd, now)
-    states, _ = await difference_store.count(connection, vpd, 0)
-    return {
-        "latest": await describe_latest(connection, vpd, sum(attention.values())),
-        "running": running and _describe(running, sum(attention.values())),
-        "held": states.get("held", 0),
-        "rejection": await _find_rejection(connection, vpd, states.get("held", 0)),
-        "needs_attention": attention,
-    }
-
-
 async def describe_latest(connection: AsyncConnection, vpd: str, needs_attention: int) -> Json | None:
     """Return the latest result, for a caller that has already counted the entries that need attention."""
     latest = await run_store.get_latest(connection, vpd)
-    return _describe(latest, needs_attention) if latest else None
-
-
-async def describe_run(connection: AsyncConnection, vpd: str, number: int, now: datetime) -> Json | None:
-    """Return a run's result, or None if there is no such run."""
-    run = await run_store.get(connection, vpd, number)
-    if run is None:
-        return None
-    description = _describe(run, sum((await _count_attention(connection, vpd, now)).values()))
-    if run.finished_at is None:
-        description["error"] = await site_store.get_error(connection, vpd) or run.code
-    return description
+    return describe_run(latest, needs_attention) if latest else None
 
 
 def format_summary(result: RunResult, needs_attention: int) -> str:
@@ -59,19 +32,8 @@ def format_summary(result: RunResult, needs_attention: int) -> str:
     return "; ".join(clauses)
 
 
-async def _find_rejection(connection: AsyncConnection, vpd: str, held: int) -> Json | None:
-    """Return the latest decision if it rejected at least as many repairs as are on hold now."""
-    decisions = await decision_store.list_decisions(connection, vpd, HoldKind.REPAIRS, limit=1) if held else []
-    return next(
-        (item for item in decisions if item["decision"] == "reject" and item["details"]["repairs"] >= held), None
-    )
-
-
-async def _count_attention(connection: AsyncConnection, vpd: str, now: datetime) -> dict[str, int]:
-    return {row.code: row.number for row in await entry_store.count_entries(connection, [vpd], now.date())}
-
-
-def _describe(run: Run, needs_attention: int) -> Json:
+def describe_run(run: Run, needs_attention: int) -> Json:
+    """Return a ``ReconciliationRun`` as JSON. A folder's status prints it too, and the model is slow to import."""
     result = run.result
     has_result = run.state in ("repairing", "done")
     return {

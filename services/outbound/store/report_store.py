@@ -1,10 +1,10 @@
-"""What operators read about accounts: counts, statuses, and everything that needs attention."""
+"""What operators read about accounts: counts, and everything that needs attention."""
 
 from collections.abc import Collection, Sequence
 from datetime import date, datetime, timedelta
-from typing import Any, Final
+from typing import Final
 
-from sqlalchemy import Row, RowMapping, select, text
+from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.store import site_store, suspension_store
@@ -13,19 +13,15 @@ from services.outbound.store.reconciliation_report import RECONCILIATION_ISSUES
 from services.outbound.store.schema import (
     CANNOT_SIGN_IN,
     COMPLETION_CASES,
-    GUARDS,
     IS_QUESTION,
     REFUSED_LEARNING,
     WITHDRAWAL_HELD,
 )
 from shared.common.clock import LONDON
-from shared.common.json_types import Json
 from shared.config import TrustConfig
 from shared.contracts.base import PersonLabel
-from shared.contracts.choices import MAX_ROWS
 from shared.contracts.erasure import AWAITS_SUSPENSION
 from shared.contracts.issues import GRACE_PERIOD, Issue, IssueKind, merge_issues
-from shared.contracts.plan import STAGE_LABELS
 from shared.db.conditions import any_of, has_rows
 from shared.errors import LmsBusyError
 from shared.platform.erasure.findings import Findings
@@ -43,47 +39,6 @@ async def count_by_state(connection: AsyncConnection, vpd: str) -> dict[str, dic
 async def count_account_warnings(connection: AsyncConnection, vpd: str) -> dict[str, int]:
     """Count open accounts with substituted values, by warning code."""
     return {row.code: row.number for row in await connection.execute(_ACCOUNT_WARNINGS, {"vpd": vpd})}
-
-
-async def list_guard_days(connection: AsyncConnection, vpd: str) -> list[Json]:
-    """Return the days on which suspensions were held, newest first. ``waiting`` counts those still held."""
-    query = select(GUARDS).where(GUARDS.c.vpd == vpd).order_by(GUARDS.c.day.desc()).limit(MAX_ROWS)
-    rows = (await connection.execute(query)).all()
-    held = (await count_pending_decisions(connection, vpd))["suspensions"]
-    newest = next((row.day for row in rows if row.released_at is None), None)
-    return [
-        {
-            "day": row.day.isoformat(),
-            "suspensions": row.suspensions,
-            "accounts": row.accounts,
-            "held_at": row.held_at.isoformat(),
-            "released_at": row.released_at.isoformat() if row.released_at else None,
-            "waiting": held if row.day == newest else 0,
-        }
-        for row in rows
-    ]
-
-
-async def get_account_status(connection: AsyncConnection, vpd: str, person_id: str) -> Json | None:
-    """Return an account's status as keys, states and codes, without personal values."""
-    result = await connection.execute(_ACCOUNT, {"vpd": vpd, "person_id": person_id})
-    row = result.mappings().one_or_none()
-    return None if row is None else _status_json(row)
-
-
-async def list_pending_accounts(
-    connection: AsyncConnection, vpd: str, after: str = "", limit: int = MAX_ROWS, *, warnings: bool = False
-) -> list[Json]:
-    """Return the status of accounts that are not created, were refused or have uncleared values, by person ID.
-
-    With ``warnings``, return instead the active accounts that have a substituted value.
-    """
-    query, params = _WITH_WARNINGS if warnings else _WAITING, {"vpd": vpd, "after": after, "limit": limit}
-    return [_status_json(row) for row in (await connection.execute(query, params)).mappings()]
-
-
-def _status_json(row: RowMapping) -> Json:
-    return {**row, "closes_on": row["closes_on"].isoformat() if row["closes_on"] else None}
 
 
 async def count_pending_decisions(connection: AsyncConnection, vpd: str) -> dict[str, int]:
@@ -105,48 +60,6 @@ async def load_labels(
     for row in await connection.execute(_LABELS, {"vpd": vpd, "people": list(labels)}):
         labels[row.person_id] = PersonLabel(name=row.name if reveal else "", ward=row.ward)
     return labels
-
-
-async def load_learner_status(connection: AsyncConnection, vpd: str, people: list[str], *, is_planning: bool) -> Json:
-    """Return the account of a person with these records, and the state of their training."""
-    params = {"vpd": vpd, "people": people}
-    accounts = (await connection.execute(_LEARNER_ACCOUNTS, params | {"is_planning": is_planning})).all()
-    # Of merged records, the one that holds the account has no `same_as`.
-    holder = min(accounts, key=lambda row: (bool(row.same_as), row.seen is None), default=None)
-    differences: Sequence[Json] = (await connection.scalars(_LEARNER_DIFFERENCES, params)).all()
-    by_delivery = {
-        (change.get("source_person_id") or change["person_id"], change.get("source_key")): change["code"]
-        for change in differences
-    }
-    deliveries = await connection.execute(_LEARNER_DELIVERIES, params)
-    return {
-        "account": _describe_account(vpd, holder, differences) if holder else None,
-        "to_lms": [row._asdict() | {"difference": by_delivery.get((row.person_id, row.key), "")} for row in deliveries],
-        "to_esr": [row._asdict() for row in await connection.execute(_LEARNER_COMPLETIONS, params)],
-        "closed_stages": [name for name in STAGE_LABELS if not (getattr(holder, name) if holder else not is_planning)],
-        "lms_error": await site_store.get_error(connection, vpd),
-    }
-
-
-def _describe_account(vpd: str, row: Row[Any], differences: Sequence[Json]) -> Json:
-    seen = row.seen or {}
-    holder_vpd = row.holder.partition("-")[0]
-    other_trust = holder_vpd if holder_vpd != vpd else ""
-    return {
-        "person_id": row.person_id,
-        "exists": row.seen is not None,
-        "username": seen.get("username", ""),
-        "is_suspended": bool(seen.get("suspended")),
-        "is_temporary": seen.get("account_type") == "TEMP",
-        "is_waiting": row.dirty,
-        "refused": row.refused,
-        "needs_match": row.matched == "asked",
-        "may_be_duplicate": not other_trust and row.same_as not in ("", row.own_same_as),
-        "other_trust": other_trust,
-        "closes_on": row.closes_on.isoformat() if row.closes_on else "",
-        "warnings": row.warnings.split(),
-        "differences": [change["code"] for change in differences if change.get("kind", "account") == "account"],
-    }
 
 
 async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Issue]:
@@ -209,35 +122,6 @@ SELECT 'completions', state, count(*) FROM outbound.completions WHERE vpd = :vpd
 """)
 """A merged record's pending training is left out, because the holder's record delivers it."""
 
-_POSSIBLE_DUPLICATE: Final = (
-    "CASE WHEN own_person IS NOT NULL AND holder IN ('', vpd || '-' || person_id) "
-    "THEN NULLIF(person->>'same_as', COALESCE(own_person->>'same_as', '')) END"
-)
-
-_SHOWN: Final = f"""
-SELECT person_id, person->>'state' AS state, seen->>'idnumber' AS idnumber, seen IS NOT NULL AS made,
-    CAST(seen->>'suspended' AS boolean) AS suspended, seen->>'account_type' AS account_type, refused,
-    dirty OR EXISTS (SELECT FROM outbound.held_changes h
-        WHERE (h.vpd, h.kind, h.key) = (a.vpd, 'suspensions', a.person_id) AND {IS_WAITING}) AS waiting,
-    matched, CASE WHEN seen IS NOT NULL OR COALESCE(person->>'same_as', '') = '' THEN closes_on END AS closes_on,
-    jobs_refused, (SELECT array_agg(key) FROM jsonb_object_keys(jobs) AS key) AS jobs,
-    string_to_array(warnings, ' ') AS warnings, uncleared,
-    NULLIF(NULLIF(holder, ''), vpd || '-' || person_id) AS uses_account, {_POSSIBLE_DUPLICATE} AS may_be_same_as
-FROM outbound.accounts a WHERE vpd = :vpd
-"""
-
-_ACCOUNT: Final = text(f"{_SHOWN} AND person_id = :person_id")
-
-_WITH_WARNINGS: Final = text(
-    f"{_SHOWN} AND person_id > :after AND warnings <> '' AND NOT CAST(seen->>'suspended' AS boolean) "
-    "ORDER BY person_id LIMIT :limit"
-)
-
-_WAITING: Final = text(
-    f"{_SHOWN} AND person_id > :after AND (refused <> '' OR uncleared <> '{{}}' "
-    f"OR seen IS NULL AND (dirty OR matched = 'asked' OR {_POSSIBLE_DUPLICATE} IS NOT NULL)) "
-    "ORDER BY person_id LIMIT :limit"
-)
 
 HAS_QUESTIONS: Final = any_of(has_rows("outbound.matches", IS_QUESTION), has_rows("outbound.held_changes", IS_WAITING))
 
@@ -266,23 +150,7 @@ WHERE vpd = :vpd AND person_id = ANY(ARRAY(SELECT person_id FROM starters UNION 
 """)
 
 
-_LEARNER_ACCOUNTS: Final = text(f"""
-SELECT a.person_id, a.seen, a.dirty, a.refused, a.matched, a.closes_on, a.warnings, a.holder,
-    COALESCE(a.person->>'same_as', '') AS same_as, COALESCE(a.own_person, a.person)->>'same_as' AS own_same_as,
-    {build_stage_condition("accounts", "a")} AS accounts, {build_stage_condition("training", "a")} AS training,
-    {build_stage_condition("completions", "a")} AS completions
-FROM outbound.accounts a WHERE a.vpd = :vpd AND a.person_id = ANY(CAST(:people AS text[])) ORDER BY a.person_id
-""")
-
-_OWN_ROWS: Final = "vpd = :vpd AND person_id = ANY(CAST(:people AS text[]))"
-_LEARNER_DIFFERENCES: Final = text(f"SELECT change FROM outbound.differences WHERE {_OWN_ROWS} AND state <> 'repaired'")
-_LEARNER_DELIVERIES: Final = text(f"SELECT person_id, key, state, code FROM outbound.deliveries WHERE {_OWN_ROWS}")
-_LEARNER_COMPLETIONS: Final = text("""
-SELECT c.person_id, c.key, c.state, c.code, COALESCE((
-    SELECT i.reference FROM outbound.items i WHERE (i.vpd, i.person_id, i.key) = (c.vpd, c.person_id, c.key)
-    ORDER BY i.file_number DESC, i.position DESC LIMIT 1), '') AS reference
-FROM outbound.completions c WHERE c.vpd = :vpd AND c.person_id = ANY(CAST(:people AS text[]))
-""")
+OWN_ROWS: Final = "vpd = :vpd AND person_id = ANY(CAST(:people AS text[]))"
 
 MAX_PENDING_TIME: Final = timedelta(days=1)
 """Work that is still pending after this needs attention, whatever the cause."""
@@ -342,10 +210,10 @@ SELECT person_id, person->>'state' IN ('applicant', 'employee', 'non_staff') AS 
     holder = vpd || '-' || person_id AND own_person->>'state' <> person->>'state' AS holds_for_others,
     not_before IS NOT NULL OR NOT CAST(seen->>'suspended' AS boolean) AND NOT lms_suspends AND closes_on IS NOT NULL
         AS awaits_suspension
-FROM outbound.accounts WHERE {_OWN_ROWS}
+FROM outbound.accounts WHERE {OWN_ROWS}
 """)
 _ERASURE_COMPLETIONS: Final = text(f"""
-SELECT person_id, bool_or(state = 'written') AS is_written FROM outbound.completions WHERE {_OWN_ROWS}
+SELECT person_id, bool_or(state = 'written') AS is_written FROM outbound.completions WHERE {OWN_ROWS}
     AND (state IN ('waiting', 'written', 'sent', 'overdue') OR asked OR (withdrawn OR barred) AND state = 'confirmed')
 GROUP BY person_id
 """)

@@ -10,7 +10,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 
 import structlog
 from sqlalchemy.ext.asyncio import AsyncConnection
@@ -24,6 +24,7 @@ from services.outbound.store.locks import WRITE_LOCK, trust_lock
 from services.outbound.to_esr.delivery import CompletionFileDelivery
 from services.outbound.to_esr.file_builder import COMPLETION_FILE_KIND, CompletionFileBuilder
 from shared.config import TrustConfig
+from shared.contracts.outbound import FileNumbering
 from shared.db.conditions import ALWAYS, NEVER, any_of, check_condition, has_rows
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError, FileRefusedError
@@ -195,7 +196,7 @@ class SequenceGuard:
         why = "this file is not in the database, which was restored from an older backup"
         await self._audit(connection, vpd, sent_file, "rule", why)
 
-    async def continue_after(self, vpd: str, name: str, until: datetime | None, who: str, why: str) -> dict[str, Any]:
+    async def continue_after(self, vpd: str, name: str, until: datetime | None, who: str, why: str) -> FileNumbering:
         """Continue after the file that an operator says ESR last received. ``until`` is the end of its window.
 
         Raises DecisionError if the name is not a numbered file, or its number is already used.
@@ -210,7 +211,7 @@ class SequenceGuard:
             await self._audit(connection, vpd, sent_file, who, why)
             # ``ingest`` numbers the confirmations, and checks this record before writing the next.
             await asyncio.to_thread(record_sent_file, self._files / vpd, kind, sent_file)
-        return {"last_file": sent_file.name, "next_number": sent_file.number + 1}
+        return FileNumbering(last_file=sent_file.name, next_number=sent_file.number + 1)
 
     def _parse_sent_file(self, vpd: str, name: str, until: datetime | None) -> tuple[SentFileMarker, str]:
         profile = self._profiles.get(vpd)

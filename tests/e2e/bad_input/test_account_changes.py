@@ -7,7 +7,7 @@ import pytest
 
 from esrbridge.once import log_file
 from sandbox.products import create_totara_site
-from services.outbound.store import report_store
+from services.outbound.store import view_store
 from tests.e2e import feed
 from tests.e2e.bad_input.test_accounts import open_moodle, open_totara
 from tests.e2e.test_lms_products import FIRST, VPD, employee
@@ -113,8 +113,8 @@ async def test_values_that_hr_import_cannot_clear_need_attention(tmp_path):
             (job,) = site.jobs(f"{VPD}-1")
             assert (bool(job["enddate"]), job["manager"], issues) == (True, f"{VPD}-2", {"values-not-cleared": 3})
             async with trust.bridge.readers["outbound"].trust(VPD) as connection:
-                (account,) = await report_store.list_pending_accounts(connection, VPD)
-            assert sorted(account["uncleared"]) == ["job 999-40000001 end", "job 999-40000001 manager", "middle names"]
+                (account,) = await view_store.list_pending_accounts(connection, VPD)
+            assert sorted(account.uncleared) == ["job 999-40000001 end", "job 999-40000001 manager", "middle names"]
             assert await nights.run(managed_employee(), 3) == {"values-not-cleared": 1}
 
 

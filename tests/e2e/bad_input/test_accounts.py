@@ -9,7 +9,7 @@ from sandbox.moodle import http as moodle_http
 from sandbox.moodle.schema import TOKEN
 from sandbox.products import KNOWN_USER_IDNUMBER, create_moodle_site, create_totara_site
 from sandbox.totara import http as totara_http
-from services.outbound.store import report_store
+from services.outbound.store import view_store
 from tests.e2e import feed
 from tests.e2e.test_lms_products import FIRST, SECOND, VPD, employee, serve_app
 from tests.e2e.trusts import advance_clock, open_trust
@@ -83,6 +83,6 @@ async def test_invalid_name_or_email_still_gets_an_account(tmp_path, open_site):
             assert find_values(1, "firstname") + find_values(3, "email") == ("Staff", "p3@trust.example")
             assert report["account_warnings"] == {"A102": 1, "A103": 1, "A106": 1}  # person 3 can now be told
             async with trust.bridge.readers["outbound"].trust(VPD) as connection:
-                listed = await report_store.list_pending_accounts(connection, VPD, warnings=True)
-            warnings = {account["person_id"]: account["warnings"] for account in listed}
+                listed = await view_store.list_pending_accounts(connection, VPD, warnings=True)
+            warnings = {account.person_id: account.warnings for account in listed}
             assert warnings == {"2": ["A102"], "3": ["A106"], "4": ["A103"]}

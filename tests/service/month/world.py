@@ -265,12 +265,12 @@ class Simulation:
             cases = await case_store.list_open_cases(connection, trust.vpd)
         commands = CompletionCommands(bridge.components["outbound"].work, "an operator")
         for case in cases:
-            reference = case["reference"]
+            reference = case.reference
             if reference and reference not in trust.resent:
                 await commands.resend(trust.vpd, "ESR was asked", reference=reference)
                 trust.resent.add(reference)
             else:
-                key = {"person_id": case["person_id"], "key": case["key"]}
+                key = {"person_id": case.person_id, "key": case.key}
                 await commands.decide(trust.vpd, "settle", "ESR will not have it", **key)
 
     def _run_esr_overnight(self, trust: SimulatedTrust, day: date) -> None:

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from services.console.web.pages.accounts.matches import MASK
-from services.outbound.store import decision_store
+from services.outbound.store import view_store
 from shared.contracts.accounts import MATCH_REASONS as REASONS
 from shared.identity import describe_contradictions
 from tests.service.conftest import Serve
@@ -243,5 +243,5 @@ async def test_stubbed_match_has_the_same_shape_as_a_real_one(
         assert match["reason"] in REASONS
         await outbound.commands.decide_match(VPD, FERN.person_id, "link", "a test", candidate["lms_id"])
         async with outbound.work.engine.connect() as connection:
-            (decision,) = await decision_store.list_decisions(connection, VPD)
-            assert (decision.keys(), decision["stands"]) == (LINKED.keys(), True)
+            (decision,) = await view_store.list_decisions(connection, VPD)
+            assert (decision.to_json().keys(), decision.stands) == (LINKED.keys(), True)

@@ -7,7 +7,7 @@ from sqlalchemy import text
 
 from services.outbound.api.counted_holds import describe_suspensions
 from services.outbound.model.holds import HoldKind
-from services.outbound.store import report_store
+from services.outbound.store import report_store, view_store
 from shared import events
 from shared.errors import DecisionError
 from tests.service.outbound.accounts.conftest import count_suspended, make_people
@@ -52,8 +52,8 @@ async def test_terminations_reversed_in_esr_are_no_longer_held(bench: BenchFacto
             async with outbound.work.engine.connect() as connection:
                 counts = await report_store.count_pending_decisions(connection, VPD)
                 return counts["suspensions"], [
-                    (guard_day["suspensions"], guard_day["waiting"])
-                    for guard_day in await report_store.list_guard_days(connection, VPD)
+                    (guard_day.suspensions, guard_day.waiting)
+                    for guard_day in await view_store.list_guard_days(connection, VPD)
                 ]
 
         await outbound.sync_people(*make_people(400))
@@ -98,8 +98,8 @@ async def test_release_survives_a_concurrent_hold(bench: BenchFactory) -> None:
             await outbound.holds.admit(HoldKind.SUSPENSIONS)
             outbound.advance_clock(days=1)
         async with outbound.work.engine.connect() as connection:
-            [guard_day] = await report_store.list_guard_days(connection, VPD)
-        assert guard_day["released_at"]
+            [guard_day] = await view_store.list_guard_days(connection, VPD)
+        assert guard_day.released_at
 
 
 async def test_release_does_not_cover_later_suspensions(bench: BenchFactory) -> None:
@@ -130,7 +130,7 @@ async def test_held_suspensions_are_described_and_refusal_suspends_none(
         await outbound.sync_people(*make_people(9, "leaver", 2, termination_date="2026-03-02"))
 
         async def describe(limit: int = 2) -> dict[str, Any]:
-            return await describe_suspensions(outbound.work, outbound.trust, limit)
+            return (await describe_suspensions(outbound.work, outbound.trust, limit)).to_json()
 
         summary = await describe()
         people = summary.pop("people")

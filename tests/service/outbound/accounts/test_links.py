@@ -13,7 +13,7 @@ from sandbox.lms.operations import Adopt, EnsureAccount, Reactivate, Suspend
 from sandbox.lms.site import SandboxLms
 from services.outbound.api.matches import list_open_matches
 from services.outbound.lms.drivers import Directory
-from services.outbound.store import decision_store
+from services.outbound.store import decision_store, view_store
 from services.outbound.store.decision_store import AuditedDecision
 from shared import events
 from shared.config.accounts import DirectorySettings
@@ -59,7 +59,7 @@ def idnumbers(outbound: OutboundBench) -> set[str]:
 
 async def open_matches(outbound: OutboundBench, *, reveal: bool = False) -> list[dict[str, Any]]:
     async with outbound.work.engine.connect() as connection:
-        return await list_open_matches(connection, VPD, reveal=reveal)
+        return [match.to_json() for match in await list_open_matches(connection, VPD, reveal=reveal)]
 
 
 async def test_exact_match_is_linked_and_keeps_its_username(bench: BenchFactory) -> None:
@@ -238,12 +238,12 @@ async def test_every_decision_is_kept_with_who_and_why(bench: BenchFactory) -> N
         await outbound.sync_people(FERN)
         await outbound.commands.decide_match(VPD, "9000001", "undo", "it was her twin")
         async with outbound.work.engine.connect() as connection:
-            decisions = await decision_store.list_decisions(connection, VPD, "9000001")
-        assert [(item["decision"], item["who"], item["why"]) for item in decisions] == [
+            decisions = await view_store.list_decisions(connection, VPD, "9000001")
+        assert [(item.decision, item.who, item.why) for item in decisions] == [
             ("undo", "a.nother", "it was her twin"),
             ("link", "rule", "all-agree"),
         ]
-        assert [item["stands"] for item in decisions] == [True, False]
+        assert [item.stands for item in decisions] == [True, False]
 
 
 async def test_decisions_are_paginated_and_can_be_limited_to_accounts(bench: BenchFactory) -> None:
@@ -258,24 +258,22 @@ async def test_decisions_are_paginated_and_can_be_limited_to_accounts(bench: Ben
                 await decision_store.record_decision(
                     connection, VPD, AuditedDecision("9000009", "link", "rule", "all-agree", {}), now
                 )
-            all_decisions = await decision_store.list_decisions(connection, VPD)
-            assert [item["number"] for item in all_decisions] == sorted(
-                (item["number"] for item in all_decisions), reverse=True
+            all_decisions = await view_store.list_decisions(connection, VPD)
+            assert [item.number for item in all_decisions] == sorted(
+                (item.number for item in all_decisions), reverse=True
             )
-            links = [item for item in all_decisions if item["decision"] == "link"]
-            assert await decision_store.list_decisions(connection, VPD, accounts=True) == links
-            first = await decision_store.list_decisions(connection, VPD, accounts=True, limit=3)
-            rest = await decision_store.list_decisions(connection, VPD, accounts=True, after=first[-1]["number"])
+            links = [item for item in all_decisions if item.decision == "link"]
+            assert await view_store.list_decisions(connection, VPD, accounts=True) == links
+            first = await view_store.list_decisions(connection, VPD, accounts=True, limit=3)
+            rest = await view_store.list_decisions(connection, VPD, accounts=True, after=first[-1].number)
             assert (len(first), first + rest) == (3, links)
-            assert (
-                await decision_store.list_decisions(connection, VPD, after=rest[-1]["number"] + 1, limit=1) == rest[-1:]
-            )
-        assert [(item["subject"], item["stands"]) for item in (*links[:2], links[-1])] == [
+            assert await view_store.list_decisions(connection, VPD, after=rest[-1].number + 1, limit=1) == rest[-1:]
+        assert [(item.subject, item.stands) for item in (*links[:2], links[-1])] == [
             ("9000009", True),
             ("9000009", False),
             ("9000001", True),
         ]
-        assert not any(item["stands"] for item in all_decisions if item["decision"] == "resend")
+        assert not any(item.stands for item in all_decisions if item.decision == "resend")
 
 
 @pytest.mark.parametrize(("verdict", "lms_id"), [("link", ""), ("undo", "")], ids=["no account", "nothing to undo"])

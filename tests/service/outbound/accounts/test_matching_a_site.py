@@ -30,7 +30,8 @@ def bench(database, passwords, tmp_path):
 
 async def list_unmatched(outbound, **options):
     async with outbound.work.engine.connect() as connection:
-        return await describe_unmatched(connection, VPD, **({"reveal": False} | options))
+        accounts = await describe_unmatched(connection, VPD, **({"reveal": False} | options))
+    return [account.to_json() for account in accounts]
 
 
 async def list_reasons(outbound):
@@ -95,7 +96,7 @@ async def test_person_with_an_account_can_be_linked_to_any_other(bench, has_wron
             assert outbound.lms.accounts() == before
             with pytest.raises(DecisionError, match=f"not the same: {details}"):
                 await link()
-            assert "was not suggested" in (await link(is_confirmed=True))["note"]
+            assert "was not suggested" in (await link(is_confirmed=True)).note
             await outbound.reconcile()
         assert open_accounts(outbound) == {1: "999-9000001"} | ({2: "wrong"} if has_wrong_link else {})
         assert await open_matches(outbound) == []

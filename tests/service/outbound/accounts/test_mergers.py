@@ -68,7 +68,7 @@ class Merger:
 
     async def import_rows(self, *rows, replace=False):
         table = NumberTable(who="a.nother", why="agreed", rows=rows, replace=replace)
-        return await import_table(self.work, NEW, (OLD, OTHER), table, {})
+        return (await import_table(self.work, NEW, (OLD, OTHER), table, {})).to_json()
 
     async def list_questions(self):
         async with self.work.reading() as connection:

@@ -13,7 +13,7 @@ from services.outbound.handlers import OutboundHandlers
 from services.outbound.lms.drivers import create_drivers
 from services.outbound.modes.all_trusts import SyncScheduler
 from services.outbound.modes.night import TrustSync
-from services.outbound.store import report_store
+from services.outbound.store import view_store
 from services.outbound.store.site_store import DriverStore
 from shared import events
 from shared.common.clock import FixedClock
@@ -130,11 +130,11 @@ async def test_sync_refuses_another_trusts_account_and_leaves_it_alone(open_shar
         assert [shared.site.account(f"{OTHER}-{person}").suspended for person in "78"] == [False, False]
         async with shared.work.engine.connect() as connection:
             questions = await list_open_matches(connection, OTHER, reveal=False)
-            refused = [(await report_store.get_account_status(connection, OTHER, person))["refused"] for person in "78"]
-        reasons = {question["person_id"]: question["reason"] for question in questions}
+            refused = [(await view_store.get_account_status(connection, OTHER, person)).refused for person in "78"]
+        reasons = {question.person_id: question.reason for question in questions}
         assert reasons == {"5": "belongs-to-another", "6": "belongs-to-another", "9": "email-taken"}
         assert refused == ["belongs-to-another"] * 2
-        assert [question["candidates"] for question in questions] == [[], [], []]
+        assert [question.candidates for question in questions] == [[], [], []]
         await AccountCommands(shared.work, "a.nother").decide_match(OTHER, "9", "new", "someone else's address")
         await shared.send(OWNER, *(make_person(person, revision=2, first_name="Renamed") for person in "12"))
         await shared.sync()
@@ -178,5 +178,5 @@ async def test_address_left_on_the_shared_account_is_tried_again_before_anyone_i
 
         own = shared.site.account(f"{OTHER}-5")
         async with shared.work.engine.connect() as connection:
-            reasons = [question["reason"] for question in await list_open_matches(connection, OTHER, reveal=False)]
+            reasons = [question.reason for question in await list_open_matches(connection, OTHER, reveal=False)]
         assert (own and own.email, reasons) == (("p5@trust.example", []) if is_given_up else (None, ["email-taken"]))

@@ -7,7 +7,7 @@ import pytest
 from sqlalchemy import text
 
 from services.outbound.api.counted_holds import describe_upcoming
-from services.outbound.store import decision_store, report_store
+from services.outbound.store import report_store, view_store
 from shared import events
 from shared.contracts.issues import IssueKind
 from shared.contracts.suspensions import ApprovalRevocation, UpcomingQuery
@@ -22,7 +22,7 @@ LIMIT_OF_2 = {"max_suspensions_always": 2}
 
 
 async def list_days(outbound: OutboundBench, **query: Any) -> list[dict[str, Any]]:
-    return await describe_upcoming(outbound.work, outbound.trust, UpcomingQuery(**query))
+    return [day.to_json() for day in await describe_upcoming(outbound.work, outbound.trust, UpcomingQuery(**query))]
 
 
 async def summarise(outbound: OutboundBench) -> list[tuple[str, int, int, bool]]:
@@ -169,9 +169,9 @@ async def test_decisions_are_checked_audited_and_can_be_taken_back(bench: BenchF
             await revoke(outbound, date(2026, 3, 11))
         assert await revoke(outbound) == 3
         async with outbound.work.engine.connect() as connection:
-            decisions = await decision_store.list_decisions(connection, VPD, "suspensions")
+            decisions = await view_store.list_decisions(connection, VPD, "suspensions")
         details = {"suspensions": 3, "day": "2026-03-10"}
-        assert [(entry["decision"], entry["who"], entry["why"], entry["details"]) for entry in decisions] == [
+        assert [(entry.decision, entry.who, entry.why, entry.details) for entry in decisions] == [
             ("revoke", "a.nother", "rotation", details),
             ("approve", "a.nother", "rotation", details),
         ]

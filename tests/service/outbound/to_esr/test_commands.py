@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from sqlalchemy import text
 
-from services.outbound.store import decision_store
+from services.outbound.store import view_store
 from services.outbound.store.schema import METADATA
 from shared import events
 from shared.errors import DecisionError
@@ -34,13 +34,13 @@ async def bench(database: str, passwords: Mapping[str, str], tmp_path: Path) -> 
 
 async def last_decision(bench: CompletionBench) -> dict[str, Any]:
     async with bench.work.engine.connect() as connection:
-        return (await decision_store.list_decisions(connection, VPD))[0]
+        return (await view_store.list_decisions(connection, VPD))[0].to_json()
 
 
 async def test_resend_by_reference_is_recorded_with_who_and_why(
     bench: CompletionBench,
 ) -> None:
-    assert await bench.commands.resend(VPD, "ESR never saw it", reference=FIRST) == {
+    assert (await bench.commands.resend(VPD, "ESR never saw it", reference=FIRST)).to_json() == {
         "decision": "resend",
         "completions": 1,
     }
@@ -64,7 +64,7 @@ async def test_resend_by_rejection_code(bench: CompletionBench) -> None:
     first, second = bench.events_of(events.CompletionSent)
     await bench.handle_events(bench.confirmation_for(first, "B999"), bench.confirmation_for(second, "B204"))
     assert await bench.run_night() == []
-    assert (await bench.commands.resend(VPD, "ESR mended it", code="B999"))["completions"] == 1
+    assert (await bench.commands.resend(VPD, "ESR mended it", code="B999")).completions == 1
     assert len(bench.records((await bench.run_night())[0])) == 1
 
 

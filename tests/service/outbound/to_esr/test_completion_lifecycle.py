@@ -186,7 +186,7 @@ async def test_overdue_completion_is_resent_twice_then_opens_a_case(bench: Compl
     assert bench.lines() == [("NEW", "01"), ("RESEND", "01"), ("RESEND", "01")]
     async with bench.work.engine.connect() as connection:
         (case,) = await case_store.list_open_cases(connection, VPD)
-    assert (case["person_id"], case["reference"], case["code"]) == (FERN, "L999-0000000001", "O201")
+    assert (case.person_id, case.reference, case.code) == (FERN, "L999-0000000001", "O201")
 
 
 async def test_late_confirmation_resolves_an_overdue_completion(bench: CompletionBench) -> None:
@@ -298,7 +298,7 @@ async def test_unsendable_record_is_skipped_and_the_others_are_sent(bench: Compl
     assert (state, code[0]) == ("unsendable", "R")
     assert [one.code for one in bench.events_of(events.DeliveryFailed)] == [code]
     async with bench.work.engine.connect() as connection:
-        assert [case["column"] for case in await case_store.list_open_cases(connection, VPD)] == ["last_name"]
+        assert [case.column for case in await case_store.list_open_cases(connection, VPD)] == ["last_name"]
     await bench.send_person(ROWAN, last_name="Mark")
     assert len(await bench.run_night()) == 1
 

@@ -23,7 +23,7 @@ async def bench(database: str, passwords: Mapping[str, str], tmp_path: Path) -> 
 
 async def test_operator_can_continue_numbering_after_a_given_file(bench: CompletionBench) -> None:
     result = await bench.files.numbers.continue_after(VPD, LAST, UNTIL, "a.nother", "restored; ESR named it")
-    assert result == {"last_file": LAST, "next_number": 42}
+    assert result.to_json() == {"last_file": LAST, "next_number": 42}
     (name,) = await bench.run_night()
     assert name == "CS_999_CST_CMP_20260304_00000042.DAT"
     assert (bench.to_esr / name).read_text().split("~")[4] == "20260302 180007"

@@ -1,0 +1,193 @@
+"""What the API shows of single accounts and decisions.
+
+These queries are apart from ``report_store`` because their models are slow to import, and a folder's status needs none.
+"""
+
+from collections.abc import Sequence
+from typing import Any, Final
+
+from sqlalchemy import Row, and_, exists, select, text
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.outbound.store import site_store
+from services.outbound.store.conditions import IS_WAITING, build_stage_condition
+from services.outbound.store.decision_store import VERDICTS
+from services.outbound.store.report_store import OWN_ROWS, count_pending_decisions
+from services.outbound.store.schema import DECISIONS, GUARDS
+from shared.common.credentials import describe_credential
+from shared.common.json_types import Json
+from shared.contracts.accounts import Account, GuardDay, StoredDecision
+from shared.contracts.choices import MAX_ROWS
+from shared.contracts.plan import STAGE_LABELS
+from shared.contracts.training_record import Deliveries, DeliveryStatus, LearnerAccount
+
+
+async def list_guard_days(connection: AsyncConnection, vpd: str) -> list[GuardDay]:
+    """Return the days on which suspensions were held, newest first. ``waiting`` counts those still held."""
+    query = select(GUARDS).where(GUARDS.c.vpd == vpd).order_by(GUARDS.c.day.desc()).limit(MAX_ROWS)
+    rows = (await connection.execute(query)).all()
+    held = (await count_pending_decisions(connection, vpd))["suspensions"]
+    newest = next((row.day for row in rows if row.released_at is None), None)
+    return [
+        GuardDay(
+            day=row.day,
+            suspensions=row.suspensions,
+            accounts=row.accounts,
+            held_at=row.held_at,
+            released_at=row.released_at,
+            waiting=held if row.day == newest else 0,
+        )
+        for row in rows
+    ]
+
+
+async def get_account_status(connection: AsyncConnection, vpd: str, person_id: str) -> Account | None:
+    """Return an account's status as keys, states and codes, without personal values."""
+    result = await connection.execute(_ACCOUNT, {"vpd": vpd, "person_id": person_id})
+    row = result.mappings().one_or_none()
+    return None if row is None else Account(**row)
+
+
+async def list_pending_accounts(
+    connection: AsyncConnection, vpd: str, after: str = "", limit: int = MAX_ROWS, *, warnings: bool = False
+) -> list[Account]:
+    """Return the status of accounts that are not created, were refused or have uncleared values, by person ID.
+
+    With ``warnings``, return instead the active accounts that have a substituted value.
+    """
+    query, params = _WITH_WARNINGS if warnings else _WAITING, {"vpd": vpd, "after": after, "limit": limit}
+    return [Account(**row) for row in (await connection.execute(query, params)).mappings()]
+
+
+async def load_learner_status(
+    connection: AsyncConnection, vpd: str, people: list[str], *, is_planning: bool
+) -> Deliveries:
+    """Return the account of a person with these records, and the state of their training."""
+    params = {"vpd": vpd, "people": people}
+    accounts = (await connection.execute(_LEARNER_ACCOUNTS, params | {"is_planning": is_planning})).all()
+    # Of merged records, the one that holds the account has no `same_as`.
+    holder = min(accounts, key=lambda row: (bool(row.same_as), row.seen is None), default=None)
+    differences: Sequence[Json] = (await connection.scalars(_LEARNER_DIFFERENCES, params)).all()
+    by_delivery = {
+        (change.get("source_person_id") or change["person_id"], change.get("source_key")): change["code"]
+        for change in differences
+    }
+    deliveries = await connection.execute(_LEARNER_DELIVERIES, params)
+    return Deliveries(
+        account=_describe_account(vpd, holder, differences) if holder else None,
+        to_lms=[
+            DeliveryStatus(**row._asdict(), difference=by_delivery.get((row.person_id, row.key), ""))
+            for row in deliveries
+        ],
+        to_esr=[DeliveryStatus(**row._asdict()) for row in await connection.execute(_LEARNER_COMPLETIONS, params)],
+        closed_stages=[name for name in STAGE_LABELS if not (getattr(holder, name) if holder else not is_planning)],
+        lms_error=await site_store.get_error(connection, vpd),
+    )
+
+
+def _describe_account(vpd: str, row: Row[Any], differences: Sequence[Json]) -> LearnerAccount:
+    seen = row.seen or {}
+    holder_vpd = row.holder.partition("-")[0]
+    other_trust = holder_vpd if holder_vpd != vpd else ""
+    return LearnerAccount(
+        person_id=row.person_id,
+        exists=row.seen is not None,
+        username=seen.get("username", ""),
+        is_suspended=bool(seen.get("suspended")),
+        is_temporary=seen.get("account_type") == "TEMP",
+        is_waiting=row.dirty,
+        refused=row.refused,
+        needs_match=row.matched == "asked",
+        may_be_duplicate=not other_trust and row.same_as not in ("", row.own_same_as),
+        other_trust=other_trust,
+        closes_on=row.closes_on.isoformat() if row.closes_on else "",
+        warnings=row.warnings.split(),
+        differences=[change["code"] for change in differences if change.get("kind", "account") == "account"],
+    )
+
+
+async def list_decisions(
+    connection: AsyncConnection,
+    vpd: str,
+    subject: str = "",
+    *,
+    accounts: bool = False,
+    after: int = 0,
+    limit: int = MAX_ROWS,
+) -> list[StoredDecision]:
+    """Return a page of decisions, newest first, for one person, for ``suspensions``, or for all.
+
+    ``accounts`` selects only match decisions. The cursor is the last ``number``. ``stands`` marks a person's latest
+    match decision.
+    """
+    newer = DECISIONS.alias()
+    same = (newer.c.vpd == DECISIONS.c.vpd) & (newer.c.subject == DECISIONS.c.subject)
+    superseded = exists().where(same, newer.c.number > DECISIONS.c.number, newer.c.decision.in_(VERDICTS))
+    is_match_decision = DECISIONS.c.decision.in_(VERDICTS)
+    conditions = [DECISIONS.c.vpd == vpd]
+    conditions += [DECISIONS.c.subject == subject] if subject else []
+    conditions += [is_match_decision] if accounts else []
+    conditions += [DECISIONS.c.number < after] if after else []
+    query = select(DECISIONS, and_(is_match_decision, ~superseded).label("stands")).where(*conditions)
+    return [
+        StoredDecision(
+            number=row.number,
+            subject=row.subject,
+            decision=row.decision,
+            who=row.who,
+            **describe_credential(row.credential),
+            why=row.why,
+            at=row.decided_at,
+            details=row.details,
+            stands=row.stands,
+        )
+        for row in await connection.execute(query.order_by(DECISIONS.c.number.desc()).limit(limit))
+    ]
+
+
+_POSSIBLE_DUPLICATE: Final = (
+    "CASE WHEN own_person IS NOT NULL AND holder IN ('', vpd || '-' || person_id) "
+    "THEN NULLIF(person->>'same_as', COALESCE(own_person->>'same_as', '')) END"
+)
+
+_SHOWN: Final = f"""
+SELECT person_id, person->>'state' AS state, seen->>'idnumber' AS idnumber, seen IS NOT NULL AS made,
+    CAST(seen->>'suspended' AS boolean) AS suspended, seen->>'account_type' AS account_type, refused,
+    dirty OR EXISTS (SELECT FROM outbound.held_changes h
+        WHERE (h.vpd, h.kind, h.key) = (a.vpd, 'suspensions', a.person_id) AND {IS_WAITING}) AS waiting,
+    matched, CASE WHEN seen IS NOT NULL OR COALESCE(person->>'same_as', '') = '' THEN closes_on END AS closes_on,
+    jobs_refused, (SELECT array_agg(key) FROM jsonb_object_keys(jobs) AS key) AS jobs,
+    string_to_array(warnings, ' ') AS warnings, uncleared,
+    NULLIF(NULLIF(holder, ''), vpd || '-' || person_id) AS uses_account, {_POSSIBLE_DUPLICATE} AS may_be_same_as
+FROM outbound.accounts a WHERE vpd = :vpd
+"""
+
+_ACCOUNT: Final = text(f"{_SHOWN} AND person_id = :person_id")
+
+_WITH_WARNINGS: Final = text(
+    f"{_SHOWN} AND person_id > :after AND warnings <> '' AND NOT CAST(seen->>'suspended' AS boolean) "
+    "ORDER BY person_id LIMIT :limit"
+)
+
+_WAITING: Final = text(
+    f"{_SHOWN} AND person_id > :after AND (refused <> '' OR uncleared <> '{{}}' "
+    f"OR seen IS NULL AND (dirty OR matched = 'asked' OR {_POSSIBLE_DUPLICATE} IS NOT NULL)) "
+    "ORDER BY person_id LIMIT :limit"
+)
+
+_LEARNER_ACCOUNTS: Final = text(f"""
+SELECT a.person_id, a.seen, a.dirty, a.refused, a.matched, a.closes_on, a.warnings, a.holder,
+    COALESCE(a.person->>'same_as', '') AS same_as, COALESCE(a.own_person, a.person)->>'same_as' AS own_same_as,
+    {build_stage_condition("accounts", "a")} AS accounts, {build_stage_condition("training", "a")} AS training,
+    {build_stage_condition("completions", "a")} AS completions
+FROM outbound.accounts a WHERE a.vpd = :vpd AND a.person_id = ANY(CAST(:people AS text[])) ORDER BY a.person_id
+""")
+
+_LEARNER_DIFFERENCES: Final = text(f"SELECT change FROM outbound.differences WHERE {OWN_ROWS} AND state <> 'repaired'")
+_LEARNER_DELIVERIES: Final = text(f"SELECT person_id, key, state, code FROM outbound.deliveries WHERE {OWN_ROWS}")
+_LEARNER_COMPLETIONS: Final = text("""
+SELECT c.person_id, c.key, c.state, c.code, COALESCE((
+    SELECT i.reference FROM outbound.items i WHERE (i.vpd, i.person_id, i.key) = (c.vpd, c.person_id, c.key)
+    ORDER BY i.file_number DESC, i.position DESC LIMIT 1), '') AS reference
+FROM outbound.completions c WHERE c.vpd = :vpd AND c.person_id = ANY(CAST(:people AS text[]))
+""")
