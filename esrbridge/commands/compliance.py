@@ -4,7 +4,7 @@ import io
 import json
 from datetime import datetime
 from pathlib import Path
-from typing import Annotated, Any, Final, Literal
+from typing import TYPE_CHECKING, Annotated, Any, Final, Literal
 
 import typer
 
@@ -27,6 +27,10 @@ from shared.common.counts import format_count
 from shared.contracts import compliance as contract
 from shared.contracts.choices import MAX_COMPLIANCE_ROWS, ComplianceGrouping, ComplianceStatus
 from shared.errors import ConfigurationError
+
+if TYPE_CHECKING:
+    from esrbridge.targets.session import Session
+    from services.competency.compliance.export import Report
 
 Format = Literal["text", "json", "csv", "xlsx"]
 
@@ -92,38 +96,41 @@ def compliance(
             "staff_group": staff_group,
             "subject": subject,
         }
-    if matrix == "person":
-        report = run_async(destination.read(contract.GET_PEOPLE_MATRIX, limit=limit, reveal=reveal, **filters))
-    elif matrix:
-        report = run_async(destination.read(contract.GET_MATRIX, by=matrix, **filters))
-    elif list_ is None:
-        report = run_async(destination.read(contract.GET_STATISTICS, by=by, **filters))
-    else:
-        report = run_async(destination.read(contract.LIST_PEOPLE, status=list_, limit=limit, reveal=reveal, **filters))
+
+    async def read(session: "Session") -> "Report":
+        if matrix == "person":
+            return await session.call(contract.GET_PEOPLE_MATRIX, limit=limit, reveal=reveal, **filters)
+        if matrix:
+            return await session.call(contract.GET_MATRIX, by=matrix, **filters)
+        if list_ is None:
+            return await session.call(contract.GET_STATISTICS, by=by, **filters)
+        return await session.call(contract.LIST_PEOPLE, status=list_, limit=limit, reveal=reveal, **filters)
+
+    report = run_async(destination.run_reads(read))
     with exit_on_error():
         _write_report(report, "json" if json_ else form, output)
     if form == "csv":  # the file stays a plain table
-        typer.echo("\n".join(report.get("notes", ())), err=True)
+        typer.echo("\n".join(report.notes), err=True)
 
 
-def _write_report(report: dict[str, Any], form: Format, output: Path | None) -> None:
+def _write_report(report: "Report", form: Format, output: Path | None) -> None:
     """Print a report, or write it to a file atomically."""
     from services.competency.compliance.export import as_csv, export_report
 
     if output is not None:
         save_file(output, export_report(report, form) if form in ("csv", "xlsx") else _render(report, form).encode())
-        typer.echo(f"{output}: {format_count(len(report['rows']), 'row')}")
+        typer.echo(f"{output}: {format_count(len(report.rows), 'row')}")
     elif form == "csv":
         typer.echo(as_csv(report), nl=False)
     elif form == "json":
-        print_json(report)
+        print_json(report.to_json())
     else:
-        print_report(report, Screen(width=max(Screen().width, MIN_TABLE_WIDTH)))
+        print_report(report.to_json(), Screen(width=max(Screen().width, MIN_TABLE_WIDTH)))
 
 
-def _render(report: dict[str, Any], form: Format) -> str:
+def _render(report: "Report", form: Format) -> str:
     if form == "json":
-        return json.dumps(report, indent=2)
+        return json.dumps(report.to_json(), indent=2)
     buffer = io.StringIO()
-    print_report(report, Screen(file=buffer, width=MIN_TABLE_WIDTH))
+    print_report(report.to_json(), Screen(file=buffer, width=MIN_TABLE_WIDTH))
     return buffer.getvalue()

@@ -100,6 +100,7 @@ async def collect_report(
 
 async def _read_incoming(connection: AsyncConnection, vpd: str, holds: Mapping[str, bool]) -> dict[str, Any]:
     has_requests = holds[full_file_requests.HAS_REQUESTS]
+    parked = await competency.list_parked(connection, vpd) if holds[competency.HAS_PARKED] else []
     return {
         "files": await ingest.list_all(connection, vpd),
         "absent": await roster.list_absent(connection, vpd) if holds[roster.HAS_ABSENT] else [],
@@ -107,7 +108,7 @@ async def _read_incoming(connection: AsyncConnection, vpd: str, holds: Mapping[s
         "requests": await full_file_requests.list_requests(connection, vpd) if has_requests else [],
         "people": await people.count_by_state(connection, vpd),
         "decisions": await competency.count_by_verdict(connection, vpd),
-        "parked": await competency.list_parked(connection, vpd) if holds[competency.HAS_PARKED] else [],
+        "parked": [record.to_json() for record in parked],
     }
 
 

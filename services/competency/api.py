@@ -5,7 +5,6 @@ from fastapi import APIRouter
 from services.competency import queue, summary, views
 from services.competency.comparison import store as comparisons
 from services.competency.mappings.commands import MappingCommands
-from shared.common.json_types import Json
 from shared.config.mappings import MappingSet, mappings_from_json
 from shared.contracts import competency, mappings
 from shared.contracts.base import Counts
@@ -30,19 +29,19 @@ def _add_decisions(router: APIRouter, reader: TrustReader) -> None:
             return await summary.count_by_verdict(connection, vpd)
 
     @handle(router, competency.LIST_DECISIONS)
-    async def list_decisions(vpd: Vpd, person_id: str) -> list[Json]:
+    async def list_decisions(vpd: Vpd, person_id: str) -> list[competency.TrainingDecision]:
         """List the decisions on a person's training, with their reasons."""
         async with reader.trust(vpd) as connection:
             return await views.list_decisions(connection, vpd, person_id)
 
     @handle(router, competency.GET_COMPARISON)
-    async def get_comparison(vpd: Vpd, query: competency.SampleQuery) -> Json:
+    async def get_comparison(vpd: Vpd, query: competency.SampleQuery) -> competency.Comparison:
         """Show differences between ESR's latest full file and its confirmations."""
         async with reader.trust(vpd) as connection:
             return await comparisons.latest_comparison(connection, vpd, query.limit)
 
     @handle(router, competency.LIST_PARKED)
-    async def list_parked(vpd: Vpd) -> list[Json]:
+    async def list_parked(vpd: Vpd) -> list[competency.ParkedRecord]:
         """List the records that are waiting for their person or competence."""
         async with reader.trust(vpd) as connection:
             return await summary.list_parked(connection, vpd)
@@ -52,43 +51,43 @@ def _add_mappings(router: APIRouter, reader: TrustReader, commands: MappingComma
     @handle(router, mappings.GET_MAPPINGS)
     async def get_mappings(vpd: Vpd) -> mappings.Mappings:
         """Show the active mappings, the scheduled version and the draft."""
-        return mappings.Mappings.model_validate(await commands.show(vpd))
+        return await commands.show(vpd)
 
     @handle(router, mappings.GET_VERSION, responses={200: {"model": MappingSet}})
-    async def get_version(vpd: Vpd, number: int) -> Json:
+    async def get_version(vpd: Vpd, number: int) -> mappings.MappingDocument:
         """Show the content of a version, as described in docs/mapping.md."""
         return await commands.get_version(vpd, number)
 
     @handle(router, mappings.LIST_HISTORY)
-    async def list_history(vpd: Vpd) -> list[Json]:
+    async def list_history(vpd: Vpd) -> list[mappings.MappingAction]:
         """List the changes to the mappings, newest first."""
         async with reader.trust(vpd) as connection:
             return await commands.versions.list_history(connection, vpd)
 
     @handle(router, mappings.LIST_UNMAPPED)
-    async def list_unmapped(vpd: Vpd) -> list[Json]:
+    async def list_unmapped(vpd: Vpd) -> list[mappings.UnmappedTraining]:
         """List unmapped training, most frequent first."""
         async with reader.trust(vpd) as connection:
             return await queue.list_unmapped(connection, vpd)
 
     @handle(router, mappings.LIST_WARNINGS)
-    async def list_warnings(vpd: Vpd, query: competency.SampleQuery) -> Json:
+    async def list_warnings(vpd: Vpd, query: competency.SampleQuery) -> mappings.RenewalWarnings:
         """List date discrepancies between ESR and the LMS. The codes are described in docs/codes.md."""
         async with reader.trust(vpd) as connection:
             return await views.list_warnings(connection, vpd, query.limit)
 
     @handle(router, mappings.LIST_CERTIFICATIONS)
-    async def list_certifications(vpd: Vpd) -> list[Json]:
+    async def list_certifications(vpd: Vpd) -> list[mappings.Certification]:
         """List the LMS's certifications, with their renewal rules and mapped competences."""
         return await commands.list_certifications(vpd)
 
     @handle(router, mappings.GET_PROPOSAL)
-    async def get_proposal(vpd: Vpd) -> Json:
+    async def get_proposal(vpd: Vpd) -> mappings.Proposal:
         """Suggest a certification for each unmapped competence, and list all available certifications."""
         return await commands.get_proposal(vpd)
 
     @handle(router, mappings.LIST_DEFINITIONS)
-    async def list_definitions(vpd: Vpd) -> list[Json]:
+    async def list_definitions(vpd: Vpd) -> list[mappings.CompetenceDefinition]:
         """List ESR's competences, including the subject and level of CSTF competences."""
         async with reader.trust(vpd) as connection:
             return await views.list_definitions(connection, vpd)
@@ -108,12 +107,12 @@ def _add_draft(router: APIRouter, commands: MappingCommands) -> None:
     @handle(router, mappings.CHECK_DRAFT)
     async def check_draft(vpd: Vpd) -> mappings.MappingCheck:
         """Validate the draft, or the active mappings if there is no draft."""
-        return mappings.MappingCheck.model_validate(await commands.check(vpd))
+        return await commands.check(vpd)
 
     @handle(router, mappings.PREVIEW_DRAFT)
     async def preview_draft(vpd: Vpd, query: mappings.PreviewQuery) -> mappings.Preview:
         """Show whose training would change if the draft were applied."""
-        return mappings.Preview.model_validate(await commands.preview(vpd, query.limit))
+        return await commands.preview(vpd, query.limit)
 
     @handle(router, mappings.APPLY_DRAFT)
     async def apply_draft(vpd: Vpd, body: mappings.ApplyMappingsRequest) -> mappings.AppliedVersion:

@@ -2,12 +2,13 @@
 
 from collections.abc import Iterable, Sequence
 from datetime import date
-from typing import Any, Final
+from typing import Final
 
 from sqlalchemy import func, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.schema import REDERIVE_QUEUE, UNMAPPED_COMPETENCES
+from shared.contracts.mappings import UnmappedTraining
 from shared.db.bulk import build_bulk_insert
 
 PersonKey = tuple[str, str]
@@ -83,10 +84,10 @@ async def record_unmapped(connection: AsyncConnection, names: Iterable[tuple[str
     return [(row.vpd, row.name) for row in await connection.execute(_INSERT_MISSING, columns)]
 
 
-async def list_unmapped(connection: AsyncConnection, vpd: str, limit: int = 1000) -> list[dict[str, Any]]:
+async def list_unmapped(connection: AsyncConnection, vpd: str, limit: int = 1000) -> list[UnmappedTraining]:
     """Return the achievements and completions that no mapping covers, most frequent first."""
     rows = await connection.execute(_UNMAPPED, {"vpd": vpd, "most": limit})
-    return [dict(row) for row in rows.mappings()]
+    return [UnmappedTraining(**row) for row in rows.mappings()]
 
 
 def _columns(keys: Iterable[PersonKey]) -> dict[str, list[str]]:

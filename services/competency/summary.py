@@ -1,11 +1,12 @@
 """Summarises a trust's decisions. It needs none of the rules, which a folder's status would otherwise import."""
 
-from typing import Any, Final
+from typing import Final
 
 from sqlalchemy import func, select
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.schema import DECISIONS
+from shared.contracts.competency import ParkedRecord
 from shared.db.conditions import has_rows
 
 
@@ -19,7 +20,7 @@ async def count_by_verdict(connection: AsyncConnection, vpd: str) -> dict[str, i
 HAS_PARKED: Final = has_rows(DECISIONS.fullname, "verdict LIKE 'parked%'")
 
 
-async def list_parked(connection: AsyncConnection, vpd: str, limit: int = 1000) -> list[dict[str, Any]]:
+async def list_parked(connection: AsyncConnection, vpd: str, limit: int = 1000) -> list[ParkedRecord]:
     """Return the parked records, each with its file, line and missing dependency."""
     query = (
         select(DECISIONS.c.person_id, DECISIONS.c.verdict, DECISIONS.c.need, DECISIONS.c.decision)
@@ -28,12 +29,12 @@ async def list_parked(connection: AsyncConnection, vpd: str, limit: int = 1000) 
         .limit(limit)
     )
     return [
-        {
-            "file": row.decision["version"]["file"],
-            "line": row.decision["version"]["line"],
-            "reason": row.verdict,
-            "person_id": row.person_id,
-            "waits_for": row.need or row.person_id,
-        }
+        ParkedRecord(
+            file=row.decision["version"]["file"],
+            line=row.decision["version"]["line"],
+            reason=row.verdict,
+            person_id=row.person_id,
+            waits_for=row.need or row.person_id,
+        )
         for row in await connection.execute(query)
     ]

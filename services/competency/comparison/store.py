@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any, Final
+from typing import Final
 
 from sqlalchemy import exists, func, select, text, update
 from sqlalchemy.dialects.postgresql import insert
@@ -12,6 +12,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.comparison.compare import NOT_LOADED_CODES, ConfirmedCompletion, Difference
 from services.competency.schema import COMPARISONS, DIFFERENCES, GATES
+from shared.contracts import competency as contract
 from shared.db.conditions import has_rows
 
 
@@ -113,25 +114,25 @@ async def save_result(
     await connection.execute(statement.values(compared=compared, differences=len(differences), compared_at=now))
 
 
-async def latest_comparison(connection: AsyncConnection, vpd: str, limit: int) -> dict[str, Any]:
+async def latest_comparison(connection: AsyncConnection, vpd: str, limit: int) -> contract.Comparison:
     """Return a trust's latest comparison: totals, counts by kind and the first differences."""
     query = select(COMPARISONS).where(COMPARISONS.c.vpd == vpd, COMPARISONS.c.compared_at.is_not(None))
     last = (await connection.execute(query.order_by(COMPARISONS.c.file_no.desc()).limit(1))).first()
     if last is None:
-        return {"file": "", "shows": "", "compared": 0, "equal": 0, "differences": {}, "list": []}
+        return contract.Comparison(file="", shows="", compared=0, equal=0, differences={}, list=[])
     condition = (DIFFERENCES.c.vpd == vpd) & (DIFFERENCES.c.file_no == last.file_no)
     kinds = select(DIFFERENCES.c.difference, func.count().label("number")).where(condition)
     counts = await connection.execute(kinds.group_by(DIFFERENCES.c.difference).order_by(DIFFERENCES.c.difference))
     rows = await connection.execute(select(DIFFERENCES).where(condition).order_by(DIFFERENCES.c.reference).limit(limit))
     columns = ("person_id", "key", "reference", "competence_id", "achieved_on", "expires_on", "difference", "held")
-    return {
-        "file": last.file,
-        "shows": last.shows.isoformat(),
-        "compared": last.compared,
-        "equal": last.compared - last.differences,
-        "differences": {row.difference: row.number for row in counts},
-        "list": [{name: row._mapping[name] for name in columns} for row in rows],  # noqa: SLF001 - public SQLAlchemy API
-    }
+    return contract.Comparison(
+        file=last.file,
+        shows=last.shows.isoformat(),
+        compared=last.compared,
+        equal=last.compared - last.differences,
+        differences={row.difference: row.number for row in counts},
+        list=[contract.Difference(**{name: row[name] for name in columns}) for row in rows.mappings()],
+    )
 
 
 _LAST: Final = text("""

@@ -2,13 +2,13 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable
-from typing import Annotated, Final
+from typing import Annotated, Final, TypeVar
 
 from fastapi import APIRouter, Header, HTTPException
 from fastapi.responses import Response
 
 from services.competency.compliance import reports
-from services.competency.compliance.export import MEDIA_TYPES, Format, export_report
+from services.competency.compliance.export import MEDIA_TYPES, Format, Report, export_report
 from services.competency.compliance.figure_cache import FigureCache
 from services.competency.compliance.reports import ComplianceScope
 from services.competency.compliance.trend import compute_trend
@@ -25,6 +25,8 @@ Accept = Annotated[str, Header(description="application/json, text/csv, or XLSX.
 
 DEFAULT_JSON_ROWS: Final = 1000
 
+_Result = TypeVar("_Result")
+_Report = TypeVar("_Report", bound=Report)
 
 _SPREADSHEETS: Final[dict[int, Json]] = {200: {"content": {MEDIA_TYPES["csv"]: {}, MEDIA_TYPES["xlsx"]: {}}}}
 
@@ -39,41 +41,49 @@ def add_compliance_routes(router: APIRouter, reader: TrustReader, config: Bridge
         return ComplianceScope(day, query.organisation, query.staff_group, query.subject, query.direct, within)
 
     async def run(
-        compute: Callable[..., Awaitable[Json]], vpd: str, query: contract.ComplianceFilter, **options: object
-    ) -> Json:
+        compute: Callable[..., Awaitable[_Result]], vpd: str, query: contract.ComplianceFilter, **options: object
+    ) -> _Result:
         async with reader.trust(vpd) as connection:
             scope = to_scope(query)
             settings = await load_settings(connection, vpd, config, scope.day)
             return await compute(connection, vpd, settings, scope, today=clock.today(), **options)
 
     @handle(router, contract.GET_STATISTICS, responses=_SPREADSHEETS)
-    async def get_statistics(vpd: Vpd, query: contract.StatisticsQuery, accept: Accept = "") -> Json | Response:
+    async def get_statistics(
+        vpd: Vpd, query: contract.StatisticsQuery, accept: Accept = ""
+    ) -> contract.ComplianceStatistics | Response:
         """Count the requirements that are met, expire soon, have expired or were never met, in total and by group."""
         file_format = query.format or _choose_format(accept)
         report = await run(reports.compute_statistics, vpd, query, by=query.by, cache=cache)
         return await _render(report, file_format, f"compliance-{vpd}-{query.by}")
 
     @handle(router, contract.GET_MATRIX, responses=_SPREADSHEETS)
-    async def get_matrix(vpd: Vpd, query: contract.MatrixQuery, accept: Accept = "") -> Json | Response:
+    async def get_matrix(
+        vpd: Vpd, query: contract.MatrixQuery, accept: Accept = ""
+    ) -> contract.ComplianceMatrix | Response:
         """Show the share of valid training for each organisation, division or staff group, in each subject."""
         file_format = query.format or _choose_format(accept)
         report = await run(reports.compute_matrix, vpd, query, by=query.by, cache=cache)
         return await _render(report, file_format, f"compliance-{vpd}-{query.by}-matrix")
 
     @handle(router, contract.GET_TREND)
-    async def get_trend(vpd: Vpd, query: contract.TrendQuery) -> Json:
+    async def get_trend(vpd: Vpd, query: contract.TrendQuery) -> contract.ComplianceTrend:
         """Show monthly compliance rates, with a forecast that assumes no further training."""
         return await run(compute_trend, vpd, query, months=query.months)
 
     @handle(router, contract.LIST_PEOPLE, responses=_SPREADSHEETS)
-    async def list_people(vpd: Vpd, query: contract.PeopleQuery, accept: Accept = "") -> Json | Response:
+    async def list_people(
+        vpd: Vpd, query: contract.PeopleQuery, accept: Accept = ""
+    ) -> contract.CompliancePeople | Response:
         """List one row per person and requirement with the given status. Set ``reveal`` to include names."""
         file_format = query.format or _choose_format(accept)
         report = await run(reports.list_people, vpd, query, status=query.status, **_list_options(query, file_format))
         return await _render(report, file_format, f"compliance-{vpd}-{query.status}")
 
     @handle(router, contract.GET_PEOPLE_MATRIX, responses=_SPREADSHEETS)
-    async def get_people_matrix(vpd: Vpd, query: contract.PeopleMatrixQuery, accept: Accept = "") -> Json | Response:
+    async def get_people_matrix(
+        vpd: Vpd, query: contract.PeopleMatrixQuery, accept: Accept = ""
+    ) -> contract.PeopleMatrix | Response:
         """List one row per person, with their status in each subject. Set ``reveal`` to include names."""
         file_format = query.format or _choose_format(accept)
         report = await run(reports.compute_people_matrix, vpd, query, **_list_options(query, file_format))
@@ -101,7 +111,7 @@ def _choose_format(accept: str) -> Format:
     return "json"
 
 
-async def _render(report: Json, file_format: Format, name: str) -> Json | Response:
+async def _render(report: _Report, file_format: Format, name: str) -> _Report | Response:
     """Render the report in the requested format.
 
     Spreadsheets are built in a thread because a whole trust takes several seconds.
@@ -109,5 +119,5 @@ async def _render(report: Json, file_format: Format, name: str) -> Json | Respon
     if file_format == "json":
         return report
     content = await asyncio.to_thread(export_report, report, file_format)
-    headers = {"Content-Disposition": f'attachment; filename="{name}-{report["day"]}.{file_format}"'}
+    headers = {"Content-Disposition": f'attachment; filename="{name}-{report.day}.{file_format}"'}
     return Response(content, media_type=MEDIA_TYPES[file_format], headers=headers)

@@ -1,10 +1,17 @@
 """Exports compliance reports as CSV and XLSX. No I/O."""
 
-from collections.abc import Mapping, Sequence
-from datetime import date
-from typing import Any, Final, Literal
+from collections.abc import Sequence
+from typing import Any, Final, Literal, TypeVar
 
 from services.competency.compliance.status import STATUSES
+from shared.contracts.base import ResponseModel
+from shared.contracts.compliance import (
+    ComplianceMatrix,
+    CompliancePeople,
+    ComplianceRow,
+    ComplianceStatistics,
+    PeopleMatrix,
+)
 from shared.formats.spreadsheets import XLSX_MEDIA_TYPE, Sheet, write_csv, write_xlsx
 
 Format = Literal["json", "csv", "xlsx"]
@@ -24,15 +31,18 @@ PERSON_COLUMNS: Final = (
 CONTACT_COLUMNS: Final = ("email", "manager", "manager_email")
 """Like ``name``, these are in a report only if it reveals names."""
 
-Report = Mapping[str, Any]
+Report = ComplianceStatistics | ComplianceMatrix | CompliancePeople | PeopleMatrix
 Table = tuple[Sequence[str], Sequence[Sequence[Any]]]
+_Row = TypeVar("_Row", bound=ComplianceRow)
 
 
 def to_table(report: Report) -> Table:
     """Return a report's headings and rows. Any total is the last row."""
-    if isinstance(report["total"], Mapping):
-        return _tabulate_groups(report)
-    return _tabulate_people_matrix(report) if "subjects" in report else _tabulate_list(report)
+    if isinstance(report, ComplianceStatistics):
+        return STATISTICS_COLUMNS, [_pick(row, STATISTICS_COLUMNS) for row in _add_total(report.rows, report.total)]
+    if isinstance(report, ComplianceMatrix):
+        return _tabulate_matrix(report)
+    return _tabulate_people_matrix(report) if isinstance(report, PeopleMatrix) else _tabulate_list(report)
 
 
 def as_csv(report: Report) -> str:
@@ -43,8 +53,8 @@ def as_csv(report: Report) -> str:
 
 def as_xlsx(report: Report) -> bytes:
     """Return a report as a workbook: a sheet named after the date, and one that states the report's rules."""
-    rules = Sheet("Rules", ["How this report was made"], [[note] for note in report.get("notes", ())])
-    return write_xlsx([Sheet(str(report["day"]), *to_table(report)), rules], date_format="yyyy-mm-dd")
+    rules = Sheet("Rules", ["How this report was made"], [[note] for note in report.notes])
+    return write_xlsx([Sheet(str(report.day), *to_table(report)), rules], date_format="yyyy-mm-dd")
 
 
 def export_report(report: Report, file_format: Format) -> bytes:
@@ -52,46 +62,44 @@ def export_report(report: Report, file_format: Format) -> bytes:
     return as_xlsx(report) if file_format == "xlsx" else as_csv(report).encode()
 
 
-def _tabulate_groups(report: Report) -> Table:
-    rows = [*report["rows"], {**report["total"], "key": "", "name": "total"}]
-    if "subjects" not in report:
-        return STATISTICS_COLUMNS, [_pick(row, STATISTICS_COLUMNS) for row in rows]
+def _add_total(rows: Sequence[_Row], total: _Row) -> list[_Row]:
+    return [*rows, total.model_copy(update={"key": "", "name": "total"})]
+
+
+def _tabulate_matrix(report: ComplianceMatrix) -> Table:
+    rows = _add_total(report.rows, report.total)
     columns = ("key", "name", "people", "absent_people", "required", "valid", "percent")
     return (
-        [*columns, *(f"{subject['name']}, %" for subject in report["subjects"])],
-        [[*_pick(row, columns), *(cell and cell["percent"] for cell in row["cells"])] for row in rows],
+        [*columns, *(f"{subject.name}, %" for subject in report.subjects)],
+        [[*_pick(row, columns), *(cell.percent if cell else None for cell in row.cells)] for row in rows],
     )
 
 
-def _tabulate_list(report: Report) -> Table:
+def _tabulate_list(report: CompliancePeople) -> Table:
     columns = (*PERSON_COLUMNS, "subject", "requirement", "status", "expires_on", "absent", *CONTACT_COLUMNS)
     shown = _drop_hidden(report, columns)
-    return shown, [_pick(row, shown) for row in report["rows"]]
+    return shown, [_pick(row, shown) for row in report.rows]
 
 
-def _tabulate_people_matrix(report: Report) -> Table:
+def _tabulate_people_matrix(report: PeopleMatrix) -> Table:
     shown = _drop_hidden(report, (*PERSON_COLUMNS, "absent", *CONTACT_COLUMNS))
     per_subject = ("status", "expires_on")
     return (
-        [*shown, *(f"{subject['name']}, {column}" for subject in report["subjects"] for column in per_subject)],
+        [*shown, *(f"{subject.name}, {column}" for subject in report.subjects for column in per_subject)],
         [
-            [*_pick(row, shown), *(value for cell in row["cells"] for value in _pick(cell or {}, per_subject))]
-            for row in report["rows"]
+            [*_pick(row, shown), *(value for cell in row.cells for value in _pick(cell, per_subject))]
+            for row in report.rows
         ],
     )
 
 
-def _drop_hidden(report: Report, columns: Sequence[str]) -> list[str]:
-    has_names = any("name" in row for row in report["rows"])
+def _drop_hidden(report: CompliancePeople | PeopleMatrix, columns: Sequence[str]) -> list[str]:
+    has_names = any("name" in row.model_fields_set for row in report.rows)
     return [column for column in columns if has_names or column not in ("name", *CONTACT_COLUMNS)]
 
 
-def _pick(row: Mapping[str, Any], columns: Sequence[str]) -> list[Any]:
+def _pick(row: ResponseModel | None, columns: Sequence[str]) -> list[Any]:
     """Return a row's cells. A column that an older service does not send is empty."""
-    return [_to_cell(column, row.get(column)) for column in columns]
-
-
-def _to_cell(column: str, value: object) -> object:
-    if isinstance(value, bool):
-        return "yes" if value else "no"
-    return date.fromisoformat(value) if column == "expires_on" and isinstance(value, str) else value
+    values, sent = (vars(row), row.model_fields_set) if row else ({}, set())
+    cells = [values[column] if column in sent else None for column in columns]
+    return ["yes" if cell is True else "no" if cell is False else cell for cell in cells]

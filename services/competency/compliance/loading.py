@@ -1,4 +1,4 @@
-"""Loads what compliance is worked out from: the requirements, the people and their training."""
+"""Loads what compliance is worked out from (requirements, people and training), and counts a day's figures."""
 
 import asyncio
 from collections.abc import Iterable, Sequence
@@ -13,6 +13,8 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.competency.compliance import store
 from services.competency.compliance.holdings import Holding
 from services.competency.compliance.reporting.expiries import ExpiryTable
+from services.competency.compliance.reporting.figures import Figures, count_members
+from services.competency.compliance.reporting.scope import ComplianceScope, select_members
 from services.competency.compliance.requirements import Requirements
 from services.competency.compliance.staff import Individual, Staff, combine_records
 from services.competency.compliance.status import NEVER_EXPIRES
@@ -24,6 +26,23 @@ from shared.config.compliance import ComplianceSettings
 
 MAX_PEOPLE_LOADED_BY_ID: Final = 2_000
 """For more people than this, reading the whole trust's training is faster."""
+
+
+async def count_figures(
+    connection: AsyncConnection, vpd: str, settings: ComplianceSettings, scope: ComplianceScope
+) -> Figures:
+    """Count a day's figures from current data."""
+    requirements = await build_requirements(connection, vpd, settings, scope.day)
+    individuals = await load_started(connection, vpd, scope.day, details=False)
+    members = await asyncio.to_thread(select_members, individuals, requirements, scope)
+    expiries = await load_expiries(connection, vpd, [member.individual for member in members], scope.day)
+    return await asyncio.to_thread(count_members, members, expiries, requirements, scope.day)
+
+
+async def load_started(connection: AsyncConnection, vpd: str, day: date, *, details: bool = True) -> list[Individual]:
+    """Return everyone except those who were hired after ``day``."""
+    individuals = await load_individuals(connection, vpd, details=details)
+    return [person for person in individuals if (person.starts_on or day) <= day]
 
 
 async def load_requirements(connection: AsyncConnection, vpd: str, config: BridgeConfig, day: date) -> Requirements:

@@ -6,7 +6,8 @@ from datetime import date
 from typing import Final
 
 from services.competency.compliance import month_end_store
-from services.competency.compliance.reports import ComplianceScope, count_figures
+from services.competency.compliance.loading import count_figures
+from services.competency.compliance.reporting.scope import ComplianceScope
 from services.competency.versioning.requirements import load_settings
 from shared.config import BridgeConfig
 from shared.db.unit_of_work import UnitOfWorkFactory

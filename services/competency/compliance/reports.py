@@ -12,17 +12,20 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.compliance import month_end_store
 from services.competency.compliance.figure_cache import FigureCache
-from services.competency.compliance.loading import build_requirements, load_expiries, load_individuals
+from services.competency.compliance.loading import (
+    build_requirements,
+    count_figures,
+    load_expiries,
+    load_started,
+)
 from services.competency.compliance.reporting.expiries import ExpiryTable
-from services.competency.compliance.reporting.figures import Figures, count_members
 from services.competency.compliance.reporting.notes import choose_basis
 from services.competency.compliance.reporting.people import PeopleTables
-from services.competency.compliance.reporting.scope import ComplianceScope, Member, select_members
+from services.competency.compliance.reporting.scope import ComplianceScope, Member
 from services.competency.compliance.reporting.tables import FigureTables
-from services.competency.compliance.staff import Individual
-from shared.common.json_types import Json
 from shared.config.compliance import ComplianceSettings
 from shared.contracts.choices import MAX_COMPLIANCE_ROWS, ComplianceGrouping, ComplianceStatus, MatrixGrouping
+from shared.contracts.compliance import ComplianceMatrix, CompliancePeople, ComplianceStatistics, PeopleMatrix
 
 __all__ = ["ComplianceScope"]
 
@@ -36,8 +39,8 @@ async def compute_statistics(
     *,
     today: date | None = None,
     cache: FigureCache | None = None,
-) -> Json:
-    """Count requirements by status, in total and for each group. See ``ComplianceStatistics``."""
+) -> ComplianceStatistics:
+    """Count requirements by status, in total and for each group."""
     tables = await _load_figure_tables(connection, vpd, settings, scope, today, cache=cache)
     return await asyncio.to_thread(tables.build_statistics, by)
 
@@ -51,8 +54,8 @@ async def compute_matrix(
     *,
     today: date | None = None,
     cache: FigureCache | None = None,
-) -> Json:
-    """Count each group's requirements by subject. See ``ComplianceMatrix``."""
+) -> ComplianceMatrix:
+    """Count each group's requirements by subject."""
     tables = await _load_figure_tables(connection, vpd, settings, scope, today, cache=cache)
     return await asyncio.to_thread(tables.build_matrix, by)
 
@@ -68,8 +71,8 @@ async def list_people(
     offset: int = 0,
     limit: int = MAX_COMPLIANCE_ROWS,
     today: date | None = None,
-) -> Json:
-    """List a row for each person and requirement with a status. See ``CompliancePeople``."""
+) -> CompliancePeople:
+    """List a row for each person and requirement with a status."""
     tables = await _load_people_tables(connection, vpd, settings, scope, today, reveal=reveal)
     expiries = await _load_expiries(connection, vpd, tables.members, scope.day)
     return await asyncio.to_thread(tables.build_list, expiries, status, slice(offset, offset + limit))
@@ -85,32 +88,12 @@ async def compute_people_matrix(
     offset: int = 0,
     limit: int = MAX_COMPLIANCE_ROWS,
     today: date | None = None,
-) -> Json:
-    """List a row for each person, with their status in each subject. See ``PeopleMatrix``."""
+) -> PeopleMatrix:
+    """List a row for each person, with their status in each subject."""
     tables = await _load_people_tables(connection, vpd, settings, scope, today, reveal=reveal)
     page = slice(offset, offset + limit)
     expiries = await _load_expiries(connection, vpd, tables.members[page], scope.day)
     return await asyncio.to_thread(tables.build_matrix, expiries, page)
-
-
-async def count_figures(
-    connection: AsyncConnection,
-    vpd: str,
-    settings: ComplianceSettings,
-    scope: ComplianceScope,
-) -> Figures:
-    """Count a day's figures from current data."""
-    requirements = await build_requirements(connection, vpd, settings, scope.day)
-    individuals = await _load_started(connection, vpd, scope.day, details=False)
-    members = await asyncio.to_thread(select_members, individuals, requirements, scope)
-    expiries = await _load_expiries(connection, vpd, members, scope.day)
-    return await asyncio.to_thread(count_members, members, expiries, requirements, scope.day)
-
-
-async def _load_started(connection: AsyncConnection, vpd: str, day: date, *, details: bool = True) -> list[Individual]:
-    """Return everyone except those who were hired after ``day``."""
-    individuals = await load_individuals(connection, vpd, details=details)
-    return [person for person in individuals if (person.starts_on or day) <= day]
 
 
 async def _load_expiries(connection: AsyncConnection, vpd: str, members: Sequence[Member], day: date) -> ExpiryTable:
@@ -144,6 +127,6 @@ async def _load_people_tables(
     reveal: bool,
 ) -> PeopleTables:
     requirements = await build_requirements(connection, vpd, settings, scope.day)
-    individuals = await _load_started(connection, vpd, scope.day)
+    individuals = await load_started(connection, vpd, scope.day)
     basis = choose_basis(scope.day, today or scope.day)
     return await asyncio.to_thread(PeopleTables, individuals, requirements, scope, basis, reveal=reveal)

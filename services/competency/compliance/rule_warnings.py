@@ -5,7 +5,6 @@ from dataclasses import dataclass
 
 from services.competency.compliance.requirements import Requirements
 from shared.common.counts import format_count
-from shared.common.json_types import Json
 from shared.config.requirements import RequirementCode
 
 
@@ -16,10 +15,6 @@ class RuleWarning:
     code: RequirementCode
     message: str
     rules: tuple[int, ...] = ()
-
-    def to_json(self) -> Json:
-        """Return the warning with its advice."""
-        return {"code": self.code.value, "message": self.message, "advice": self.code.advice, "rules": list(self.rules)}
 
 
 def find_unresolved_esr_requirements(requirements: Requirements) -> list[RuleWarning]:

@@ -21,11 +21,11 @@ from services.competency.compliance.month_end_store import MonthEnd, load_month_
 from services.competency.compliance.organisations import OrganisationTree
 from services.competency.compliance.reporting.figures import add_counts, compute_percent, select_groups
 from services.competency.compliance.reporting.history import DayCount, count_days
-from services.competency.compliance.reporting.notes import choose_basis
+from services.competency.compliance.reporting.notes import Basis, choose_basis
 from services.competency.compliance.reporting.scope import ComplianceScope, select_members
 from services.competency.renewal.periods import Period, PeriodUnit
-from shared.common.json_types import Json
 from shared.config.compliance import ComplianceSettings
+from shared.contracts.compliance import ComplianceMonth, ComplianceTrend
 
 FORECAST_MONTHS: Final = 3
 """Number of months to forecast."""
@@ -39,24 +39,24 @@ async def compute_trend(
     months: int,
     *,
     today: date | None = None,
-) -> Json:
-    """Count the valid requirements on one day of each month. See ``ComplianceTrend``."""
+) -> ComplianceTrend:
+    """Count the valid requirements on one day of each month."""
     days = sample_dates(scope.day, months)
     requirements = await build_requirements(connection, vpd, settings, scope.day)
     members = await asyncio.to_thread(select_members, await load_individuals(connection, vpd), requirements, scope)
     humans = [member.individual.human for member in members] if len(members) <= MAX_PEOPLE_LOADED_BY_ID else None
     counts = await asyncio.to_thread(count_days, members, await load_holdings(connection, vpd, humans), settings, days)
     points = {
-        (day.year, day.month): _to_point(day, count, scope) | {"basis": choose_basis(day, today or scope.day)}
+        (day.year, day.month): _to_point(day, count, scope, choose_basis(day, today or scope.day))
         for day, count in zip(days, counts, strict=True)
     }
     stored = await load_month_ends(connection, vpd, days[0], scope.day)
     points |= await asyncio.to_thread(_list_stored_points, stored, scope)
-    return {
-        "day": scope.day.isoformat(),
-        "target_percent": settings.target_percent,
-        "months": [point for point in points.values() if point["required"]],
-    }
+    return ComplianceTrend(
+        day=scope.day,
+        target_percent=settings.target_percent,
+        months=[point for point in points.values() if point.required],
+    )
 
 
 def sample_dates(day: date, months: int) -> list[date]:
@@ -65,22 +65,25 @@ def sample_dates(day: date, months: int) -> list[date]:
     return [*before, day, *(Period(offset, PeriodUnit.MONTH).after(day) for offset in range(1, FORECAST_MONTHS + 1))]
 
 
-def _list_stored_points(month_ends: Sequence[MonthEnd], scope: ComplianceScope) -> dict[tuple[int, int], Json]:
+def _list_stored_points(
+    month_ends: Sequence[MonthEnd], scope: ComplianceScope
+) -> dict[tuple[int, int], ComplianceMonth]:
     points = {}
     for month_end in month_ends:
         day, stored_on, figures = month_end.day, month_end.stored_on, month_end.decode()
         groups = select_groups(figures, OrganisationTree(figures.organisations), scope)
         total = add_counts(group.total for group in groups)
-        point = _to_point(day, DayCount(total.required, total.valid), scope)
-        points[day.year, day.month] = point | {"basis": "stored", "stored_on": stored_on.isoformat()}
+        point = points[day.year, day.month] = _to_point(day, DayCount(total.required, total.valid), scope, "stored")
+        point.stored_on = stored_on
     return points
 
 
-def _to_point(day: date, count: DayCount, scope: ComplianceScope) -> Json:
-    return {
-        "day": day.isoformat(),
-        "required": count.required,
-        "valid": count.valid,
-        "percent": compute_percent(count.valid, count.required),
-        "ahead": day > scope.day,
-    }
+def _to_point(day: date, count: DayCount, scope: ComplianceScope, basis: Basis) -> ComplianceMonth:
+    return ComplianceMonth(
+        day=day,
+        required=count.required,
+        valid=count.valid,
+        percent=compute_percent(count.valid, count.required),
+        ahead=day > scope.day,
+        basis=basis,
+    )

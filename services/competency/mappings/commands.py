@@ -1,7 +1,7 @@
 """Operator commands for mappings: check, propose and preview, on top of the commands for versions."""
 
 from collections.abc import Collection
-from typing import Any, Final
+from typing import Final
 
 import msgspec
 from sqlalchemy import select
@@ -20,7 +20,7 @@ from services.competency.versioning.commands import SYSTEM_ACTOR, VersionCommand
 from services.competency.versioning.store import BRIDGE_YAML, MAPPINGS, ActiveVersion
 from shared.common.json_types import Json
 from shared.config.mappings import MappingSet, mappings_from_json, mappings_to_json
-from shared.contracts.mappings import SavedDraft
+from shared.contracts.mappings import Certification, MappingCheck, Preview, Proposal, SavedDraft
 from shared.db.facts import FactStore
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
@@ -47,50 +47,58 @@ class MappingCommands(VersionCommands[MappingSet]):
         number = await self.store_draft(vpd, mappings, who, why, checksum)
         return SavedDraft(version=number, mappings=len(mappings.mappings))
 
-    async def check(self, vpd: str) -> dict[str, Any]:
+    async def check(self, vpd: str) -> MappingCheck:
         """Validate the draft, or the active mappings if there is no draft."""
         async with self._work.unit() as uow:
             mappings, number = await self._draft_or_active(uow, vpd)
             catalogue = await self._deriver.load_catalogue(uow, vpd, mappings)
             active = await self._load(uow, vpd, (await self.versions.get_active(uow.connection, vpd)).version)
         findings = validate_mappings(catalogue, self._work.clock.today(), active.mappings)
-        return {
-            "version": number,
-            "errors": sum(finding.is_error for finding in findings),
-            "findings": [finding.as_json() for finding in findings],
-        }
+        return MappingCheck(
+            version=number,
+            errors=sum(finding.is_error for finding in findings),
+            findings=[finding.describe() for finding in findings],
+        )
 
-    async def list_certifications(self, vpd: str) -> list[dict[str, Any]]:
+    async def list_certifications(self, vpd: str) -> list[Certification]:
         """Return the LMS's certifications, with the competences that the draft or active version maps to each."""
         async with self._work.unit() as uow:
             mappings, _ = await self._draft_or_active(uow, vpd)
             certifications = await load_certifications(uow.connection, vpd) or {}
         return [
-            msgspec.to_builtins(certification)
-            | {"mapped": [row.competence_reference for row in mappings.mappings if row.certification == name]}
+            Certification(
+                **msgspec.structs.asdict(certification),
+                mapped=[row.competence_reference for row in mappings.mappings if row.certification == name],
+            )
             for name, certification in sorted(certifications.items())
         ]
 
-    async def get_proposal(self, vpd: str) -> dict[str, Any]:
+    async def get_proposal(self, vpd: str) -> Proposal:
         """Return the competences that the draft or active version leaves unmapped, each with its best match."""
         async with self._work.unit() as uow:
             mappings, number = await self._draft_or_active(uow, vpd)
             catalogue = await self._deriver.load_catalogue(uow, vpd, mappings)
             known = [] if catalogue.listed is not None else await load_completed_idnumbers(uow.connection, vpd)
-            people = {
-                entry["competence_id"]: entry["people"] for entry in await queue.list_unmapped(uow.connection, vpd)
-            }
-        return {"version": number, **build_proposal(catalogue, known, people, self._work.clock.today())}
+            unmapped = await queue.list_unmapped(uow.connection, vpd)
+        people = {entry.competence_id: entry.people for entry in unmapped if entry.competence_id}
+        return build_proposal(number, catalogue, known, people, self._work.clock.today())
 
-    async def preview(self, vpd: str, limit: int) -> dict[str, Any]:
+    async def preview(self, vpd: str, limit: int) -> Preview:
         """Return the people that applying the draft would affect, and how. Raises DecisionError if there is none."""
         async with self._work.unit() as uow:
             checksum = await self._read_checksum(uow, vpd)
             status = await self.versions.get_active(uow.connection, vpd)
             now = await self._deriver.load_mappings(uow, vpd, status.version)
             draft = await self._require_draft(uow, vpd)
-        changes = await self._preview.compare(vpd, now, mappings_from_json(draft.content), limit)
-        return {"version": draft.version, "in_place_of": status.version, **changes, "checksum": checksum}
+        looked_at, totals, changes = await self._preview.compare(vpd, now, mappings_from_json(draft.content), limit)
+        return Preview(
+            version=draft.version,
+            in_place_of=status.version,
+            people_looked_at=looked_at,
+            people=totals,
+            changes=changes,
+            checksum=checksum,
+        )
 
     async def sync_configured(self, vpds: Collection[str]) -> int:
         """Store any changes to the mappings in ``bridge.yaml``. Return the number of trusts changed."""

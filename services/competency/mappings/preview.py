@@ -1,8 +1,8 @@
 """Previews the effect of different mappings on the stored data, without changing anything."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
-from typing import Any, Final
+from collections.abc import Iterable, Mapping
+from typing import Final
 
 from services.competency import queue, store
 from services.competency.deriver import active_decisions, all_decisions, list_refusals
@@ -10,6 +10,7 @@ from services.competency.domain import Decision, PersonState, decide
 from services.competency.store import PersonKey
 from services.competency.translation.catalogue import competence_names
 from shared.config.mappings import MappingRow, MappingSet
+from shared.contracts.mappings import AffectedPeople, PreviewChange, PreviewTotals
 from shared.db.facts import FactStore
 from shared.db.unit_of_work import UnitOfWorkFactory
 
@@ -40,8 +41,10 @@ class MappingPreviewer:
         self._work = work
         self._facts = facts
 
-    async def compare(self, vpd: str, current: MappingSet, proposed: MappingSet, limit: int) -> dict[str, Any]:
-        """Return the gains and losses for each mapping, with up to ``limit`` person IDs each."""
+    async def compare(
+        self, vpd: str, current: MappingSet, proposed: MappingSet, limit: int
+    ) -> tuple[int, dict[str, PreviewTotals], list[PreviewChange]]:
+        """Return how many people were compared, the totals by direction, and the changes with ``limit`` IDs each."""
         rows, day = changed_rows(current, proposed), self._work.clock.today()
         people = 0
         gains: dict[Change, list[str]] = defaultdict(list)
@@ -66,14 +69,11 @@ class MappingPreviewer:
                 if len(keys) < PEOPLE_PER_PAGE:
                     break
                 after = keys[-1][1]
-        return {
-            "people_looked_at": people,
-            "people": {
-                direction: {"gain": _count_people(gains, direction), "lose": _count_people(losses, direction)}
-                for direction in DIRECTIONS
-            },
-            "changes": _as_json(gains, losses, limit),
+        totals = {
+            direction: PreviewTotals(gain=_count_people(gains, direction), lose=_count_people(losses, direction))
+            for direction in DIRECTIONS
         }
+        return people, totals, _list_changes(gains, losses, limit)
 
 
 def _compare(
@@ -105,15 +105,15 @@ def _effects(decisions: Iterable[Decision]) -> set[Change]:
     }
 
 
-def _as_json(gains: dict[Change, list[str]], losses: dict[Change, list[str]], limit: int) -> Sequence[dict[str, Any]]:
+def _list_changes(gains: dict[Change, list[str]], losses: dict[Change, list[str]], limit: int) -> list[PreviewChange]:
     return [
-        {
-            "direction": change[0],
-            "competence_id": change[1],
-            "competence": change[2],
-            "certification": change[3],
-            "gain": {"people": len(gains[change]), "person_ids": gains[change][:limit]},
-            "lose": {"people": len(losses[change]), "person_ids": losses[change][:limit]},
-        }
+        PreviewChange(
+            direction=change[0],
+            competence_id=change[1],
+            competence=change[2],
+            certification=change[3],
+            gain=AffectedPeople(people=len(gains[change]), person_ids=gains[change][:limit]),
+            lose=AffectedPeople(people=len(losses[change]), person_ids=losses[change][:limit]),
+        )
         for change in sorted({*gains, *losses})
     ]

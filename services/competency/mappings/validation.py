@@ -5,12 +5,12 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import date
 from itertools import combinations
-from typing import Any
 
 from services.competency.mappings.name_matching import describe_subject_mismatch
 from services.competency.mappings.successors import find_successions
 from services.competency.translation.catalogue import Catalogue, Definition, version_family
 from shared.config.mappings import MappingCode, MappingRow
+from shared.contracts import mappings as contract
 
 NumberedRow = tuple[int, MappingRow, Definition | None]
 """A mapping with its 1-based number and its definition."""
@@ -30,17 +30,15 @@ class MappingFinding:
         """Whether this finding prevents the mappings from being applied."""
         return self.code.startswith("ME")
 
-    def as_json(self) -> dict[str, Any]:
-        """Return the finding as JSON, with advice added to the message."""
-        level = "error" if self.is_error else "warning"
-        text = f"{self.message}. {self.code.advice}"
-        return {
-            "code": str(self.code),
-            "level": level,
-            "mappings": list(self.rows),
-            "sentence": text,
-            "needs_confirmation": self.needs_confirmation,
-        }
+    def describe(self) -> contract.MappingFinding:
+        """Return the finding as the API shows it, with advice added to the message."""
+        return contract.MappingFinding(
+            code=str(self.code),
+            level="error" if self.is_error else "warning",
+            mappings=list(self.rows),
+            sentence=f"{self.message}. {self.code.advice}",
+            needs_confirmation=self.needs_confirmation,
+        )
 
 
 def validate_mappings(catalogue: Catalogue, day: date, active: Sequence[MappingRow] = ()) -> list[MappingFinding]:

@@ -7,7 +7,14 @@ from shared.common.json_types import Json
 from shared.config.compliance import RequirementSet
 from shared.config.requirements import requirements_from_json
 from shared.contracts import requirements as contract
-from shared.contracts.mappings import AppliedVersion, ApplyRequest, DiscardedDraft, UndoneVersion, VersionRequest
+from shared.contracts.mappings import (
+    AppliedVersion,
+    ApplyRequest,
+    DiscardedDraft,
+    MappingAction,
+    UndoneVersion,
+    VersionRequest,
+)
 from shared.db.engine import TrustReader
 from shared.platform.service.routing import Vpd, handle
 
@@ -18,7 +25,11 @@ def add_requirement_routes(router: APIRouter, reader: TrustReader, commands: Req
     @handle(router, contract.GET_REQUIREMENTS)
     async def get_requirements(vpd: Vpd) -> contract.RequirementVersions:
         """Show the active requirements, the scheduled version and the draft."""
-        return contract.RequirementVersions.model_validate(await commands.show(vpd))
+        shown = await commands.show(vpd)
+        draft = contract.RequirementsDraft(**vars(shown.draft)) if shown.draft else None
+        return contract.RequirementVersions(
+            version=shown.version, in_force=shown.in_force, later=shown.later, draft=draft, checksum=shown.checksum
+        )
 
     @handle(router, contract.GET_VERSION, responses={200: {"model": RequirementSet}})
     async def get_requirements_version(vpd: Vpd, number: int) -> Json:
@@ -26,18 +37,18 @@ def add_requirement_routes(router: APIRouter, reader: TrustReader, commands: Req
         return await commands.get_version(vpd, number)
 
     @handle(router, contract.LIST_HISTORY)
-    async def list_requirements_history(vpd: Vpd) -> list[Json]:
+    async def list_requirements_history(vpd: Vpd) -> list[MappingAction]:
         """List the changes to the requirements, newest first."""
         async with reader.trust(vpd) as connection:
             return await commands.versions.list_history(connection, vpd)
 
     @handle(router, contract.CHECK)
-    async def check_requirements(vpd: Vpd, query: contract.CheckQuery) -> Json:
+    async def check_requirements(vpd: Vpd, query: contract.CheckQuery) -> contract.RequirementCheck:
         """Count the people that each rule applies to, and warn of rules and ESR requirements without effect."""
         return await commands.check(vpd, query.version)
 
     @handle(router, contract.LIST_CHOICES)
-    async def list_requirement_choices(vpd: Vpd) -> Json:
+    async def list_requirement_choices(vpd: Vpd) -> contract.RequirementChoices:
         """List the training that can be required, and the staff groups, roles, organisations and positions."""
         return await commands.list_choices(vpd)
 
@@ -61,7 +72,7 @@ def _add_draft_routes(router: APIRouter, commands: RequirementCommands) -> None:
     @handle(router, contract.PREVIEW_DRAFT)
     async def preview_requirements_draft(vpd: Vpd) -> contract.RequirementPreview:
         """Show how applying the draft would change what people need."""
-        return contract.RequirementPreview.model_validate(await commands.preview(vpd))
+        return await commands.preview(vpd)
 
     @handle(router, contract.APPLY_DRAFT)
     async def apply_requirements_draft(vpd: Vpd, body: ApplyRequest) -> AppliedVersion:

@@ -2,7 +2,6 @@
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
 
 from services.competency.compliance.audiences import list_conditions, list_value_traits
 from services.competency.compliance.requirements import Requirements
@@ -10,21 +9,9 @@ from services.competency.compliance.rule_warnings import RuleWarning, find_unres
 from services.competency.compliance.targets import parse_patient_group
 from services.competency.rules.population import Population
 from shared.common.counts import format_count
-from shared.common.json_types import Json
 from shared.config.compliance import AUDIENCE_FIELDS, ComplianceRule
 from shared.config.requirements import RequirementCode
-
-
-@dataclass(frozen=True, slots=True)
-class RuleEffect:
-    """How many people a rule names, and for how many of them something else takes its place."""
-
-    number: int
-    requirement: str
-    people: int
-    replaced_by_esr: int
-    covered: int
-    """People who need a more specific level or topic of the same subject instead."""
+from shared.contracts.requirements import EsrRequirementEffect, RuleEffect
 
 
 def measure_rules(requirements: Requirements, population: Population) -> list[RuleEffect]:
@@ -38,17 +25,26 @@ def measure_rules(requirements: Requirements, population: Population) -> list[Ru
         target, people = requirements.resolve_rule(rule), set.intersection(*map(population.find, list_conditions(rule)))
         requirement = requirements.by_target.get(target) or requirements.build_requirement(target)
         covered = sum(requirement not in needed[index] for index in people - replaced)
-        effects.append(RuleEffect(number, requirement.title, len(people), len(people & replaced), covered))
+        effect = RuleEffect(
+            number=number,
+            requirement=requirement.title,
+            people=len(people),
+            replaced_by_esr=len(people & replaced),
+            covered=covered,
+        )
+        effects.append(effect)
     return effects
 
 
-def count_esr_requirements(requirements: Requirements, population: Population) -> list[Json]:
+def count_esr_requirements(requirements: Requirements, population: Population) -> list[EsrRequirementEffect]:
     """Return what ESR requires, each with the number of people that it applies to."""
     traits: dict[str, set[str]] = defaultdict(set)
     for required in requirements.from_esr:
         title = requirements.resolve_esr_requirement(required).describe(requirements.subjects.titles)
         traits[title].add(required.audience_trait)
-    return [{"requirement": title, "people": len(population.find(traits[title]))} for title in sorted(traits)]
+    return [
+        EsrRequirementEffect(requirement=title, people=len(population.find(traits[title]))) for title in sorted(traits)
+    ]
 
 
 def find_warnings(

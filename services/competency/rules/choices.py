@@ -8,11 +8,14 @@ from services.competency.compliance.organisations import OrganisationTree
 from services.competency.compliance.requirements import Requirements
 from services.competency.compliance.targets import Target
 from services.competency.rules.population import Population
-from shared.common.json_types import Json
 from shared.config.compliance import NonStaffKind
+from shared.contracts.requirements import AudienceChoice, RequirementChoices, TrainingChoice
+
+_Value = tuple[str, str, int]
+"""An audience's value, its label and its depth in the tree."""
 
 
-def list_choices(requirements: Requirements, population: Population) -> Json:
+def list_choices(requirements: Requirements, population: Population) -> RequirementChoices:
     """Return the training that a rule can require, all competences, and each list's values with their headcounts."""
     people = population.people
     values = {
@@ -24,28 +27,33 @@ def list_choices(requirements: Requirements, population: Population) -> Json:
             (_position_title(person.position_name) for person in people),
         ),
         "assignment_categories": _spell(population.list_values("assignment_category"), ()),
-        "non_staff": [{"value": kind, "label": kind.capitalize(), "depth": 0} for kind in get_args(NonStaffKind)],
+        "non_staff": [(kind, kind.capitalize(), 0) for kind in get_args(NonStaffKind)],
     }
     definitions = sorted(requirements.definitions.values(), key=lambda item: (item.competence_name, item.competence_id))
-    return {
-        "training": [
+    return RequirementChoices(
+        training=[
             *_list_subject_choices(requirements),
             *(
-                {"label": item.competence_name, "rule": {"competence_id": item.competence_id}}
+                TrainingChoice(label=item.competence_name, rule={"competence_id": item.competence_id})
                 for item in definitions
                 if item.skill is None
             ),
         ],
-        "subjects": requirements.subjects.titles,
-        "competences": {item.competence_id: item.competence_name for item in definitions},
-        "audiences": {
-            field: [item | {"people": len(population.find(list_value_traits(field, item["value"])))} for item in items]
+        subjects=requirements.subjects.titles,
+        competences={item.competence_id: item.competence_name for item in definitions},
+        audiences={
+            field: [
+                AudienceChoice(
+                    value=value, label=label, depth=depth, people=len(population.find(list_value_traits(field, value)))
+                )
+                for value, label, depth in items
+            ]
             for field, items in values.items()
         },
-    }
+    )
 
 
-def _list_subject_choices(requirements: Requirements) -> Iterator[Json]:
+def _list_subject_choices(requirements: Requirements) -> Iterator[TrainingChoice]:
     titles = requirements.subjects.titles
     targets = {Target(subject) for subject in titles}
     for qualification in requirements.subjects.qualifications:
@@ -54,21 +62,21 @@ def _list_subject_choices(requirements: Requirements) -> Iterator[Json]:
     for target in sorted(targets, key=lambda target: (titles[target.subject].casefold(), target)):
         fields = {"subject": target.subject, "level": target.level, "topic": target.topic}
         label = target.describe(titles) + ("" if target.level else ", any level")
-        yield {"label": label, "rule": {name: value for name, value in fields.items() if value}}
+        yield TrainingChoice(label=label, rule={name: value for name, value in fields.items() if value})
 
 
-def _spell(values: Iterable[str], spellings: Iterable[str]) -> list[Json]:
+def _spell(values: Iterable[str], spellings: Iterable[str]) -> list[_Value]:
     """Traits are in lower case, so use ESR's spelling where someone's main assignment shows it."""
     spelled = {spelling.strip().casefold(): spelling.strip() for spelling in spellings}
     labels = [spelled.get(value) or value.title() for value in sorted(set(values)) if value]
-    return [{"value": label, "label": label, "depth": 0} for label in labels]
+    return [(label, label, 0) for label in labels]
 
 
 def _position_title(name: str) -> str:
     return name.split("|")[1].strip() if "|" in name else name
 
 
-def _walk(tree: OrganisationTree, parent: str, depth: int) -> Iterator[Json]:
+def _walk(tree: OrganisationTree, parent: str, depth: int) -> Iterator[_Value]:
     for key in tree.children(parent):
-        yield {"value": key, "label": tree.name(key) or key, "depth": depth}
+        yield key, tree.name(key) or key, depth
         yield from _walk(tree, key, depth + 1)

@@ -1,7 +1,6 @@
 """Operator commands for requirements: check, preview and pick lists, on top of the commands for versions."""
 
 import asyncio
-from dataclasses import asdict
 from datetime import date
 
 from services.competency.compliance.loading import build_requirements, load_holdings, load_individuals
@@ -11,7 +10,7 @@ from services.competency.compliance.staff import Individual
 from services.competency.rules.checks import count_esr_requirements, find_warnings, measure_rules
 from services.competency.rules.choices import list_choices
 from services.competency.rules.population import Population
-from services.competency.rules.preview import compare_requirements
+from services.competency.rules.preview import RequirementComparison, compare_requirements
 from services.competency.versioning.commands import VersionCommands
 from services.competency.versioning.requirements import load_version
 from services.competency.versioning.store import BRIDGE_YAML, REQUIREMENTS, ActiveVersion
@@ -19,6 +18,7 @@ from shared.common.json_types import Json
 from shared.config import BridgeConfig
 from shared.config.compliance import ComplianceSettings, RequirementSet
 from shared.config.requirements import RequirementCode
+from shared.contracts import requirements as contract
 from shared.contracts.mappings import AppliedVersion
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
@@ -48,10 +48,10 @@ class RequirementCommands(VersionCommands[RequirementSet]):
         today = self._work.clock.today()
         if day is not None and day < today:
             raise DecisionError("the start date is in the past. Give today or a later day")
-        affected = {"people": (await self.preview(vpd))["people"]} if day is not None and day > today else {}
+        affected = {"people": (await self.preview(vpd)).people} if day is not None and day > today else {}
         return (await super().apply(vpd, who, why, day, checksum, confirmed=confirmed)).model_copy(update=affected)
 
-    async def check(self, vpd: str, number: int | None = None) -> Json:
+    async def check(self, vpd: str, number: int | None = None) -> contract.RequirementCheck:
         """Return each rule's effect and the warnings, for a version. By default the draft, or else the active one."""
         async with self._work.unit() as uow:
             if number is None:
@@ -60,13 +60,13 @@ class RequirementCommands(VersionCommands[RequirementSet]):
             individuals = await load_individuals(uow.connection, vpd)
             is_active = number == (await self.versions.get_active(uow.connection, vpd)).version
             configured = await self._load(uow, vpd, BRIDGE_YAML)
-        report = await asyncio.to_thread(_check, requirements, individuals)
+        report = await asyncio.to_thread(_check, number, requirements, individuals)
         if is_active and configured.to_json() not in ({}, requirements.settings.to_json()):
             message = f"The requirements in bridge.yaml are not used, because version {number} is active."
-            report["warnings"].append(RuleWarning(RequirementCode.QW10, message).to_json())
-        return {"version": number, **report}
+            report.warnings.append(_describe_warning(RuleWarning(RequirementCode.QW10, message)))
+        return report
 
-    async def list_choices(self, vpd: str) -> Json:
+    async def list_choices(self, vpd: str) -> contract.RequirementChoices:
         """Return the pick lists, with the subjects of the draft or else of the active version."""
         async with self._work.unit() as uow:
             content, _ = await self._draft_or_active(uow, vpd)
@@ -76,7 +76,7 @@ class RequirementCommands(VersionCommands[RequirementSet]):
             lambda: list_choices(requirements, Population(individuals, requirements.expander))
         )
 
-    async def preview(self, vpd: str) -> Json:
+    async def preview(self, vpd: str) -> contract.RequirementPreview:
         """Return how applying the draft would change what people need. Raises DecisionError if there is none."""
         async with self._work.unit() as uow:
             checksum = await self._read_checksum(uow, vpd)
@@ -84,7 +84,9 @@ class RequirementCommands(VersionCommands[RequirementSet]):
             draft = await self._require_draft(uow, vpd)
             before, after = await self._load(uow, vpd, status.version), await self._load(uow, vpd, draft.version)
             changes = await self._compare(uow, vpd, before, after)
-        return {"version": draft.version, "in_place_of": status.version, **changes, "checksum": checksum}
+        return contract.RequirementPreview(
+            version=draft.version, in_place_of=status.version, **changes._asdict(), checksum=checksum
+        )
 
     async def _load(self, uow: UnitOfWork, vpd: str, number: int) -> RequirementSet:
         return await load_version(uow.connection, vpd, self._config, number)
@@ -96,13 +98,15 @@ class RequirementCommands(VersionCommands[RequirementSet]):
         return status.version  # a draft is validated when it is saved, and undo may return to bridge.yaml
 
     async def _on_activated(self, uow: UnitOfWork, vpd: str, before: RequirementSet, after: RequirementSet) -> int:
-        return int((await self._compare(uow, vpd, before, after))["people"])
+        return (await self._compare(uow, vpd, before, after)).people
 
     async def _build(self, uow: UnitOfWork, vpd: str, content: RequirementSet) -> Requirements:
         settings = ComplianceSettings().with_requirements(content)
         return await build_requirements(uow.connection, vpd, settings, self._work.clock.today())
 
-    async def _compare(self, uow: UnitOfWork, vpd: str, before: RequirementSet, after: RequirementSet) -> Json:
+    async def _compare(
+        self, uow: UnitOfWork, vpd: str, before: RequirementSet, after: RequirementSet
+    ) -> RequirementComparison:
         return await asyncio.to_thread(
             compare_requirements,
             await self._build(uow, vpd, before),
@@ -113,13 +117,19 @@ class RequirementCommands(VersionCommands[RequirementSet]):
         )
 
 
-def _check(requirements: Requirements, individuals: list[Individual]) -> Json:
+def _check(version: int, requirements: Requirements, individuals: list[Individual]) -> contract.RequirementCheck:
     population = Population(individuals, requirements.expander)
     effects = measure_rules(requirements, population)
-    return {
-        "people": len(population.people),
-        "esr_requirements": len(requirements.from_esr),
-        "from_esr": count_esr_requirements(requirements, population),
-        "rules": [asdict(effect) for effect in effects],
-        "warnings": [warning.to_json() for warning in find_warnings(requirements, population, effects)],
-    }
+    return contract.RequirementCheck(
+        version=version,
+        people=len(population.people),
+        esr_requirements=len(requirements.from_esr),
+        from_esr=count_esr_requirements(requirements, population),
+        rules=effects,
+        warnings=[_describe_warning(warning) for warning in find_warnings(requirements, population, effects)],
+    )
+
+
+def _describe_warning(warning: RuleWarning) -> contract.RuleWarning:
+    code = warning.code
+    return contract.RuleWarning(code=code.value, message=warning.message, advice=code.advice, rules=list(warning.rules))

@@ -3,13 +3,23 @@
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import date
+from typing import NamedTuple
 
 from services.competency.compliance.holdings import Holding, latest_expiries
 from services.competency.compliance.requirements import Requirements
 from services.competency.compliance.staff import Individual
-from shared.common.json_types import Json
+from shared.contracts.requirements import RequirementChange, RequirementTotals
 
 _CHANGES = ("added", "added_lacking", "removed", "now_valid", "now_lacking")
+
+
+class RequirementComparison(NamedTuple):
+    """The difference between two sets of requirements. ``people`` counts those for whom anything changes."""
+
+    people: int
+    before: RequirementTotals
+    after: RequirementTotals
+    changes: list[RequirementChange]
 
 
 def compare_requirements(
@@ -18,29 +28,26 @@ def compare_requirements(
     individuals: Iterable[Individual],
     holdings: Mapping[str, Sequence[Holding]],
     day: date,
-) -> Json:
+) -> RequirementComparison:
     """Return the totals under each, and for each requirement how many people gain it, lose it or change status."""
-    totals = {"before": Counter[str](), "after": Counter[str]()}
+    totals = RequirementTotals(required=0, valid=0), RequirementTotals(required=0, valid=0)
     changes, people = Counter[tuple[str, str]](), 0
     for individual in individuals:
         expiries = latest_expiries(holdings.get(individual.human, ()), day) if individual.traits else {}
         old, new = (_assess(requirements, individual, expiries, day) for requirements in (before, after))
-        for name, assessed in (("before", old), ("after", new)):
-            totals[name]["required"] += len(assessed)
-            totals[name]["valid"] += sum(assessed.values())
+        for total, assessed in zip(totals, (old, new), strict=True):
+            total.required += len(assessed)
+            total.valid += sum(assessed.values())
         if old != new:
             people += 1
             changes.update(
                 (title, change) for title in old | new for change in _classify(old.get(title), new.get(title))
             )
-    return {
-        "people": people,
-        **{name: {"required": total["required"], "valid": total["valid"]} for name, total in totals.items()},
-        "changes": [
-            {"requirement": title} | {change: changes[title, change] for change in _CHANGES}
-            for title in sorted({title for title, _ in changes})
-        ],
-    }
+    by_requirement = [
+        RequirementChange(requirement=title, **{change: changes[title, change] for change in _CHANGES})
+        for title in sorted({title for title, _ in changes})
+    ]
+    return RequirementComparison(people, *totals, by_requirement)
 
 
 def _assess(

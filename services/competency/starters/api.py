@@ -19,7 +19,6 @@ from services.competency.starters.selection import Start, select_starts
 from services.competency.starters.views import sort_by_attention, to_starter
 from services.competency.versioning import mappings as versions
 from shared.common.clock import Clock
-from shared.common.json_types import Json
 from shared.config import BridgeConfig
 from shared.contracts import starters as contract
 from shared.db.engine import TrustReader
@@ -43,7 +42,7 @@ def add_starter_routes(router: APIRouter, reader: TrustReader, config: BridgeCon
     reporter = _Reporter(config, clock)
 
     @handle(router, contract.BUILD_REPORT)
-    async def build_starters_report(vpd: Vpd, body: contract.ReportRequest) -> Json:
+    async def build_starters_report(vpd: Vpd, body: contract.ReportRequest) -> contract.StartersReport:
         """Report on a period's starters, given what the other services know. It is a POST, but changes nothing."""
         async with reader.trust(vpd) as connection:
             return await reporter.build(connection, vpd, body)
@@ -54,7 +53,9 @@ class _Reporter:
         self._clock = clock
         self._config = config
 
-    async def build(self, connection: AsyncConnection, vpd: str, request: contract.ReportRequest) -> Json:
+    async def build(
+        self, connection: AsyncConnection, vpd: str, request: contract.ReportRequest
+    ) -> contract.StartersReport:
         today = self._clock.today()
         requirements = await loading.load_requirements(connection, vpd, self._config, today)
         starts, undated = await _load_starts(connection, vpd, request, today)
@@ -73,17 +74,17 @@ class _Reporter:
             people = await loading.load_individuals(connection, vpd, keys)
             managers = {key: person for person in people for key in person.person_ids}
         has_durations = bool(requirements.settings.duration_minutes)
-        return {
-            "today": today,
-            "first": request.first,
-            "last": request.last,
-            "figures": totals.compute_figures(counted, request.accounts, has_durations=has_durations),
-            "subjects": totals.total_subjects(counted),
-            "days": totals.total_days(counted),
-            "starters": [to_starter(item, request.accounts, managers) for item in listed],
-            "undated_total": len(undated),
-            "undated": [to_starter(item, request.accounts, managers) for item in apart],
-        }
+        return contract.StartersReport(
+            today=today,
+            first=request.first,
+            last=request.last,
+            figures=totals.compute_figures(counted, request.accounts, has_durations=has_durations),
+            subjects=totals.total_subjects(counted),
+            days=totals.total_days(counted),
+            starters=[to_starter(item, request.accounts, managers) for item in listed],
+            undated_total=len(undated),
+            undated=[to_starter(item, request.accounts, managers) for item in apart],
+        )
 
     async def _assess(
         self, connection: AsyncConnection, vpd: str, assessor: StarterAssessor, starts: Sequence[Start]

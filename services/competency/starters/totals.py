@@ -6,71 +6,71 @@ from datetime import date
 
 from services.competency.compliance.requirements import Requirement
 from services.competency.starters.assessment import Assessment, Need
-from shared.common.json_types import Json
-from shared.contracts.starters import AccountStatus
+from shared.contracts.starters import AccountStatus, DayTotal, StarterFigures, SubjectTotal
 
 
 def compute_figures(
     assessments: Sequence[Assessment], accounts: Mapping[str, AccountStatus] | None, *, has_durations: bool
-) -> Json:
-    """Return the ``StarterFigures``."""
+) -> StarterFigures:
+    """Return the headline figures."""
     starts = [assessment.start for assessment in assessments]
     required = [assessment.needs for assessment in assessments if assessment.needs]
     trained = sum(all(need.gap is None for need in needs) for needs in required)
     brought = [item for assessment in assessments for item in assessment.brought]
     results = Counter(item.result for item in brought)
     needs = [need for needs in required for need in needs]
-    return {
-        "starters": len(starts),
-        "to_start": sum(start.is_expected for start in starts),
-        "left": sum(start.has_left for start in starts),
-        "post_unknown": sum(not start.traits for start in starts),
-        "with_requirements": len(required),
-        "fully_trained": trained,
-        "percent": round(100 * trained / len(required), 1) if required else None,
-        "records_transferred": results["accepted"],
-        "records_not_accepted": results["not_accepted"],
-        "records_expired": results["expired"],
-        "repeated": sum(item.repeated_on is not None for item in brought),
-        "hours_saved": _sum_hours(needs) if has_durations else None,
-        "without_duration": sorted({need.requirement.title for need in needs if need.saved_minutes is None}),
-        "accounts": dict(Counter(start.find_account(accounts) for start in starts)),
-    }
+    return StarterFigures(
+        starters=len(starts),
+        to_start=sum(start.is_expected for start in starts),
+        left=sum(start.has_left for start in starts),
+        post_unknown=sum(not start.traits for start in starts),
+        with_requirements=len(required),
+        fully_trained=trained,
+        percent=round(100 * trained / len(required), 1) if required else None,
+        records_transferred=results["accepted"],
+        records_not_accepted=results["not_accepted"],
+        records_expired=results["expired"],
+        repeated=sum(item.repeated_on is not None for item in brought),
+        hours_saved=_sum_hours(needs) if has_durations else None,
+        without_duration=sorted({need.requirement.title for need in needs if need.saved_minutes is None}),
+        accounts=dict(Counter(start.find_account(accounts) for start in starts)),
+    )
 
 
-def total_subjects(assessments: Sequence[Assessment]) -> list[Json]:
-    """Return a ``SubjectTotal`` for each requirement, in order of title."""
+def total_subjects(assessments: Sequence[Assessment]) -> list[SubjectTotal]:
+    """Return the totals for each requirement, in order of title."""
     by_requirement: dict[Requirement, list[Need]] = defaultdict(list)
     for assessment in assessments:
         for need in assessment.needs:
             by_requirement[need.requirement].append(need)
     to_book = Counter(requirement for assessment in assessments for requirement in _list_to_book(assessment))
     return [
-        {
-            "subject": requirement.subject,
-            "title": requirement.title,
-            "required": len(needs),
-            "met": sum(need.gap is None for need in needs),
-            "needed": sum(need.gap is not None for need in needs),
-            "to_book": to_book[requirement],
-            "transferred": sum(need.is_transferred for need in needs),
-            "hours_saved": _sum_hours(needs) or (None if any(need.saved_minutes is None for need in needs) else 0.0),
-        }
+        SubjectTotal(
+            subject=requirement.subject,
+            title=requirement.title,
+            required=len(needs),
+            met=sum(need.gap is None for need in needs),
+            needed=sum(need.gap is not None for need in needs),
+            to_book=to_book[requirement],
+            transferred=sum(need.is_transferred for need in needs),
+            hours_saved=_sum_hours(needs) or (None if any(need.saved_minutes is None for need in needs) else 0.0),
+        )
         for requirement, needs in sorted(by_requirement.items(), key=lambda item: item[0].title.casefold())
     ]
 
 
-def total_days(assessments: Sequence[Assessment]) -> list[Json]:
-    """Return a ``DayTotal`` for each start date, in the order of the assessments."""
-    by_day: dict[date | None, list[Assessment]] = defaultdict(list)
+def total_days(assessments: Sequence[Assessment]) -> list[DayTotal]:
+    """Return the totals for each start date, in the order of the assessments."""
+    by_day: dict[date, list[Assessment]] = defaultdict(list)
     for assessment in assessments:
-        by_day[assessment.start.person.starts_on].append(assessment)
+        if day := assessment.start.person.starts_on:
+            by_day[day].append(assessment)
     return [
-        {
-            "day": day,
-            "starters": len(group),
-            "to_book": dict(Counter(required.title for item in group for required in _list_to_book(item))),
-        }
+        DayTotal(
+            day=day,
+            starters=len(group),
+            to_book=dict(Counter(required.title for item in group for required in _list_to_book(item))),
+        )
         for day, group in by_day.items()
     ]
 

@@ -14,7 +14,7 @@ from sqlalchemy import Row
 
 from services.competency.versioning.store import ActiveVersion, VersionStore
 from shared.common.json_types import Json
-from shared.contracts.mappings import AppliedVersion, DiscardedDraft, UndoneVersion
+from shared.contracts.mappings import AppliedVersion, DiscardedDraft, Draft, Mappings, ScheduledVersion, UndoneVersion
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
 
@@ -52,20 +52,20 @@ class VersionCommands(ABC, Generic[Content]):
     async def _require_confirmation(self, uow: UnitOfWork, vpd: str, old: int, new: int) -> None:
         """Raise DecisionError if version ``new`` may replace ``old`` only when the user confirms it."""
 
-    async def show(self, vpd: str) -> Json:
+    async def show(self, vpd: str) -> Mappings:
         """Return the active content, the scheduled version and the draft."""
         async with self._work.unit() as uow:
             status = await self.versions.get_active(uow.connection, vpd)
             content = await self._load(uow, vpd, status.version)
             draft = await self.versions.get_draft(uow.connection, vpd)
-        scheduled = {"version": status.next_version, "from": str(status.next_on)} if status.next_version else None
-        return {
-            "version": status.version,
-            "in_force": self._to_json(content),
-            "later": scheduled,
-            "draft": _draft_json(draft) if draft else None,
-            "checksum": _compute_checksum(status, self._to_json(content), draft),
-        }
+        scheduled = {"version": status.next_version, "from": status.next_on}  # "from" cannot be a keyword argument
+        return Mappings(
+            version=status.version,
+            in_force=self._to_json(content),
+            later=ScheduledVersion.model_validate(scheduled) if status.next_version else None,
+            draft=_describe_draft(draft) if draft else None,
+            checksum=_compute_checksum(status, self._to_json(content), draft),
+        )
 
     async def get_version(self, vpd: str, number: int) -> Json:
         """Return a version's content. Version 0 is ``bridge.yaml``. Raises DecisionError."""
@@ -210,9 +210,8 @@ def _compute_checksum(status: ActiveVersion, active: Json, draft: Row[Any] | Non
     return hashlib.sha256(msgspec.json.encode(state, order="sorted")).hexdigest()[:16]
 
 
-def _draft_json(row: Row[Any]) -> Json:
-    at = row.at.isoformat(timespec="seconds")
-    return {"version": row.version, "who": row.who, "why": row.why, "at": at, "content": row.content}
+def _describe_draft(row: Row[Any]) -> Draft:
+    return Draft(version=row.version, who=row.who, why=row.why, at=row.at.replace(microsecond=0), content=row.content)
 
 
 def _require_reason(who: str, why: str) -> None:

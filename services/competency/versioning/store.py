@@ -10,7 +10,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency import schema
 from shared.common.credentials import describe_credential
-from shared.common.json_types import Json
+from shared.contracts.mappings import MappingAction
 from shared.db.bulk import build_bulk_insert
 
 BRIDGE_YAML: Final = 0
@@ -97,18 +97,18 @@ class VersionStore:
         row = {"vpd": vpd, "at": at, "who": who, "action": action, "version": number, "why": why}
         await connection.execute(insert(self._actions).values(row))
 
-    async def list_history(self, connection: AsyncConnection, vpd: str, limit: int = 1000) -> list[Json]:
+    async def list_history(self, connection: AsyncConnection, vpd: str, limit: int = 1000) -> list[MappingAction]:
         """Return the audit history, newest first."""
         query = select(self._actions).where(self._actions.c.vpd == vpd).order_by(self._actions.c.id.desc())
         return [
-            {
-                "at": row.at.isoformat(timespec="seconds"),
-                "action": row.action,
-                "version": row.version,
-                "who": row.who,
+            MappingAction(
+                at=row.at.replace(microsecond=0),
+                action=row.action,
+                version=row.version,
+                who=row.who,
                 **describe_credential(row.credential),
-                "why": row.why,
-            }
+                why=row.why,
+            )
             for row in await connection.execute(query.limit(limit))
         ]
 

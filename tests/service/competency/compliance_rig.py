@@ -116,16 +116,21 @@ class ComplianceRig:
             )
         )
 
-    async def report(self, compute: Any, *arguments: Any, day: date = DAY, **filters: Any) -> dict[str, Any]:
+    async def build(self, compute: Any, *arguments: Any, day: date = DAY, **filters: Any) -> Any:
         """Return the result of a function like those of ``reports``, at the clock's date."""
         options = {name: filters.pop(name) for name in ("reveal", "offset", "limit", "cache") if name in filters}
         async with self.reader.trust(VPD) as connection:
             scope, today = ComplianceScope(day, **filters), self.work.clock.today()
-            return dict(await compute(connection, VPD, self.settings, scope, *arguments, today=today, **options))
+            return await compute(connection, VPD, self.settings, scope, *arguments, today=today, **options)
+
+    async def report(self, compute: Any, *arguments: Any, **options: Any) -> dict[str, Any]:
+        """Return a report as the API sends it."""
+        return (await self.build(compute, *arguments, **options)).to_json()
 
     async def statistics(self, by: ComplianceGrouping = "trust", day: date = DAY, **filters: Any) -> dict[str, Any]:
         async with self.reader.trust(VPD) as connection:
-            return await reports.compute_statistics(connection, VPD, self.settings, ComplianceScope(day, **filters), by)
+            scope = ComplianceScope(day, **filters)
+            return (await reports.compute_statistics(connection, VPD, self.settings, scope, by)).to_json()
 
     async def people(
         self,
@@ -141,8 +146,7 @@ class ComplianceRig:
             result = await reports.list_people(
                 connection, VPD, self.settings, scope, status, reveal=reveal, limit=limit
             )
-            rows: list[dict[str, Any]] = result["rows"]
-            return rows
+            return result.to_json()["rows"]
 
     async def statuses(self, day: date = DAY, **filters: Any) -> list[str]:
         """Return each person's status for each requirement, as short strings."""

@@ -82,14 +82,14 @@ def full_file_completed(number: int, shows: str) -> events.FileCompleted:
 async def esr_result(rig: MappingRig, person: str) -> str:
     async with rig.reader.trust(VPD) as connection:
         decisions = await views.list_decisions(connection, VPD, person)
-    return next(str(decision.get("esr_said", "")) for decision in decisions if decision["verdict"] == "to_esr")
+    return next(decision.esr_said for decision in decisions if decision.verdict == "to_esr")
 
 
 async def run_comparison(rig: MappingRig) -> dict[str, Any]:
     while await rig.competency.comparer.run():
         pass
     async with rig.reader.trust(VPD) as connection:
-        return await comparisons.latest_comparison(connection, VPD, 100)
+        return (await comparisons.latest_comparison(connection, VPD, 100)).to_json()
 
 
 async def test_lms_withdrawal_is_published_once_with_the_lms_file_as_cause(

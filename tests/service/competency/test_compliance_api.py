@@ -3,7 +3,7 @@
 import csv
 import io
 import json
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -13,6 +13,7 @@ import yaml
 from sqlalchemy import text
 
 from services.competency.compliance.export import MEDIA_TYPES, as_csv, as_xlsx
+from shared.contracts.compliance import CompliancePeople
 from shared.db.engine import make_engine
 from tests.e2e import story
 from tests.service.conftest import Serve
@@ -101,12 +102,12 @@ async def test_people_are_listed_with_names_only_on_request(serve: Serve) -> Non
         assert cells(empty.content)[0][0] == "person_id"
 
 
-LIST: Mapping[str, Any] = {
+LIST = CompliancePeople.model_validate({
     "day": "2026-03-03", "status": "all", "total": 1,
     "rows": [{"person_id": "+1", "name": "-2+3", "employee_number": "", "organisation_id": "\tW1", "organisation": "@x",
               "staff_group": "a=b", "position": "'quoted", "subject": "\rx", "requirement": "=1+1", "status": "due_30",
               "expires_on": "2026-03-31"}],
-}  # fmt: skip
+})  # fmt: skip
 
 
 def test_no_csv_cell_starts_like_a_formula() -> None:

@@ -106,7 +106,8 @@ async def test_every_report_keeps_to_a_managers_organisations(rig: ComplianceRig
 
 
 async def test_ward_matrix_has_a_cell_for_each_required_subject(rig: ComplianceRig) -> None:
-    matrix = await rig.report(reports.compute_matrix, "organisation")
+    report = await rig.build(reports.compute_matrix, "organisation")
+    matrix = report.to_json()
     assert [subject["name"] for subject in matrix["subjects"]] == ["Fire safety", "Safeguarding adults"]
     cells = {
         row["key"]: [cell and (cell["valid"], cell["required"]) for cell in row["cells"]]
@@ -116,44 +117,46 @@ async def test_ward_matrix_has_a_cell_for_each_required_subject(rig: ComplianceR
         "ash": [(1, 2), (1, 2)], "elm": [(0, 1), (1, 2)], "medicine": [(0, 1), None], "oak": [(0, 1), (0, 1)],
         "stray": [(0, 1), None], "": [(1, 6), (2, 5)],
     }  # fmt: skip
-    ash, _, medicine, *_ = csv.DictReader(io.StringIO(as_csv(matrix)))
+    ash, _, medicine, *_ = csv.DictReader(io.StringIO(as_csv(report)))
     assert (ash["absent_people"], ash["Fire safety, %"], medicine["Safeguarding adults, %"]) == ("1", "50.0", "")
     assert "Medicine (itself) 1 0 0.0 0.0 -" in as_text(matrix)
 
 
 async def test_people_matrix_shows_the_worst_level_and_contacts_only_with_names(rig: ComplianceRig) -> None:
-    matrix = await rig.report(reports.compute_people_matrix, reveal=True)
+    report = await rig.build(reports.compute_people_matrix, reveal=True)
+    matrix = report.to_json()
     assert {row["person_id"]: [cell and cell["status"] for cell in row["cells"]] for row in matrix["rows"]} == {
         "1": ["compliant", "due_30"], "2": ["never", "never"], "3": ["never", "never"], "4": ["never", "never"],
         "5": ["expired", None], "6": ["never", None],
     }  # fmt: skip
-    first, second, *_ = csv.DictReader(io.StringIO(as_csv(matrix)))
+    first, second, *_ = csv.DictReader(io.StringIO(as_csv(report)))
     assert (first["manager"], first["Fire safety, expires_on"], second["absent"]) == (
         "Fern Mockford5",
         "2027-01-01",
         "yes",
     )
     assert "2 Fern Mockford2 Ash yes NONE NONE" in as_text(matrix)
-    listed = await rig.report(reports.list_people, "due", reveal=True)
+    listed = await rig.build(reports.list_people, "due", reveal=True)
     assert as_csv(listed).rstrip().endswith("2026-03-20,no,one@trust.example,Fern Mockford5,five@trust.example")
-    page = await rig.report(reports.compute_people_matrix, offset=2, limit=2)
-    assert (page["total"], [row["person_id"] for row in page["rows"]]) == (6, ["3", "5"])
-    for masked in (page, await rig.report(reports.list_people, "all")):
-        assert not any(word in f"{masked} {as_csv(masked)}" for word in ("Mockford", "email", "manager"))
+    page = await rig.build(reports.compute_people_matrix, offset=2, limit=2)
+    assert (page.total, [row.person_id for row in page.rows]) == (6, ["3", "5"])
+    for masked in (page, await rig.build(reports.list_people, "all")):
+        assert not any(word in f"{masked.to_json()} {as_csv(masked)}" for word in ("Mockford", "email", "manager"))
 
 
 async def test_absent_people_and_starters_can_be_left_out_and_every_report_says_how_many(rig: ComplianceRig) -> None:
     assert "career break, are counted: 1 person." in as_text(await rig.statistics())
     rig.settings = rig.settings.model_copy(update={"exclude_absent": True, "starter_grace_days": 30})
-    for report in (
-        await rig.statistics("subject"),
-        await rig.report(reports.compute_matrix, "division"),
-        await rig.report(reports.list_people, "all"),
-        await rig.report(reports.compute_people_matrix),
+    for model in (
+        await rig.build(reports.compute_statistics, "subject"),
+        await rig.build(reports.compute_matrix, "division"),
+        await rig.build(reports.list_people, "all"),
+        await rig.build(reports.compute_people_matrix),
     ):
+        report = model.to_json()
         assert (report["rules"]["left_out_absent"], report["rules"]["left_out_starters"]) == (1, 1)
         assert not {row.get("person_id") or row["key"] for row in report["rows"]} & {"2", "4", "surgery"}
-        sheet = load_workbook(io.BytesIO(as_xlsx(report)))["Rules"]
+        sheet = load_workbook(io.BytesIO(as_xlsx(model)))["Rules"]
         for shown in (as_text(report), str(list(sheet.values))):
             assert "career break, are left out: 1 person." in shown
             assert "Starters are left out for their first 30 days: 1 person." in shown

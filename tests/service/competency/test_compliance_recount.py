@@ -328,8 +328,8 @@ async def test_ten_thousand_people_are_counted_without_a_pass_per_requirement(
 
         async def count_and_list(connection):
             arguments = (connection, VPD, rig.settings, reports.ComplianceScope(DAY))
-            assert (await reports.compute_statistics(*arguments, "organisation"))["total"]["required"] == 110_000
-            assert len((await reports.list_people(*arguments, "all", reveal=False, limit=1_000_000))["rows"]) == 110_000
+            assert (await reports.compute_statistics(*arguments, "organisation")).total.required == 110_000
+            assert len((await reports.list_people(*arguments, "all", reveal=False, limit=1_000_000)).rows) == 110_000
 
         async with rig.reader.trust(VPD) as connection:
             rows_read = await measure_queries(connection, count_and_list(connection), "SELECT")

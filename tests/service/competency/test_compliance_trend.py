@@ -12,7 +12,7 @@ RULES = {"rules": [{"subject": "fire_safety"}, {"subject": "safeguarding_adults"
 
 async def monthly_trend(rig: ComplianceRig, months: int = 4, **filters: str) -> list[tuple[str, int, int]]:
     async with rig.reader.trust(VPD) as connection:
-        trend = await compute_trend(connection, VPD, rig.settings, ComplianceScope(DAY, **filters), months)
+        trend = (await compute_trend(connection, VPD, rig.settings, ComplianceScope(DAY, **filters), months)).to_json()
     assert (trend["day"], trend["target_percent"]) == ("2026-03-03", 90)
     assert sum(month["ahead"] for month in trend["months"]) == FORECAST_MONTHS
     return [(month["day"][:7], month["valid"], month["required"]) for month in trend["months"]]
@@ -57,7 +57,7 @@ async def test_trend_matches_the_statistics_of_each_day(database: str, passwords
             achieved("2", FIRE, "2025-06-03", "2025-06-02"),
         )
         async with rig.reader.trust(VPD) as connection:
-            trend = await compute_trend(connection, VPD, rig.settings, ComplianceScope(DAY), 12)
+            trend = (await compute_trend(connection, VPD, rig.settings, ComplianceScope(DAY), 12)).to_json()
         for month in trend["months"]:
             total = (await rig.statistics(day=date.fromisoformat(month["day"])))["total"]
             assert (month["day"], month["valid"], month["percent"]) == (month["day"], total["valid"], total["percent"])

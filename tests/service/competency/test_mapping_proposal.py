@@ -35,8 +35,7 @@ async def deliver_certification_list(rig: MappingRig, *names: str) -> None:
 async def unmapped_counts(rig: MappingRig) -> list[tuple[str, int]]:
     async with rig.reader.trust(VPD) as connection:
         return [
-            (entry["competence_id"] or entry["name"], entry["people"])
-            for entry in await queue.list_unmapped(connection, VPD)
+            (entry.competence_id or entry.name, entry.people) for entry in await queue.list_unmapped(connection, VPD)
         ]
 
 
@@ -57,13 +56,13 @@ async def test_listed_certifications_are_proposed_for_unmapped_competences(
 ) -> None:
     async with running_rig(database, passwords) as rig:
         commands = rig.competency.mapping_commands
-        unlisted = await commands.get_proposal(VPD)
+        unlisted = (await commands.get_proposal(VPD)).to_json()
         assert (unlisted["listed"], [entry["idnumber"] for entry in unlisted["certifications"]]) == (
             False,
             ["FIRE", "SGA"],
         )
         await deliver_certification_list(rig, "Fire safety", "Safeguarding Adults L1")
-        proposal = await commands.get_proposal(VPD)
+        proposal = (await commands.get_proposal(VPD)).to_json()
         proposed = [
             (entry["competence_id"], entry["certification"], entry["sure"], entry["people"])
             for entry in proposal["competences"]
@@ -78,14 +77,14 @@ async def test_mapping_to_a_certification_missing_from_the_lms_is_an_error(
         await deliver_certification_list(rig, "Fire safety", "SGA")
         wrong = mappings_from_json({"mappings": [{"competence_id": SAFE, "certification": "SGA7"}]})
         await rig.competency.mapping_commands.save_draft(VPD, wrong, "sam", "a test")
-        check_result = await rig.competency.mapping_commands.check(VPD)
+        check_result = (await rig.competency.mapping_commands.check(VPD)).to_json()
         assert ("ME06", [1]) in [(entry["code"], entry["mappings"]) for entry in check_result["findings"]]
 
 
 async def test_a_preview_counts_each_person_once(database: str, passwords: Mapping[str, str]) -> None:
     async with running_rig(database, passwords) as rig:
         await rig.competency.mapping_commands.save_draft(VPD, BOTH, "sam", "a test")
-        preview = await rig.competency.mapping_commands.preview(VPD, 0)
+        preview = (await rig.competency.mapping_commands.preview(VPD, 0)).to_json()
         assert preview["people"] == {
             "to-lms": {"gain": 1, "lose": 0},
             "to-esr": {"gain": 1, "lose": 0},

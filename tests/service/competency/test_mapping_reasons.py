@@ -38,7 +38,7 @@ async def apply_renewal_mappings(rig: MappingRig) -> None:
 
 async def list_decisions_of(rig: MappingRig, person: str) -> list[dict[str, Any]]:
     async with rig.reader.trust(VPD) as connection:
-        return await views.list_decisions(connection, VPD, person)
+        return [decision.to_json() for decision in await views.list_decisions(connection, VPD, person)]
 
 
 async def test_each_decision_about_a_person_has_a_reason(database: str, passwords: Mapping[str, str]) -> None:
@@ -61,7 +61,7 @@ async def test_warnings_are_counted_by_code_and_listed_with_the_person(
             fire_achievement("1", "2026-03-01", "2028-03-01"), fire_achievement("2", "2026-03-02", "2028-03-02")
         )
         async with rig.reader.trust(VPD) as connection:
-            result = await views.list_warnings(connection, VPD, 1)
+            result = (await views.list_warnings(connection, VPD, 1)).to_json()
     assert result["codes"] == {"RW01": 2}
     (listed,) = result["warnings"]
     assert (listed["person_id"], listed["achieved_on"]) == ("1", "2026-03-01")

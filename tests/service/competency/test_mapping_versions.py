@@ -187,7 +187,7 @@ async def save_draft(rig: MappingRig, mapping_set: MappingSet = BOTH) -> None:
 async def test_trust_without_versions_uses_bridge_yaml(database: str, passwords: Mapping[str, str]) -> None:
     async with running_rig(database, passwords) as rig:
         assert await rig.decisions() == INITIAL_DECISIONS
-        shown = await rig.competency.mapping_commands.show(VPD)
+        shown = (await rig.competency.mapping_commands.show(VPD)).to_json()
         assert (shown["version"], shown["draft"], shown["later"]) == (0, None, None)
         assert shown["in_force"]["mappings"] == CONFIGURED
 
@@ -235,7 +235,7 @@ async def test_draft_changes_nothing_and_its_preview_matches_applying_it(
     async with running_rig(database, passwords) as rig:
         await save_draft(rig)
         assert await rig.competency.tick() == 0
-        preview = await rig.competency.mapping_commands.preview(VPD, 10)
+        preview = (await rig.competency.mapping_commands.preview(VPD, 10)).to_json()
         assert (preview["version"], preview["in_place_of"], preview["people_looked_at"]) == (1, 0, 2)
         assert [
             (entry["direction"], entry["certification"], entry["gain"], entry["lose"]) for entry in preview["changes"]
@@ -269,7 +269,7 @@ async def test_undo_restores_bridge_yaml_and_withdraws_nothing_from_esr(
             await rig.competency.mapping_commands.undo(VPD, "kim", "once more")
         async with rig.reader.trust(VPD) as connection:
             history = await MAPPING_VERSIONS.list_history(connection, VPD)
-        assert [(entry["action"], entry["version"], entry["who"]) for entry in history] == [
+        assert [(entry.action, entry.version, entry.who) for entry in history] == [
             ("undo", 1, "kim"),
             ("apply", 1, "sam"),
             ("apply", 2, "bridge.yaml"),
@@ -291,7 +291,7 @@ async def test_reapplying_a_version_sends_nothing_to_esr_twice(database: str, pa
 async def test_a_draft_with_errors_is_not_applied(database: str, passwords: Mapping[str, str]) -> None:
     async with running_rig(database, passwords) as rig:
         await save_draft(rig, mappings_from_json({"mappings": [{"competence_id": "777", "certification": "X"}]}))
-        check_result = await rig.competency.mapping_commands.check(VPD)
+        check_result = (await rig.competency.mapping_commands.check(VPD)).to_json()
         assert (check_result["errors"], check_result["findings"][0]["code"], check_result["version"]) == (1, "ME01", 1)
         with pytest.raises(DecisionError, match="ME01"):
             await rig.competency.mapping_commands.apply(VPD, "sam", "agreed")
@@ -330,11 +330,11 @@ async def test_scheduled_version_becomes_active_on_its_day(database: str, passwo
         rig.clock.set(datetime(2026, 3, 31, 23, 59))  # noqa: DTZ001 - local
         await rig.run_until_idle()
         assert await rig.decisions() == INITIAL_DECISIONS
-        assert (await rig.competency.mapping_commands.show(VPD))["later"] == {"version": 1, "from": "2026-04-01"}
+        assert (await rig.competency.mapping_commands.show(VPD)).later.to_json() == {"version": 1, "from": "2026-04-01"}
         rig.clock.set(datetime(2026, 4, 1, 0, 1))  # noqa: DTZ001 - local
         await rig.run_until_idle()
         assert await rig.decisions() == DECISIONS_WITH_SAFEGUARDING
-        assert (await rig.competency.mapping_commands.show(VPD))["later"] is None
+        assert (await rig.competency.mapping_commands.show(VPD)).later is None
 
 
 async def test_scheduled_version_can_be_cancelled(database: str, passwords: Mapping[str, str]) -> None:
@@ -359,7 +359,7 @@ async def test_unmapped_training_is_reported_once_and_listed_with_counts(
         assert [(entry.kind, entry.name) for entry in missing] == [("certification", "SGA")]
         async with rig.reader.trust(VPD) as connection:
             listed = await queue.list_unmapped(connection, VPD)
-        assert [(entry["kind"], entry["name"], entry["records"], entry["people"]) for entry in listed] == [
+        assert [(entry.kind, entry.name, entry.records, entry.people) for entry in listed] == [
             ("competence", NAMES[COOKING], 3, 3),
             ("certification", "SGA", 2, 2),
             ("competence", NAMES[SAFE], 1, 1),
@@ -375,20 +375,20 @@ async def test_successor_competence_is_drafted_automatically_only_once(
             definition("101", "NHS|CSTF|Fire Safety - 1 Year|", "2026-04-01"),
         )
         await rig.deliver_records(*definitions)
-        draft = (await rig.competency.mapping_commands.show(VPD))["draft"]
-        assert (draft["who"], draft["why"]) == ("the bridge", "ESR ended 100 and started 101")
-        assert [entry.get("competence_id") for entry in draft["content"]["mappings"]] == [FIRE, FIRE, "101"]
-        assert (await rig.competency.mapping_commands.check(VPD))["errors"] == 0
+        draft = (await rig.competency.mapping_commands.show(VPD)).draft
+        assert (draft.who, draft.why) == ("the bridge", "ESR ended 100 and started 101")
+        assert [entry.get("competence_id") for entry in draft.content["mappings"]] == [FIRE, FIRE, "101"]
+        assert (await rig.competency.mapping_commands.check(VPD)).errors == 0
         assert await rig.decisions() == INITIAL_DECISIONS
         await rig.competency.mapping_commands.discard(VPD, "sam", "we do it by hand")
         await rig.deliver_records(*definitions)
-        assert (await rig.competency.mapping_commands.show(VPD))["draft"] is None
+        assert (await rig.competency.mapping_commands.show(VPD)).draft is None
 
 
 async def test_definitions_are_listed_with_subject_and_level(database: str, passwords: Mapping[str, str]) -> None:
     async with running_rig(database, passwords) as rig, rig.reader.trust(VPD) as connection:
         listed = await views.list_definitions(connection, VPD)
-    assert [(entry["competence_id"], entry["subject"], entry["level"], entry["period"]) for entry in listed] == [
+    assert [(entry.competence_id, entry.subject, entry.level, entry.period) for entry in listed] == [
         (COOKING, None, None, None),
         (FIRE, "fire_safety", "1", "2 years"),
         (SAFE, "safeguarding_adults", "1", "3 years"),

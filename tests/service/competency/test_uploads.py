@@ -56,8 +56,7 @@ async def deliver_report(
 
 async def warning_counts(rig: MappingRig) -> dict[str, int]:
     async with rig.reader.trust(VPD) as connection:
-        codes: dict[str, int] = (await views.list_warnings(connection, VPD, 10))["codes"]
-        return codes
+        return (await views.list_warnings(connection, VPD, 10)).codes
 
 
 async def test_upload_missing_from_a_report_is_repeated(rig: MappingRig) -> None:
@@ -102,7 +101,7 @@ async def test_lms_certification_list_is_stored_with_its_renewal_terms(rig: Mapp
     await deliver_events(rig, certification_list(2))
     await deliver_events(rig, certification_list(1, active_period="1 year"))  # an older list that comes late
     (fire,) = await commands.list_certifications(VPD)
-    assert (fire["idnumber"], fire["active_period"], fire["mapped"]) == ("FIRE", "2 year", ["100"])
+    assert (fire.idnumber, fire.active_period, fire.mapped) == ("FIRE", "2 year", ["100"])
     async with rig.work.engine.connect() as connection:
         assert [person for _, person in await queue.list_queued(connection, 10)] == ["1", "2", "3"]
     await rig.run_until_idle()

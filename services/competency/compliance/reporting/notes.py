@@ -10,7 +10,7 @@ from services.competency.compliance.organisations import OrganisationTree
 from services.competency.compliance.reporting.figures import Counts, ReportRules
 from services.competency.compliance.reporting.scope import ComplianceScope
 from shared.common.counts import format_count
-from shared.common.json_types import Json
+from shared.contracts import compliance as contract
 
 Basis = Literal["current", "stored", "recalculated", "forecast"]
 
@@ -41,24 +41,25 @@ def describe_report(
     *,
     basis: Basis,
     stored_on: date | None = None,
-) -> Json:
-    """Return the keys that every report has: see ``shared.contracts.compliance.ComplianceReport``."""
+) -> contract.ComplianceReport:
+    """Return the fields that every report has."""
     path = reversed(tree.ancestors(scope.organisation)) if scope.organisation else ()
-    organisations = [{"key": key, "name": tree.name(key) or key} for key in path]
+    organisations = [contract.Heading(key=key, name=tree.name(key) or key) for key in path]
     subject_name = subject_titles.get(scope.subject or "", scope.subject or "")
     people = {name: getattr(total, name) for name in ("absent_people", "left_out_absent", "left_out_starters")}
-    return {
-        "basis": basis,
-        "stored_on": stored_on.isoformat() if stored_on else None,
-        "rules": msgspec.structs.asdict(rules) | people,
-        "notes": [
+    return contract.ComplianceReport(
+        day=scope.day,
+        basis=basis,
+        stored_on=stored_on,
+        rules=contract.ReportRules(**msgspec.structs.asdict(rules), **people),
+        notes=[
             _describe_stored(scope.day, stored_on) if stored_on else _BASES[basis],
             *_describe_scope(scope, tree, subject_name),
             *_describe_rules(rules, total),
         ],
-        "organisation_path": organisations,
-        "subject_name": subject_name,
-    }
+        organisation_path=organisations,
+        subject_name=subject_name,
+    )
 
 
 def _describe_stored(day: date, stored_on: date) -> str:

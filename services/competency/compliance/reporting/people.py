@@ -22,6 +22,13 @@ from services.competency.compliance.staff import Individual
 from services.competency.compliance.status import NEVER_EXPIRES, STATUS_FILTERS, status_on
 from shared.common.json_types import Json
 from shared.contracts.choices import ComplianceStatus
+from shared.contracts.compliance import (
+    CompliancePeople,
+    PeopleMatrix,
+    PeopleMatrixRow,
+    PersonRequirement,
+    RequirementStatus,
+)
 
 
 class PeopleTables:
@@ -55,7 +62,7 @@ class PeopleTables:
         rules = extract_rules(requirements)
         self._description = describe_report(scope, rules, people, tree, self._titles, basis=basis)
 
-    def build_list(self, expiries: ExpiryTable, status: ComplianceStatus, page: slice) -> Json:
+    def build_list(self, expiries: ExpiryTable, status: ComplianceStatus, page: slice) -> CompliancePeople:
         """Return a row for each person and requirement with a status: never achieved first, then by expiry."""
         is_wanted = cache(lambda until: status_on(self._day, until) in STATUS_FILTERS[status])
         members = sorted(self.members, key=lambda member: member.individual.person_id)
@@ -66,36 +73,39 @@ class PeopleTables:
             if is_wanted(until)
         ]
         matches.sort(key=itemgetter(0))
+        describe, shown = cache(self._describe_status), matches[page]
+        people = {person.person_id: person for _, person, _, _ in shown}
+        fields = {key: self._describe_person(person) for key, person in people.items()}
         rows = [
-            self._describe_person(individual, {"subject": need.subject, **self._describe_status(need, until)})
-            for _, individual, need, until in matches[page]
+            PersonRequirement(**fields[person.person_id], **vars(describe(need, until)), subject=need.subject)
+            for _, person, need, until in shown
         ]
-        return {"day": self._day.isoformat(), "status": status, "total": len(matches), "rows": rows} | self._description
+        return CompliancePeople(**vars(self._description), status=status, total=len(matches), rows=rows)
 
-    def build_matrix(self, expiries: ExpiryTable, page: slice) -> Json:
+    def build_matrix(self, expiries: ExpiryTable, page: slice) -> PeopleMatrix:
         """Return a row for each person, with ``cells``: one for each of ``subjects``, None where it is not required."""
         needed = {need.subject for needs in {member.needs for member in self.members} for need in needs}
         subjects = list_columns(needed, self._titles)
-        rows = []
+        rows, describe = [], cache(self._describe_status)
         for member, dates in _evaluate(self.members[page], expiries):
             # A subject is met only if all its levels are, so the one that was never met or ends first is written last.
             dated = sorted(zip(member.needs, dates, strict=True), key=lambda item: item[1] or date.min, reverse=True)
-            worst = {need.subject: self._describe_status(need, until) for need, until in dated}
-            cells = [worst.get(subject["key"]) for subject in subjects]
-            rows.append(self._describe_person(member.individual, {"cells": cells}))
-        report = {"day": self._day.isoformat(), "subjects": subjects, "total": len(self.members), "rows": rows}
-        return report | self._description
+            worst = {need.subject: describe(need, until) for need, until in dated}
+            cells = [worst.get(subject.key) for subject in subjects]
+            rows.append(PeopleMatrixRow(**self._describe_person(member.individual), cells=cells))
+        return PeopleMatrix(**vars(self._description), subjects=subjects, total=len(self.members), rows=rows)
 
     def _sort_key(self, person: Individual) -> tuple[str, ...]:
         """Sort by organisation, then by surname if names are shown."""
         name = person.name.casefold() if self._reveal else ""
         return person.organisation_name.casefold(), name.rpartition(" ")[2], name, person.person_id
 
-    def _describe_status(self, need: Requirement, until: date | None) -> Json:
-        expires_on = until.isoformat() if until and until != NEVER_EXPIRES else None
-        return {"status": status_on(self._day, until), "expires_on": expires_on, "requirement": need.title}
+    def _describe_status(self, need: Requirement, until: date | None) -> RequirementStatus:
+        expires_on = None if until == NEVER_EXPIRES else until
+        return RequirementStatus(status=status_on(self._day, until), expires_on=expires_on, requirement=need.title)
 
-    def _describe_person(self, person: Individual, training: Json) -> Json:
+    def _describe_person(self, person: Individual) -> Json:
+        """Return the fields of ``ReportedPerson``, which all of a person's rows share."""
         row = {
             "person_id": person.person_id,
             "employee_number": person.employee_number,
@@ -104,7 +114,6 @@ class PeopleTables:
             "staff_group": person.staff_group,
             "position": person.position_name,
             "absent": person.is_absent,
-            **training,
         }
         if self._reveal:
             manager = self._by_person_id.get(person.manager_person_id)

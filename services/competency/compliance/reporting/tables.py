@@ -3,7 +3,7 @@
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import date
-from typing import Any
+from typing import Any, NotRequired, TypedDict, TypeVar
 
 from services.competency.compliance.organisations import OrganisationTree
 from services.competency.compliance.reporting.divisions import find_level
@@ -18,8 +18,24 @@ from services.competency.compliance.reporting.figures import (
 from services.competency.compliance.reporting.notes import Basis, describe_report
 from services.competency.compliance.reporting.scope import ComplianceScope
 from services.competency.compliance.status import STATUSES
-from shared.common.json_types import Json
 from shared.contracts.choices import ComplianceGrouping, MatrixGrouping
+from shared.contracts.compliance import (
+    ComplianceMatrix,
+    ComplianceRow,
+    ComplianceStatistics,
+    Heading,
+    MatrixCell,
+    MatrixRow,
+)
+
+_Row = TypeVar("_Row", bound=ComplianceRow)
+
+
+class _Label(TypedDict):
+    key: str
+    name: str
+    rolls_up: NotRequired[bool]
+    direct: NotRequired[bool]
 
 
 class FigureTables:
@@ -35,35 +51,35 @@ class FigureTables:
             scope, figures.rules, self._total, self._tree, self._titles, basis=basis, stored_on=stored_on
         )
 
-    def build_statistics(self, by: ComplianceGrouping) -> Json:
+    def build_statistics(self, by: ComplianceGrouping) -> ComplianceStatistics:
         """Return the counts for each group that needs any training, and in total."""
-        rows: list[Json] = []
+        rows: list[ComplianceRow] = []
         if by == "subject":
             by_subject = _add_by_subject(self._groups)
             rows = [_to_row({"key": key, "name": self._titles[key]}, counts) for key, counts in by_subject.items()]
         elif by != "trust":
             rows = [_to_row(label, add_counts(group.total for group in groups)) for label, groups in self._split(by)]
         total = _to_row({"key": "", "name": ""}, self._total)
-        return {"day": self._scope.day.isoformat(), "by": by, "rows": _sort(rows), "total": total} | self._description
+        return ComplianceStatistics(**vars(self._description), by=by, rows=_sort(rows), total=total)
 
-    def build_matrix(self, by: MatrixGrouping) -> Json:
+    def build_matrix(self, by: MatrixGrouping) -> ComplianceMatrix:
         """Return the statistics with ``cells``: one for each of ``subjects``, None where it is not required."""
         subjects = list_columns(_add_by_subject(self._groups), self._titles)
 
-        def to_matrix_row(label: Json, groups: Sequence[Group]) -> Json:
+        def to_matrix_row(label: _Label, groups: Sequence[Group]) -> MatrixRow:
             by_subject = _add_by_subject(groups)
-            cells = [_to_cell(by_subject.get(subject["key"])) for subject in subjects]
-            return _to_row(label, add_counts(group.total for group in groups)) | {"cells": cells}
+            cells = [_to_cell(by_subject.get(subject.key)) for subject in subjects]
+            return MatrixRow(**_to_row(label, add_counts(group.total for group in groups)).to_json(), cells=cells)
 
-        return {
-            "day": self._scope.day.isoformat(),
-            "by": by,
-            "subjects": subjects,
-            "rows": _sort(to_matrix_row(label, groups) for label, groups in self._split(by)),
-            "total": to_matrix_row({"key": "", "name": ""}, self._groups),
-        } | self._description
+        return ComplianceMatrix(
+            **vars(self._description),
+            by=by,
+            subjects=subjects,
+            rows=_sort(to_matrix_row(label, groups) for label, groups in self._split(by)),
+            total=to_matrix_row({"key": "", "name": ""}, self._groups),
+        )
 
-    def _split(self, by: MatrixGrouping) -> list[tuple[Json, list[Group]]]:
+    def _split(self, by: MatrixGrouping) -> list[tuple[_Label, list[Group]]]:
         """Return each row's label and groups."""
         level = find_level(self._tree, self._scope)
         rows: dict[str, list[Group]] = defaultdict(list)
@@ -77,7 +93,7 @@ class FigureTables:
             for key, groups in rows.items()
         ]
 
-    def _label_organisation(self, key: str, *, rolls_up: bool) -> Json:
+    def _label_organisation(self, key: str, *, rolls_up: bool) -> _Label:
         has_children = bool(key and self._tree.children(key))
         # A manager's people can have their main assignment elsewhere. Their few results are not that ward's figure.
         is_partial = self._scope.within is not None and not self._tree.is_within([key], self._scope.within)
@@ -90,10 +106,10 @@ class FigureTables:
         }
 
 
-def list_columns(subjects: Iterable[str], titles: Mapping[str, str]) -> list[Json]:
+def list_columns(subjects: Iterable[str], titles: Mapping[str, str]) -> list[Heading]:
     """Return a matrix's columns in order of title."""
     return [
-        {"key": key, "name": titles[key]} for key in sorted(subjects, key=lambda key: (titles[key].casefold(), key))
+        Heading(key=key, name=titles[key]) for key in sorted(subjects, key=lambda key: (titles[key].casefold(), key))
     ]
 
 
@@ -105,28 +121,27 @@ def _add_by_subject(groups: Iterable[Group]) -> dict[str, Counts]:
     return {subject: total for subject, counts in parts.items() if (total := add_counts(counts)).required}
 
 
-def _to_row(label: Json, counts: Counts) -> Json:
-    statuses: Json = {status: getattr(counts, status) for status in STATUSES}
-    return label | {
-        "people": counts.people,
-        "lacking_people": counts.lacking_people,
-        "required": counts.required,
+def _to_row(label: _Label, counts: Counts) -> ComplianceRow:
+    statuses: dict[str, Any] = {status: getattr(counts, status) for status in STATUSES}
+    return ComplianceRow(
+        **label,
+        people=counts.people,
+        lacking_people=counts.lacking_people,
+        required=counts.required,
         **statuses,
-        "valid": counts.valid,
-        "percent": compute_percent(counts.valid, counts.required),
-        "absent_people": counts.absent_people,
-    }
+        valid=counts.valid,
+        percent=compute_percent(counts.valid, counts.required),
+        absent_people=counts.absent_people,
+    )
 
 
-def _to_cell(counts: Counts | None) -> dict[str, Any] | None:
+def _to_cell(counts: Counts | None) -> MatrixCell | None:
     if counts is None:
         return None
-    return {
-        "required": counts.required,
-        "valid": counts.valid,
-        "percent": compute_percent(counts.valid, counts.required),
-    }
+    return MatrixCell(
+        required=counts.required, valid=counts.valid, percent=compute_percent(counts.valid, counts.required)
+    )
 
 
-def _sort(rows: Iterable[Json]) -> list[Json]:
-    return sorted((row for row in rows if row["required"]), key=lambda row: (row["name"].casefold(), row["key"]))
+def _sort(rows: Iterable[_Row]) -> list[_Row]:
+    return sorted((row for row in rows if row.required), key=lambda row: (row.name.casefold(), row.key))

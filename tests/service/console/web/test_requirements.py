@@ -103,7 +103,7 @@ async def test_own_subject_can_be_added_renamed_and_removed_once_no_rule_needs_i
     assert (status, "Rule 2 requires this subject" in text) == (422, True)
     await submit(site, f"{DRAFT}/rules/2", action="remove")
     await submit(site, f"{DRAFT}/levels/1", action="remove")
-    assert (await rig.competency.requirement_commands.show(VPD))["draft"]["content"] == SETTINGS
+    assert (await rig.competency.requirement_commands.show(VPD)).draft.content == SETTINGS
 
 
 async def test_bad_forms_are_explained_and_change_nothing(site, rig):
@@ -118,7 +118,7 @@ async def test_bad_forms_are_explained_and_change_nothing(site, rig):
     ]:
         status, text = await submit(site, f"{DRAFT}/{page}", **fields)
         assert (message, status in (409, 422), message in text) == (message, True, True)
-    assert (await rig.competency.requirement_commands.show(VPD))["draft"] is None
+    assert (await rig.competency.requirement_commands.show(VPD)).draft is None
     for path in (f"{DRAFT}/rules/9", f"{PAGE}/preview", f"{PAGE}/versions/7", f"{PAGE}/versions/x"):
         assert (path, (await site.browser.get(path)).status_code) == (path, 404)
 
@@ -130,4 +130,4 @@ async def test_draft_that_changed_after_the_preview_is_not_applied(site, rig):
     status, _ = await submit(site, f"{PAGE}/preview", f"{PAGE}/apply", why="agreed", seen=seen)
     assert (status, await needs(rig, "1")) == (409, [ESR_FIRE])
     await submit(site, DRAFT, f"{PAGE}/discard", why="mistake")
-    assert (await rig.competency.requirement_commands.show(VPD))["draft"] is None
+    assert (await rig.competency.requirement_commands.show(VPD)).draft is None

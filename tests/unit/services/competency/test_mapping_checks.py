@@ -204,7 +204,7 @@ def test_local_competence_gets_a_warning_whether_or_not_it_is_sent() -> None:
 
 
 def test_errors_come_first_and_each_finding_says_what_to_do() -> None:
-    findings = [finding.as_json() for finding in validate_mappings(catalogue(row("777", "X")), TODAY)]
+    findings = [finding.describe().to_json() for finding in validate_mappings(catalogue(row("777", "X")), TODAY)]
     assert [finding["level"] for finding in findings] == ["error", "warning", "warning", "warning", "warning"]
     assert all(finding["sentence"].endswith(".") for finding in findings)
 

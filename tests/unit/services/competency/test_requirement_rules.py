@@ -203,15 +203,15 @@ def test_rules_without_effect_are_reported():
 
 def test_every_pick_list_entry_reaches_as_many_people_as_it_says():
     requirements = build()
-    choices = list_choices(requirements, Population([NURSE, PORTER], requirements.expander))["audiences"]
-    assert [(item["label"], item["depth"], item["people"]) for item in choices["organisations"]] == [
+    choices = list_choices(requirements, Population([NURSE, PORTER], requirements.expander)).audiences
+    assert [(item.label, item.depth, item.people) for item in choices["organisations"]] == [
         ("Trust", 0, 2), ("Estates", 1, 1), ("Medicine", 1, 1), ("Ward 1", 2, 1),
     ]  # fmt: skip
-    assert [item["label"] for item in choices["positions"]] == ["Staff Nurse"]
+    assert [item.label for item in choices["positions"]] == ["Staff Nurse"]
     for field, items in choices.items():
         for item in items:
-            ruled = build({"subject": "fire_safety", field: [item["value"]]})
-            assert sum(bool(needs(ruled, person)) for person in (NURSE, PORTER)) == item["people"]
+            ruled = build({"subject": "fire_safety", field: [item.value]})
+            assert sum(bool(needs(ruled, person)) for person in (NURSE, PORTER)) == item.people
 
 
 def test_preview_counts_who_gains_loses_and_changes_status():
@@ -219,10 +219,10 @@ def test_preview_counts_who_gains_loses_and_changes_status():
     after = build({"competence_id": "adult2"}, {"subject": "fire_safety"}, higher_levels=True)
     holdings = {"1": [Holding("adult3", DAY, LATER), Holding("fire", DAY, None)]}
     preview = compare_requirements(before, after, [NURSE, PORTER], holdings, DAY)
-    assert (preview["people"], preview["before"], preview["after"]) == (
+    assert (preview.people, preview.before.to_json(), preview.after.to_json()) == (
         2, {"required": 3, "valid": 0}, {"required": 4, "valid": 2},
     )  # fmt: skip
-    assert [{name: value for name, value in change.items() if value} for change in preview["changes"]] == [
+    assert [{name: value for name, value in change if value} for change in preview.changes] == [
         {"requirement": NAMES["day"], "removed": 1},
         {"requirement": "Fire safety", "added": 2, "added_lacking": 1},
         {"requirement": "Resuscitation, level 2, adult basic life support", "now_valid": 1},

@@ -79,7 +79,7 @@ def assess(*decisions, settings=LEVEL_2):
 def test_first_day(decisions, results, gap, minutes):
     assessment = assess(*decisions)
 
-    assert [item["result"] for item in to_starter(assessment, {}, None)["brought"]] == results
+    assert [item.result for item in to_starter(assessment, {}, None).brought] == results
     assert [(need.gap, need.saved_minutes) for need in assessment.needs] == [(gap, minutes)]
 
 
