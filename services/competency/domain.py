@@ -15,14 +15,12 @@ from services.competency.translation import shared_imports
 from services.competency.translation.acceptance import PersonState
 from services.competency.translation.achievements import Achievement, PersonContext, parse_achievement
 from services.competency.translation.catalogue import Catalogue, Definition, version_family
-from services.competency.translation.certification_status import certification_statuses
-from services.competency.translation.corrections import apply_corrections
-from services.competency.translation.current_record import flag_outdated_current_records
+from services.competency.translation.certification_status import certification_statuses, flag_outdated_current_records
+from services.competency.translation.corrections import apply_corrections, decide_removals
 from services.competency.translation.decision import IGNORED_OUTCOMES, PARKED_OUTCOMES, Decision, PreviousDecisions
 from services.competency.translation.legacy import add_missing_provenance
 from services.competency.translation.lineage import Lineage
 from services.competency.translation.lms_records import LmsRecord, LmsRecords, read_lms_records
-from services.competency.translation.removals import decide_removals
 from services.competency.translation.spelling import respell_certifications
 from services.competency.translation.to_esr import (
     EsrAchievement,

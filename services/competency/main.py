@@ -7,11 +7,10 @@ from typing import TYPE_CHECKING
 from services.competency import attention, handlers
 from services.competency.comparison import store as comparisons
 from services.competency.compliance.month_ends import create_month_end_task
-from services.competency.erasure import erase_people
 from services.competency.handlers import CompetencyHandlers
 from services.competency.republish import build_publishers
 from services.competency.schema import METADATA
-from services.competency.subject_access import PERSONAL_DATA
+from services.competency.subject_access import PERSONAL_DATA, erase_people
 from shared.db.conditions import any_of
 from shared.messaging.consumer import Consumer
 from shared.platform.bundles import unchanged_filter

@@ -1,9 +1,10 @@
-"""The personal data that ``competency`` stores, for the subject access export."""
+"""The personal data that ``competency`` stores, for the subject access export and for erasure."""
 
 from typing import Final
 
-from sqlalchemy import ColumnElement
+from sqlalchemy import ColumnElement, select
 
+from services.competency import store
 from services.competency.schema import (
     ANSWERS,
     DECISIONS,
@@ -18,6 +19,9 @@ from services.competency.schema import (
     UPLOADS,
 )
 from shared.db.conditions import one_of
+from shared.db.unit_of_work import UnitOfWork
+from shared.platform.erasure.eraser import DeleteRows
+from shared.platform.erasure.screening import ERASED_OUTCOME
 from shared.platform.subject_access import (
     KEPT_INDEFINITELY,
     KEPT_WHILE_CURRENT,
@@ -75,3 +79,16 @@ PERSONAL_DATA: Final = (
         by_person(SHARED_UPDATES),
     ),
 )
+
+
+async def erase_people(uow: UnitOfWork, subject: DataSubject, delete_rows: DeleteRows) -> None:
+    """Delete people without deriving them again, which would withdraw their training. Their parked lines end here."""
+    await store.lock_people(uow.connection, [(subject.vpd, person_id) for person_id in subject.person_ids])
+    parked = select(DECISIONS.c.decision["version"]).where(
+        DECISIONS.c.vpd == subject.vpd,
+        one_of(DECISIONS.c.person_id, subject.person_ids),
+        DECISIONS.c.verdict.startswith("parked"),
+    )
+    for version in await uow.connection.scalars(parked):
+        uow.set_outcome(subject.vpd, version["file"], version["line"], ERASED_OUTCOME)
+    await delete_rows(subject)

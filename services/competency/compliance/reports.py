@@ -10,7 +10,7 @@ from functools import partial
 
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.competency.compliance import month_end_store
+from services.competency.compliance import month_ends
 from services.competency.compliance.figure_cache import FigureCache
 from services.competency.compliance.loading import (
     build_requirements,
@@ -109,7 +109,7 @@ async def _load_figure_tables(
     *,
     cache: FigureCache | None,
 ) -> FigureTables:
-    for stored in await month_end_store.load_month_ends(connection, vpd, scope.day, scope.day):
+    for stored in await month_ends.load_month_ends(connection, vpd, scope.day, scope.day):
         figures = await asyncio.to_thread(stored.decode)
         return await asyncio.to_thread(FigureTables, figures, scope, "stored", stored.stored_on)
     count = partial(count_figures, connection, vpd, settings, scope)

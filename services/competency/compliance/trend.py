@@ -17,7 +17,7 @@ from services.competency.compliance.loading import (
     load_holdings,
     load_individuals,
 )
-from services.competency.compliance.month_end_store import MonthEnd, load_month_ends
+from services.competency.compliance.month_ends import MonthEnd, load_month_ends
 from services.competency.compliance.organisations import OrganisationTree
 from services.competency.compliance.reporting.figures import add_counts, compute_percent, select_groups
 from services.competency.compliance.reporting.history import DayCount, count_days

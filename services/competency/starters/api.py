@@ -13,10 +13,9 @@ from services.competency import store
 from services.competency.compliance import loading
 from services.competency.compliance.holdings import Holding, compute_holdings
 from services.competency.domain import Decision, PersonState, decide
-from services.competency.starters import totals
+from services.competency.starters import views
 from services.competency.starters.assessment import Assessment, StarterAssessor
 from services.competency.starters.selection import Start, select_starts
-from services.competency.starters.views import sort_by_attention, to_starter
 from services.competency.versioning import mappings as versions
 from shared.common.clock import Clock
 from shared.config import BridgeConfig
@@ -66,7 +65,7 @@ class _Reporter:
         assessor = StarterAssessor(requirements, today)
         assessments = await self._assess(connection, vpd, assessor, [*starts, *undated[: request.limit]])
         counted, apart = assessments[: len(starts)], assessments[len(starts) :]
-        ordered = sort_by_attention(counted, request.accounts) if request.attention_first else counted
+        ordered = views.sort_by_attention(counted, request.accounts) if request.attention_first else counted
         listed = ordered[request.offset : request.offset + request.limit]
         managers = None
         if request.reveal:
@@ -78,12 +77,12 @@ class _Reporter:
             today=today,
             first=request.first,
             last=request.last,
-            figures=totals.compute_figures(counted, request.accounts, has_durations=has_durations),
-            subjects=totals.total_subjects(counted),
-            days=totals.total_days(counted),
-            starters=[to_starter(item, request.accounts, managers) for item in listed],
+            figures=views.compute_figures(counted, request.accounts, has_durations=has_durations),
+            subjects=views.total_subjects(counted),
+            days=views.total_days(counted),
+            starters=[views.to_starter(item, request.accounts, managers) for item in listed],
             undated_total=len(undated),
-            undated=[to_starter(item, request.accounts, managers) for item in apart],
+            undated=[views.to_starter(item, request.accounts, managers) for item in apart],
         )
 
     async def _assess(

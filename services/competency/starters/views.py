@@ -1,11 +1,23 @@
-"""Converts an assessment to a row of the list of starters. No I/O."""
+"""Turns assessments into the report on starters: its rows, headline figures and totals. No I/O."""
 
-from collections.abc import Mapping, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from datetime import date
 
+from services.competency.compliance.requirements import Requirement
 from services.competency.compliance.staff import Individual
 from services.competency.compliance.status import NEVER_EXPIRES
-from services.competency.starters.assessment import Assessment
-from shared.contracts.starters import BLOCKED_ACCOUNTS, AccountStatus, BroughtTraining, NeededTraining, Starter
+from services.competency.starters.assessment import Assessment, Need
+from shared.contracts.starters import (
+    BLOCKED_ACCOUNTS,
+    AccountStatus,
+    BroughtTraining,
+    DayTotal,
+    NeededTraining,
+    Starter,
+    StarterFigures,
+    SubjectTotal,
+)
 from shared.formats.cstf import shorten_competence_name
 
 
@@ -78,3 +90,79 @@ def _list_brought(assessment: Assessment) -> list[BroughtTraining]:
         for name in assessment.undefined
     ]
     return sorted(rows, key=lambda row: row.title.casefold())
+
+
+def compute_figures(
+    assessments: Sequence[Assessment], accounts: Mapping[str, AccountStatus] | None, *, has_durations: bool
+) -> StarterFigures:
+    """Return the headline figures."""
+    starts = [assessment.start for assessment in assessments]
+    required = [assessment.needs for assessment in assessments if assessment.needs]
+    trained = sum(all(need.gap is None for need in needs) for needs in required)
+    brought = [item for assessment in assessments for item in assessment.brought]
+    results = Counter(item.result for item in brought)
+    needs = [need for needs in required for need in needs]
+    return StarterFigures(
+        starters=len(starts),
+        to_start=sum(start.is_expected for start in starts),
+        left=sum(start.has_left for start in starts),
+        post_unknown=sum(not start.traits for start in starts),
+        with_requirements=len(required),
+        fully_trained=trained,
+        percent=round(100 * trained / len(required), 1) if required else None,
+        records_transferred=results["accepted"],
+        records_not_accepted=results["not_accepted"],
+        records_expired=results["expired"],
+        repeated=sum(item.repeated_on is not None for item in brought),
+        hours_saved=_sum_hours(needs) if has_durations else None,
+        without_duration=sorted({need.requirement.title for need in needs if need.saved_minutes is None}),
+        accounts=dict(Counter(start.find_account(accounts) for start in starts)),
+    )
+
+
+def total_subjects(assessments: Sequence[Assessment]) -> list[SubjectTotal]:
+    """Return the totals for each requirement, in order of title."""
+    by_requirement: dict[Requirement, list[Need]] = defaultdict(list)
+    for assessment in assessments:
+        for need in assessment.needs:
+            by_requirement[need.requirement].append(need)
+    to_book = Counter(requirement for assessment in assessments for requirement in _list_to_book(assessment))
+    return [
+        SubjectTotal(
+            subject=requirement.subject,
+            title=requirement.title,
+            required=len(needs),
+            met=sum(need.gap is None for need in needs),
+            needed=sum(need.gap is not None for need in needs),
+            to_book=to_book[requirement],
+            transferred=sum(need.is_transferred for need in needs),
+            hours_saved=_sum_hours(needs) or (None if any(need.saved_minutes is None for need in needs) else 0.0),
+        )
+        for requirement, needs in sorted(by_requirement.items(), key=lambda item: item[0].title.casefold())
+    ]
+
+
+def total_days(assessments: Sequence[Assessment]) -> list[DayTotal]:
+    """Return the totals for each start date, in the order of the assessments."""
+    by_day: dict[date, list[Assessment]] = defaultdict(list)
+    for assessment in assessments:
+        if day := assessment.start.person.starts_on:
+            by_day[day].append(assessment)
+    return [
+        DayTotal(
+            day=day,
+            starters=len(group),
+            to_book=dict(Counter(required.title for item in group for required in _list_to_book(item))),
+        )
+        for day, group in by_day.items()
+    ]
+
+
+def _list_to_book(assessment: Assessment) -> list[Requirement]:
+    if assessment.start.has_left:
+        return []
+    return [need.requirement for need in assessment.needs if need.gap and need.done_on is None]
+
+
+def _sum_hours(needs: Iterable[Need]) -> float:
+    return round(sum(need.saved_minutes or 0 for need in needs) / 60, 2)

@@ -1,12 +1,11 @@
 """Turns figures into statistics and into the matrix of organisation by subject."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from datetime import date
-from typing import Any, NotRequired, TypedDict, TypeVar
+from typing import Any, NamedTuple, NotRequired, TypedDict, TypeVar
 
 from services.competency.compliance.organisations import OrganisationTree
-from services.competency.compliance.reporting.divisions import find_level
 from services.competency.compliance.reporting.figures import (
     Counts,
     Figures,
@@ -36,6 +35,45 @@ class _Label(TypedDict):
     name: str
     rolls_up: NotRequired[bool]
     direct: NotRequired[bool]
+
+
+class _DivisionLevel(NamedTuple):
+    """One level of the tree: the organisations whose children are its rows."""
+
+    tree: OrganisationTree
+    parents: Collection[str]
+
+    def find_row(self, organisation_id: str) -> str:
+        """Return the row that an organisation counts in: its highest ancestor beneath the parents.
+
+        People who are placed in a parent itself get a row of their own.
+        """
+        path = self.tree.ancestors(organisation_id)
+        return next((key for key in reversed(path) if key not in self.parents), organisation_id)
+
+
+def _find_level(tree: OrganisationTree, scope: ComplianceScope) -> _DivisionLevel:
+    """Return the level beneath the chosen organisation, else a manager's organisations, else the trust's divisions."""
+    if scope.organisation:
+        return _DivisionLevel(tree, set(tree.ancestors(scope.organisation)))
+    if scope.within is None:
+        return _DivisionLevel(tree, _find_trunk(tree))
+    tops = [key for key in set(scope.within) if not any(above in scope.within for above in tree.ancestors(key)[1:])]
+    skipped = 0 if len(tops) == 1 else 1
+    return _DivisionLevel(tree, {above for key in tops for above in tree.ancestors(key)[skipped:]})
+
+
+def _find_trunk(tree: OrganisationTree) -> set[str]:
+    """Return the organisations that stand for the whole trust, which would make a report of one row.
+
+    A root without children, such as a ward whose parent ESR has not sent, does not make the trust a division.
+    """
+    trunk: set[str] = set()
+    level = tuple(key for key in tree.roots if tree.children(key))
+    while len(level) == 1 and tree.children(level[0]):
+        trunk.add(level[0])
+        level = tree.children(level[0])
+    return trunk
 
 
 class FigureTables:
@@ -81,7 +119,7 @@ class FigureTables:
 
     def _split(self, by: MatrixGrouping) -> list[tuple[_Label, list[Group]]]:
         """Return each row's label and groups."""
-        level = find_level(self._tree, self._scope)
+        level = _find_level(self._tree, self._scope)
         rows: dict[str, list[Group]] = defaultdict(list)
         for group in self._groups:
             key = group.staff_group if by == "staff-group" else group.organisation_id
