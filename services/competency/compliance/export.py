@@ -1,6 +1,8 @@
 """Exports compliance reports as CSV and XLSX. No I/O."""
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
+from itertools import chain
+from operator import attrgetter, itemgetter
 from typing import Any, Final, Literal, TypeVar
 
 from services.competency.compliance.status import STATUSES
@@ -39,7 +41,7 @@ _Row = TypeVar("_Row", bound=ComplianceRow)
 def to_table(report: Report) -> Table:
     """Return a report's headings and rows. Any total is the last row."""
     if isinstance(report, ComplianceStatistics):
-        return STATISTICS_COLUMNS, [_pick(row, STATISTICS_COLUMNS) for row in _add_total(report.rows, report.total)]
+        return STATISTICS_COLUMNS, _pick(_add_total(report.rows, report.total), STATISTICS_COLUMNS)
     if isinstance(report, ComplianceMatrix):
         return _tabulate_matrix(report)
     return _tabulate_people_matrix(report) if isinstance(report, PeopleMatrix) else _tabulate_list(report)
@@ -71,24 +73,28 @@ def _tabulate_matrix(report: ComplianceMatrix) -> Table:
     columns = ("key", "name", "people", "absent_people", "required", "valid", "percent")
     return (
         [*columns, *(f"{subject.name}, %" for subject in report.subjects)],
-        [[*_pick(row, columns), *(cell.percent if cell else None for cell in row.cells)] for row in rows],
+        [
+            [*first, *(cell.percent if cell else None for cell in row.cells)]
+            for first, row in zip(_pick(rows, columns), rows, strict=True)
+        ],
     )
 
 
 def _tabulate_list(report: CompliancePeople) -> Table:
     columns = (*PERSON_COLUMNS, "subject", "requirement", "status", "expires_on", "absent", *CONTACT_COLUMNS)
     shown = _drop_hidden(report, columns)
-    return shown, [_pick(row, shown) for row in report.rows]
+    return shown, _pick(report.rows, shown)
 
 
 def _tabulate_people_matrix(report: PeopleMatrix) -> Table:
     shown = _drop_hidden(report, (*PERSON_COLUMNS, "absent", *CONTACT_COLUMNS))
     per_subject = ("status", "expires_on")
+    read = attrgetter(*per_subject)
     return (
         [*shown, *(f"{subject.name}, {column}" for subject in report.subjects for column in per_subject)],
         [
-            [*_pick(row, shown), *(value for cell in row.cells for value in _pick(cell, per_subject))]
-            for row in report.rows
+            [*first, *chain.from_iterable(read(cell) if cell else (None, None) for cell in row.cells)]
+            for first, row in zip(_pick(report.rows, shown), report.rows, strict=True)
         ],
     )
 
@@ -98,8 +104,14 @@ def _drop_hidden(report: CompliancePeople | PeopleMatrix, columns: Sequence[str]
     return [column for column in columns if has_names or column not in ("name", *CONTACT_COLUMNS)]
 
 
-def _pick(row: ResponseModel | None, columns: Sequence[str]) -> list[Any]:
-    """Return a row's cells. A column that an older service does not send is empty."""
-    values, sent = (vars(row), row.model_fields_set) if row else ({}, set())
-    cells = [values[column] if column in sent else None for column in columns]
-    return ["yes" if cell is True else "no" if cell is False else cell for cell in cells]
+def _pick(rows: Sequence[ResponseModel], columns: Sequence[str]) -> list[tuple[Any, ...]]:
+    """Return the rows' cells. A column that an older service does not send is empty."""
+    values = list(map(vars, rows))
+
+    def read(column: str) -> Iterable[object]:  # a column at a time is several times faster
+        if not rows or column not in rows[0].model_fields_set:
+            return [None] * len(rows)
+        cells = map(itemgetter(column), values)
+        return ("yes" if cell else "no" for cell in cells) if column == "absent" else cells
+
+    return list(zip(*map(read, columns), strict=True))

@@ -11,7 +11,7 @@ from openpyxl import load_workbook
 from rich.console import Console
 
 from esrbridge.commands.compliance_tables import print_report
-from services.competency.compliance import reports
+from services.competency.compliance import loading, reports
 from services.competency.compliance.export import as_csv, as_xlsx
 from services.competency.compliance.figure_cache import FigureCache
 from services.competency.compliance.trend import compute_trend
@@ -199,7 +199,7 @@ async def test_cached_figures_are_reused_until_anything_changes(
         assert before != await count(cache=cache) == await count()
     views: list[dict[str, Any]] = [{}, {"within": {"oak"}}, {"organisation": "medicine", "subject": "fire_safety"}]
     counted = [await count(**view) for view in views]
-    monkeypatch.delattr(reports, "load_individuals")
+    monkeypatch.delattr(loading, "load_individuals")
     assert [await count(cache=cache, **view) for view in views] == counted
 
 
