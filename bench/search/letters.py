@@ -12,12 +12,13 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from bench.search.seeding import PEOPLE, PER_FILE, START, VPD
 from bench.search.timing import Query, RunQuery
-from services.console import audit, audit_trail, store
+from services.console import audit_trail, store
 from services.console.audit_trail import AuditFilter as Wanted
 from services.console.dead_letters.age import find_oldest
 from services.console.dead_letters.grouping import count_open_by_code, list_groups_by_cause
 from services.console.dead_letters.search import Search, list_page
-from services.console.runs.operations import get_operation, list_items, list_operations
+from services.console.dead_letters.views import list_actions
+from services.console.runs.views import get_operation, list_items, list_operations
 from shared.db.engine import TrustReader
 
 GROUP: Final = "dead letters"
@@ -126,7 +127,7 @@ def _other_queries(
     yield "how many of each code (Tonight)", lambda c: count_open_by_code(c, VPD)
     yield "one letter", lambda c: store.find_letter(c, VPD, random_letter_id())
     yield "one letter by the beginning of its id", lambda c: store.find_by_prefix(c, VPD, random_letter_id()[:8])
-    yield "what was done with one letter", lambda c: audit.list_actions(c, VPD, letter=random_letter_id())
+    yield "what was done with one letter", lambda c: list_actions(c, VPD, letter=random_letter_id())
     yield "plans and runs", lambda c: list_operations(c, VPD, limit=51)
     yield "a plan of nearly all", lambda c: get_operation(c, VPD, plan)
     yield "a discard of a quarter", lambda c: get_operation(c, VPD, discard)
@@ -138,7 +139,7 @@ def _other_queries(
     yield "audit of one who did little", lambda c: audit_trail.list_entries(c, VPD, Wanted(who="person-rare"))
     yield "audit of one who did nothing", lambda c: audit_trail.list_entries(c, VPD, Wanted(who="nobody"))
     yield "audit of a rare deed", lambda c: audit_trail.list_entries(c, VPD, Wanted(deed="link"))
-    yield "audit of a plan", lambda c: audit.list_actions(c, VPD, operation=1)
+    yield "audit of a plan", lambda c: list_actions(c, VPD, operation=1)
     yield "audit of a day", lambda c: audit_trail.list_entries(c, VPD, _filter_audit_day())
 
 

@@ -15,7 +15,8 @@ from esrbridge.embedded import Bridge
 from esrbridge.lms import IN_PROCESS
 from sandbox.lms.site import SandboxLms
 from services.confirmations import views as confirmations
-from services.console import audit, store
+from services.console import store
+from services.console.dead_letters.views import list_actions
 from services.ingest.schema import ACTIONS as FILE_ACTIONS
 from services.outbound.store import case_store, view_store
 from shared.esr.profile import load_profile
@@ -206,7 +207,7 @@ async def read_trust_state(bridge: Bridge, drill_trust: DrillTrust, report: dict
     vpd = drill_trust.vpd
     async with bridge.readers["console"].trust(vpd) as connection:
         letters = (await connection.execute(select(store.LETTERS).where(store.LETTERS.c.vpd == vpd))).all()
-        audit_events = await audit.list_actions(connection, vpd, limit=1_000)
+        audit_events = [action.to_json() for action in await list_actions(connection, vpd, limit=1_000)]
     async with bridge.readers["ingest"].trust(vpd) as connection:
         result = await connection.execute(select(FILE_ACTIONS).where(FILE_ACTIONS.c.vpd == vpd))
         audit_events += [dict(row) for row in result.mappings()]

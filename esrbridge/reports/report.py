@@ -145,9 +145,9 @@ async def _read_failures(connection: AsyncConnection, vpd: str, holds: Mapping[s
         answers = await stats.attention_counts(connection, vpd)
     letters: list[dict[str, Any]] = []
     if holds[console.HAS_OPEN_LETTERS]:
-        from services.console.dead_letters.actions import to_summary  # noqa: PLC0415 - slow, and rarely needed
+        from services.console.dead_letters.views import to_summary  # noqa: PLC0415 - slow, and rarely needed
 
-        letters = [to_summary(row) for row in await console.list_letters(connection, vpd)]
+        letters = [to_summary(row).to_json() for row in await console.list_letters(connection, vpd)]
     return {
         "refused_by_esr": await stats.count_refused(connection, vpd) if holds[stats.HAS_REFUSED] else {},
         "answers_of_esr": answers,

@@ -10,12 +10,10 @@ from fastapi import APIRouter, HTTPException
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console import store
-from services.console.dead_letters import actions
 from services.console.dead_letters.validation import RecordValidator
-from services.console.dead_letters.views import to_edit_history
-from shared.common.json_types import Json
+from services.console.dead_letters.views import to_detail, to_edit_history
 from shared.config import BridgeConfig
-from shared.contracts.dead_letters import GET_LETTER, LIST_EDITS
+from shared.contracts.dead_letters import GET_LETTER, LIST_EDITS, LetterDetail, LetterEdit
 from shared.contracts.operation import Audit
 from shared.db.engine import TrustReader
 from shared.platform.service.component import Component
@@ -32,14 +30,12 @@ def add_reveal_routes(console: Component, reader: TrustReader, config: BridgeCon
     router = APIRouter()
 
     @handle(router, REVEAL_LETTER)
-    async def reveal_letter(vpd: Vpd, letter: str) -> Json:
+    async def reveal_letter(vpd: Vpd, letter: str) -> LetterDetail:
         async with reader.trust(vpd) as connection:
-            return actions.to_detail(
-                await _get_row(connection, vpd, letter), reveal=True, schemas=RecordValidator(config)
-            )
+            return to_detail(await _get_row(connection, vpd, letter), reveal=True, schemas=RecordValidator(config))
 
     @handle(router, REVEAL_EDITS)
-    async def reveal_edits(vpd: Vpd, letter: str) -> list[Json]:
+    async def reveal_edits(vpd: Vpd, letter: str) -> list[LetterEdit]:
         async with reader.trust(vpd) as connection:
             row = await _get_row(connection, vpd, letter)
             return to_edit_history(row, await store.list_edits(connection, vpd, letter), reveal=True)

@@ -1,4 +1,4 @@
-"""The routes that stand for all services at once: resync, scheduled steps and the caller's name."""
+"""The routes that stand for all services at once: resync, scheduled steps, a person's data and the caller's name."""
 
 from collections.abc import Awaitable, Callable
 from datetime import date
@@ -7,12 +7,14 @@ from typing import TypeVar
 from fastapi import APIRouter, Depends, HTTPException
 
 from services.console.peers import SERVICES
+from services.console.subject_access import export_and_audit
 from shared.common.clock import Clock
 from shared.common.credentials import get_token_name
 from shared.contracts import common
 from shared.contracts import console as contract
 from shared.contracts.base import Reason
 from shared.db.engine import TrustReader
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.network.service_client import NotFoundError, RefusedError, ServiceClient, ServiceError
 from shared.platform.scheduler.runner import Scheduler
 from shared.platform.service.routing import Vpd, handle, reject_nul_characters
@@ -81,6 +83,30 @@ def _add_step_routes(
         if results := [result for result in (await _call_all_services(vpd, run)).values() if result]:
             return results
         raise HTTPException(404, f"unknown step {step}. Run 'esrbridge nights show' to list the steps")
+
+
+def make_person_router(reader: TrustReader, work: UnitOfWorkFactory, client: ServiceClient) -> APIRouter:
+    """Return the route that exports everything that the services store about one person."""
+    router = APIRouter(tags=["subject access export"], dependencies=[Depends(reject_nul_characters)])
+
+    @handle(router, contract.EXPORT_PERSON)
+    async def export_person(vpd: Vpd, body: contract.ExportRequest) -> contract.SubjectAccessExport:
+        """Export all data that the services store about one person, unmasked. The requester and reason are audited.
+
+        It is a POST, so that the person ID never appears in a URL. Returns 503 if a service is unavailable, because an
+        export must be complete.
+        """
+
+        async def fetch_sections(service: str) -> list[common.PersonalDataSection]:
+            try:
+                data = await client.call(common.GET_PERSONAL_DATA.on(service).at(vpd, body.person_id))
+            except ServiceError:
+                raise HTTPException(503, f"{service} did not respond, so the export would be incomplete") from None
+            return data.sections
+
+        return await export_and_audit(work, reader, fetch_sections, vpd, body.person_id, body.who, body.why)
+
+    return router
 
 
 async def _call_all_services(vpd: str, call: Callable[[str], Awaitable[Result]]) -> dict[str, Result]:

@@ -6,15 +6,13 @@ from typing import Annotated
 
 from fastapi import APIRouter, Depends, HTTPException, Request, Response
 
-from services.console import audit, store
-from services.console.dead_letters import actions
+from services.console import store
+from services.console.dead_letters import views
 from services.console.dead_letters.actions import DeadLetterCommands
 from services.console.dead_letters.age import AgeMonitor
 from services.console.dead_letters.grouping import list_groups_by_cause
 from services.console.dead_letters.search import Search, Selection, list_page
 from services.console.dead_letters.validation import RecordValidator
-from services.console.dead_letters.views import to_edit_history
-from shared.common.json_types import Json
 from shared.contracts import dead_letters as contract
 from shared.contracts.base import Reason
 from shared.db.engine import TrustReader
@@ -39,7 +37,9 @@ def make_router(
 
 def _add_lists(router: APIRouter, reader: TrustReader, work: UnitOfWorkFactory, watch: AgeMonitor) -> None:
     @handle(router, contract.LIST_LETTERS)
-    async def list_letters(vpd: Vpd, request: Request, response: Response, query: contract.LetterQuery) -> list[Json]:
+    async def list_letters(
+        vpd: Vpd, request: Request, response: Response, query: contract.LetterQuery
+    ) -> list[contract.LetterSummary]:
         """List the dead letters that match all filters, ordered by file and line.
 
         If ``since`` or ``until`` is set, results are ordered by age instead, unless a file, staff number, assignee or
@@ -51,107 +51,114 @@ def _add_lists(router: APIRouter, reader: TrustReader, work: UnitOfWorkFactory, 
             rows = await list_page(connection, vpd, search, work.clock.now(), after=query.after, limit=query.limit)
         if len(rows) == query.limit:
             response.headers["Link"] = f'<{request.url.include_query_params(after=rows[-1].id)}>; rel="next"'
-        return [actions.to_summary(row) for row in rows]
+        return [views.to_summary(row) for row in rows]
 
     @handle(router, contract.LIST_GROUPS)
-    async def list_groups(vpd: Vpd, query: contract.GroupQuery) -> list[Json]:
+    async def list_groups(vpd: Vpd, query: contract.GroupQuery) -> list[contract.LetterGroup]:
         """Group dead letters by code, queue and type, largest first, with a recommended action for each group."""
         async with reader.trust(vpd) as connection:
             return await list_groups_by_cause(connection, vpd, query.state)
 
     @handle(router, contract.GET_ALARM)
-    async def get_alarm(vpd: Vpd) -> Json:
+    async def get_alarm(vpd: Vpd) -> contract.AgeAlarm:
         """Show the age of the oldest open dead letter that is not on hold, and whether it is too old."""
         async with reader.trust(vpd) as connection:
-            return await watch.get_alarm(connection, vpd)
+            age = await watch.get_alarm(connection, vpd)
+        return contract.AgeAlarm(
+            oldest=age.oldest, oldest_seconds=age.oldest_seconds, alarm_hours=age.alarm_hours, alarm=age.alarm
+        )
 
     @handle(router, contract.LIST_ACTIONS)
-    async def list_actions(vpd: Vpd, query: contract.ActionQuery) -> list[Json]:
+    async def list_actions(vpd: Vpd, query: contract.ActionQuery) -> list[contract.LetterAction]:
         """List actions on a trust's dead letters, oldest first, optionally filtered by dead letter or run."""
         async with reader.trust(vpd) as connection:
-            return await audit.list_actions(connection, vpd, **dict(query))
+            return await views.list_actions(connection, vpd, **dict(query))
 
 
 def _add_bulk_actions(router: APIRouter, work: UnitOfWorkFactory, schemas: RecordValidator) -> None:
     @handle(router, contract.ASSIGN_LETTERS)
-    async def assign_letters(vpd: Vpd, body: contract.AssignRequest) -> Json:
+    async def assign_letters(vpd: Vpd, body: contract.AssignRequest) -> contract.LetterCount:
         """Assign dead letters to a person."""
         operator = DeadLetterCommands(work, body.who, schemas)
-        return {"letters": await operator.assign(vpd, to_selection(body), body.assignee, body.why)}
+        return contract.LetterCount(letters=await operator.assign(vpd, to_selection(body), body.assignee, body.why))
 
     @handle(router, contract.HOLD_LETTERS)
-    async def hold_letters(vpd: Vpd, body: contract.HoldRequest) -> Json:
+    async def hold_letters(vpd: Vpd, body: contract.HoldRequest) -> contract.LetterCount:
         """Prevent replays until a given time, or end the hold."""
         until = body.until.astimezone(UTC) if body.until else None
-        return {
-            "letters": await DeadLetterCommands(work, body.who, schemas).hold(vpd, to_selection(body), until, body.why)
-        }
+        return contract.LetterCount(
+            letters=await DeadLetterCommands(work, body.who, schemas).hold(vpd, to_selection(body), until, body.why)
+        )
 
     @handle(router, contract.ADD_NOTE)
-    async def add_note(vpd: Vpd, body: contract.LetterSelection) -> Json:
+    async def add_note(vpd: Vpd, body: contract.LetterSelection) -> contract.LetterCount:
         """Add ``why`` as a note to dead letters."""
-        return {"letters": await DeadLetterCommands(work, body.who, schemas).note(vpd, to_selection(body), body.why)}
+        return contract.LetterCount(
+            letters=await DeadLetterCommands(work, body.who, schemas).note(vpd, to_selection(body), body.why)
+        )
 
     @handle(router, contract.LINK_TICKET)
-    async def link_ticket(vpd: Vpd, body: contract.LinkRequest) -> Json:
+    async def link_ticket(vpd: Vpd, body: contract.LinkRequest) -> contract.LetterCount:
         """Link dead letters to a ticket."""
-        return {
-            "letters": await DeadLetterCommands(work, body.who, schemas).link(
+        return contract.LetterCount(
+            letters=await DeadLetterCommands(work, body.who, schemas).link(
                 vpd, to_selection(body), body.ticket, body.why
             )
-        }
+        )
 
 
 def _add_letter(router: APIRouter, reader: TrustReader, work: UnitOfWorkFactory, schemas: RecordValidator) -> None:
     LetterId = Annotated[str, Depends(_create_id_resolver(reader))]  # noqa: N806 - a type
 
     @handle(router, contract.GET_LETTER)
-    async def get_letter(vpd: Vpd, letter: LetterId) -> Json:
+    async def get_letter(vpd: Vpd, letter: LetterId) -> contract.LetterDetail:
         """Show a dead letter with its values masked, and its current validation errors."""
         async with reader.trust(vpd) as connection:
             row = await store.find_letter(connection, vpd, letter)
         if row is None:
             raise HTTPException(404, "dead letter not found in this trust")
-        return actions.to_detail(row, reveal=False, schemas=schemas)
+        return views.to_detail(row, reveal=False, schemas=schemas)
 
     @handle(router, contract.LIST_EDITS)
-    async def list_edits(vpd: Vpd, letter: LetterId) -> list[Json]:
+    async def list_edits(vpd: Vpd, letter: LetterId) -> list[contract.LetterEdit]:
         """List the edits of a dead letter, with values masked. The original record is never deleted."""
         async with reader.trust(vpd) as connection:
             row = await store.find_letter(connection, vpd, letter)
             if row is None:
                 raise HTTPException(404, "dead letter not found in this trust")
-            return to_edit_history(row, await store.list_edits(connection, vpd, letter), reveal=False)
+            return views.to_edit_history(row, await store.list_edits(connection, vpd, letter), reveal=False)
 
     @handle(router, contract.REPLAY_LETTER)
-    async def replay_letter(vpd: Vpd, letter: LetterId, body: Reason) -> Json:
+    async def replay_letter(vpd: Vpd, letter: LetterId, body: Reason) -> contract.LetterResult:
         """Republish the record to its queue. It becomes ``resolved`` once its line has a final outcome."""
         await DeadLetterCommands(work, body.who, schemas).replay(vpd, letter, body.why)
-        return {"id": letter, "state": "replayed"}
+        return contract.LetterResult(id=letter, state="replayed")
 
     @handle(router, contract.DISCARD_LETTER)
-    async def discard_letter(vpd: Vpd, letter: LetterId, body: Reason) -> Json:
+    async def discard_letter(vpd: Vpd, letter: LetterId, body: Reason) -> contract.LetterResult:
         """Close a dead letter without replaying it."""
         await DeadLetterCommands(work, body.who, schemas).discard(vpd, letter, body.why)
-        return {"id": letter, "state": "discarded"}
+        return contract.LetterResult(id=letter, state="discarded")
 
     @handle(router, contract.REOPEN_LETTER)
-    async def reopen_letter(vpd: Vpd, letter: LetterId, body: Reason) -> Json:
+    async def reopen_letter(vpd: Vpd, letter: LetterId, body: Reason) -> contract.LetterResult:
         """Reopen a discarded dead letter."""
         await DeadLetterCommands(work, body.who, schemas).undo(vpd, letter, body.why)
-        return {"id": letter, "state": "open"}
+        return contract.LetterResult(id=letter, state="open")
 
     @handle(router, contract.EDIT_LETTER)
-    async def edit_letter(vpd: Vpd, letter: LetterId, body: contract.EditRequest) -> Json:
+    async def edit_letter(vpd: Vpd, letter: LetterId, body: contract.EditRequest) -> contract.EditResult:
         """Edit the record's columns before a replay. Edits that introduce a validation error are rejected."""
-        return await DeadLetterCommands(work, body.who, schemas).edit(vpd, letter, body.columns, body.why, body.edits)
+        commands = DeadLetterCommands(work, body.who, schemas)
+        changed = await commands.edit(vpd, letter, body.columns, body.why, body.edits)
+        return contract.EditResult(id=letter, changed=changed)
 
     @handle(router, contract.EDIT_AND_REPLAY_LETTER)
-    async def edit_and_replay_letter(vpd: Vpd, letter: LetterId, body: contract.EditRequest) -> Json:
+    async def edit_and_replay_letter(vpd: Vpd, letter: LetterId, body: contract.EditRequest) -> contract.EditResult:
         """Edit and replay in one step. Neither happens if the record would still be invalid."""
-        return await DeadLetterCommands(work, body.who, schemas).edit_and_replay(
-            vpd, letter, body.columns, body.why, body.edits
-        )
+        commands = DeadLetterCommands(work, body.who, schemas)
+        changed = await commands.edit_and_replay(vpd, letter, body.columns, body.why, body.edits)
+        return contract.EditResult(id=letter, changed=changed, state="replayed")
 
 
 def _create_id_resolver(reader: TrustReader) -> Callable[[str, str], Awaitable[str]]:

@@ -6,11 +6,10 @@ from datetime import datetime
 from typing import Any, Final
 
 import msgspec
-from sqlalchemy import select, text
+from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.console.schema import ACTIONS
-from shared.common.credentials import describe_credential, get_credential
+from shared.common.credentials import get_credential
 from shared.common.request_context import get_display_name
 
 
@@ -44,34 +43,6 @@ async def record_actions(
             "after": [_encode_json(entry.after) for _, entry in entries],
         }
         await connection.execute(_WRITE, {"vpd": vpd, "at": now, "credential": get_credential()} | params)
-
-
-async def list_actions(
-    connection: AsyncConnection, vpd: str, *, letter: str = "", operation: int = 0, after: int = 0, limit: int = 100
-) -> list[dict[str, Any]]:
-    """Return the actions of a trust, a dead letter or an operation, oldest first, after number ``after``."""
-    query = select(ACTIONS).where(ACTIONS.c.vpd == vpd, ACTIONS.c.id > after)
-    if letter:
-        query = query.where(ACTIONS.c.letter == letter)
-    if operation:
-        query = query.where(ACTIONS.c.operation == operation)
-    rows = await connection.execute(query.order_by(ACTIONS.c.id).limit(limit))
-    return [
-        {
-            "number": row.id,
-            "letter": row.letter,
-            "at": row.at.isoformat(),
-            "who": row.who,
-            **describe_credential(row.credential),
-            "action": row.action,
-            "why": row.why,
-            "columns": row.columns,
-            "operation": row.operation,
-            "before": row.before,
-            "after": row.after,
-        }
-        for row in rows
-    ]
 
 
 def _encode_json(value: object) -> str:

@@ -9,15 +9,20 @@ from dataclasses import dataclass, replace
 from datetime import date, datetime, time, timedelta
 from typing import Any, Final, Literal
 
+from fastapi import APIRouter, Depends, HTTPException
 from sqlalchemy import Select, Text, cast, exists, func, literal, or_, select, tuple_, union_all
 from sqlalchemy.dialects.postgresql import JSONB
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.console import store
 from services.console.schema import ACTIONS, AUDIT_EVENTS
+from services.console.search_hashes import hash_staff_number
 from shared.common.clock import LONDON
 from shared.common.credentials import describe_credential
+from shared.contracts import console as contract
 from shared.db.engine import TrustReader
 from shared.messaging.audit import parse_outcome
+from shared.platform.service.routing import Vpd, handle, reject_nul_characters
 
 Source = Literal["letters", "pages"]
 
@@ -117,21 +122,21 @@ async def iter_pages(reader: TrustReader, vpd: str, filters: AuditFilter) -> Asy
         before = make_cursor(rows[-1])
 
 
-def describe_entry(row: dict[str, Any]) -> dict[str, Any]:
+def describe_entry(row: dict[str, Any]) -> contract.AuditTrailEntry:
     """Prepare an entry for display, with its action's label, its UK time and only the values that changed."""
     entry = dict(row)
     before, after = entry.pop("before"), entry.pop("after")
     changed = [
-        {"name": name, "before": before.get(name), "after": after.get(name)}
+        contract.AuditedChange(name=name, before=before.get(name), after=after.get(name))
         for name in sorted(before.keys() | after.keys())
         if before.get(name) != after.get(name)
     ]
-    return entry | {
+    entry |= {
         "at": row["at"].astimezone(LONDON),
         "action": label_action(row["deed"]),
         "columns": [column for column in row["columns"] if column],
-        "changed": changed,
     }
+    return contract.AuditTrailEntry(**entry, changed=changed)
 
 
 def make_cursor(row: dict[str, Any]) -> AuditCursor:
@@ -227,3 +232,30 @@ def _build_source_query(
         sort_key = tuple_(table.c.at, cast(literal(source), Text), table.c.id)
         query = query.where(table.c.at <= before.at, sort_key < tuple_(before.at, before.source, before.number))
     return query.order_by(table.c.at.desc(), table.c.id.desc()).limit(limit)
+
+
+def make_audit_router(reader: TrustReader) -> APIRouter:
+    """Return the route that lists the trail, as the Audit page does."""
+    router = APIRouter(tags=["audit trail"], dependencies=[Depends(reject_nul_characters)])
+
+    @handle(router, contract.LIST_AUDIT_ENTRIES)
+    async def list_audit_entries(vpd: Vpd, query: contract.AuditQuery) -> contract.AuditPage:
+        """List the audit entries that match all filters, newest first. People appear as keyed hashes."""
+        cursor = AuditCursor.parse(query.after)
+        if query.after and cursor is None:
+            raise HTTPException(422, "'after' is not a valid page cursor")
+        if query.person and query.about:
+            raise HTTPException(422, "give either 'person' or 'about', not both")
+        filters = AuditFilter(query.who, query.action, query.about, query.source).within_days(query.since, query.until)
+        async with reader.trust(vpd) as connection:
+            if query.person:
+                key = await store.get_staff_key(connection, vpd)
+                filters = replace(filters, about=hash_staff_number(key, vpd, query.person))
+            rows = await list_entries(connection, vpd, filters, before=cursor, limit=query.limit + 1)
+        page = rows[: query.limit]
+        return contract.AuditPage(
+            entries=[describe_entry(row) for row in page],
+            next=str(make_cursor(page[-1])) if len(rows) > query.limit else "",
+        )
+
+    return router

@@ -173,13 +173,13 @@ def _build_routes(
     notices: Notifier,
     check_issues: IssueReader,
 ) -> APIRouter:
+    from services.console.all_services_api import make_person_router
     from services.console.api import make_router
-    from services.console.audit_api import make_audit_router
+    from services.console.audit_trail import make_audit_router
     from services.console.issues.api import make_attention_router
     from services.console.notifications.api import make_notifications_router
     from services.console.runs.api import make_runs_router
     from services.console.starters_api import make_starters_router
-    from services.console.subject_access_api import make_person_router
     from services.console.web.connection_checks import make_all_connections_router
     from shared.platform.service.routing import join_routers
 

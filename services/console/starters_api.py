@@ -6,7 +6,6 @@ from datetime import date
 from fastapi import APIRouter, Depends, HTTPException
 
 from shared.common.clock import Clock
-from shared.common.json_types import Json
 from shared.contracts import starters as contract
 from shared.contracts.starters import AccountStatus, StartersQuery, StartersReport, resolve_period
 from shared.network.service_client import ServiceClient, ServiceError
@@ -49,22 +48,22 @@ def make_starters_router(client: ServiceClient, clock: Clock) -> APIRouter:
     """Return the routes."""
     router = APIRouter(tags=["starters"], dependencies=[Depends(reject_nul_characters)])
 
-    async def collect(vpd: str, query: StartersQuery, *, reveal: bool) -> Json:
+    async def collect(vpd: str, query: StartersQuery, *, reveal: bool) -> StartersReport:
         first, last = resolve_period(query.first, query.last, clock.today())
         if last < first:
             raise HTTPException(422, "the period ends before it begins. Check its first and last day")
         try:
-            return (await collect_starters(client, vpd, query, clock.today(), reveal=reveal)).to_json()
+            return await collect_starters(client, vpd, query, clock.today(), reveal=reveal)
         except ServiceError as error:
             raise HTTPException(503, f"no report from {error.service} for trust {vpd}. Try again in a moment") from None
 
     @handle(router, contract.GET_STARTERS)
-    async def get_starters(vpd: Vpd, query: StartersQuery) -> Json:
+    async def get_starters(vpd: Vpd, query: StartersQuery) -> StartersReport:
         """Show who starts in a period, what training they bring and need, and the totals. It has no names."""
         return await collect(vpd, query, reveal=False)
 
     @handle(router, contract.GET_NAMED_STARTERS)
-    async def get_named_starters(vpd: Vpd, query: StartersQuery) -> Json:
+    async def get_named_starters(vpd: Vpd, query: StartersQuery) -> StartersReport:
         """Show the report on starters with their names, e-mail addresses and managers. This is audited."""
         return await collect(vpd, query, reveal=True)
 

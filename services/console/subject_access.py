@@ -18,6 +18,8 @@ from services.console.schema import ACTIONS, AUDIT_EVENTS, LETTERS, STAFF
 from services.console.search_hashes import STAFF_NUMBER_FIELDS as NUMBERS
 from services.console.search_hashes import hash_staff_number
 from shared.common.clock import Clock
+from shared.contracts.common import PersonalData, PersonalDataSection
+from shared.contracts.console import SubjectAccessExport
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.platform.subject_access import KEPT_INDEFINITELY
@@ -35,37 +37,31 @@ NOT_INCLUDED: Final = (
     "Logs. They contain only record IDs, line numbers and codes, and no personal data.",
 )
 
-Section = dict[str, Any]
-FetchSections = Callable[[str], Awaitable[list[Section]]]
+FetchSections = Callable[[str], Awaitable[list[PersonalDataSection]]]
 """Returns one service's data about the person."""
 
 
 async def build_export(
     fetch: FetchSections, reader: TrustReader, clock: Clock, vpd: str, person_id: str
-) -> dict[str, Any]:
-    """Return the export: ``vpd``, ``person_id``, ``made_at``, ``services`` and ``not_included``.
-
-    Exceptions from ``fetch`` propagate.
-    """
+) -> SubjectAccessExport:
+    """Return the export. Exceptions from ``fetch`` propagate."""
     results = await asyncio.gather(*(fetch(service) for service in SERVICES))
     parts = dict(zip(SERVICES, results, strict=True))
     async with reader.trust(vpd) as connection:
         letters = await export_dead_letters(connection, vpd, {person_id, *list_staff_numbers(parts["people"])})
     services = [
-        {"service": name, "sections": sections} for name, sections in (*parts.items(), ("console", letters)) if sections
+        PersonalData(service=name, sections=sections)
+        for name, sections in (*parts.items(), ("console", letters))
+        if sections
     ]
-    return {
-        "vpd": vpd,
-        "person_id": person_id,
-        "made_at": clock.now().isoformat(),
-        "services": services,
-        "not_included": list(NOT_INCLUDED),
-    }
+    return SubjectAccessExport(
+        vpd=vpd, person_id=person_id, made_at=clock.now(), services=services, not_included=list(NOT_INCLUDED)
+    )
 
 
 async def export_and_audit(
     work: UnitOfWorkFactory, reader: TrustReader, fetch: FetchSections, vpd: str, person_id: str, who: str, why: str
-) -> dict[str, Any]:
+) -> SubjectAccessExport:
     """Return the export, and record who requested it and why. Exceptions from ``fetch`` propagate."""
     async with work.engine.begin() as connection:
         subject = hash_staff_number(await store.get_or_create_staff_key(connection, vpd), vpd, person_id)
@@ -76,14 +72,14 @@ async def export_and_audit(
     return file
 
 
-def list_staff_numbers(sections: Sequence[Section]) -> set[str]:
+def list_staff_numbers(sections: Sequence[PersonalDataSection]) -> set[str]:
     """Return the person's staff numbers other than the person ID."""
-    rows = (row for section in sections if section["name"] == "facts" for row in section["rows"])
+    rows = (row for section in sections if section.name == "facts" for row in section.rows)
     values = (row["data"].get(name) for row in rows for name in NUMBERS if isinstance(row.get("data"), Mapping))
     return {value for value in values if isinstance(value, str) and value.strip()}
 
 
-async def export_dead_letters(connection: AsyncConnection, vpd: str, numbers: set[str]) -> list[Section]:
+async def export_dead_letters(connection: AsyncConnection, vpd: str, numbers: set[str]) -> list[PersonalDataSection]:
     """Return the dead letters that contain any of these staff numbers, as received and after each edit."""
     key = await store.get_staff_key(connection, vpd)
     hashes = sorted({hash_staff_number(key, vpd, number) for number in numbers})
@@ -92,7 +88,7 @@ async def export_dead_letters(connection: AsyncConnection, vpd: str, numbers: se
     rows = (await connection.execute(query.order_by(LETTERS.c.file_no, LETTERS.c.line, LETTERS.c.id))).all()
     letters, edits = [], []
     for row in rows:
-        letters.append(views.to_summary(row) | {"record": _decode_body(store.decode_original(row).body)})
+        letters.append(views.to_summary(row).to_json() | {"record": _decode_body(store.decode_original(row).body)})
         for edit in await store.list_edits(connection, vpd, row.id):
             entry = {
                 "letter": row.id,
@@ -112,7 +108,7 @@ async def export_dead_letters(connection: AsyncConnection, vpd: str, numbers: se
         ("actions", "what operators did with those records, with their notes and reasons", actions),
     )
     return [
-        {"name": name, "about": about, "kept": KEPT_INDEFINITELY, "rows": rows}
+        PersonalDataSection(name=name, about=about, kept=KEPT_INDEFINITELY, rows=rows)
         for name, about, rows in sections
         if rows
     ]

@@ -14,7 +14,6 @@ from services.console import audit, store
 from services.console.audit import DeadLetterAction
 from services.console.dead_letters.search import Selection, build_query, hash_search
 from services.console.dead_letters.validation import RecordFinding, RecordValidator, get_advice, list_new_findings
-from services.console.dead_letters.views import to_detail, to_summary
 from services.console.domain import (
     DeadLetter,
     DeadLetterError,
@@ -28,8 +27,6 @@ from services.console.search_hashes import compute_search_hashes
 from shared import records
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.messaging.message import Message
-
-__all__ = ["DeadLetterCommands", "to_detail", "to_summary"]
 
 CHUNK_SIZE: Final = 500
 """Dead letters that are changed in one transaction."""
@@ -54,8 +51,8 @@ class DeadLetterCommands:
 
     async def edit_and_replay(
         self, vpd: str, letter: str, changes: Mapping[str, str], why: str, expected: int | None = None
-    ) -> dict[str, Any]:
-        """Edit and replay in one step, only if the edited record is valid. Raises DeadLetterError."""
+    ) -> list[str]:
+        """Edit and replay, if the edited record is valid; return the changed columns. Raises DeadLetterError."""
         async with self._work.unit() as uow:
             row = await self._lock_letter(uow, vpd, letter)
             changed = await self._edit(uow, row, changes, why, expected)
@@ -63,11 +60,11 @@ class DeadLetterCommands:
             if findings := self._schemas.check(store.decode_current(row)):
                 raise DeadLetterError(f"the record was not sent: {_format_findings(findings)}")
             await self._send(uow, row, why)
-        return {"id": letter, "changed": changed, "state": "replayed"}
+        return changed
 
     async def edit(
         self, vpd: str, letter: str, changes: Mapping[str, str], why: str, expected: int | None = None
-    ) -> dict[str, Any]:
+    ) -> list[str]:
         """Change columns of a record; an empty value removes the column. The original and each edit are kept.
 
         Returns the names of the changed columns. Raises DeadLetterError if the body is not a record, the edit adds a
@@ -75,8 +72,7 @@ class DeadLetterCommands:
         """
         async with self._work.unit() as uow:
             row = await self._lock_letter(uow, vpd, letter)
-            changed = await self._edit(uow, row, changes, why, expected)
-        return {"id": letter, "changed": changed}
+            return await self._edit(uow, row, changes, why, expected)
 
     async def discard(self, vpd: str, letter: str, why: str) -> None:
         """Close a dead letter without replaying it.

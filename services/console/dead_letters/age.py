@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any, Final
+from typing import Final
 
 import structlog
 from sqlalchemy import text
@@ -23,6 +23,16 @@ class OldestLetter:
     first_at: datetime
 
 
+@dataclass(frozen=True, slots=True)
+class AgeStatus:
+    """The age of a trust's oldest open dead letter, and whether it exceeds the limit."""
+
+    oldest: str | None
+    oldest_seconds: int
+    alarm_hours: float
+    alarm: bool
+
+
 class AgeMonitor:
     """Checks the age of each trust's oldest open dead letter."""
 
@@ -39,26 +49,26 @@ class AgeMonitor:
             oldest_by_trust = await find_oldest(connection, self._vpds, now)
         for vpd in self._vpds:
             status = self._describe(oldest_by_trust.get(vpd), now)
-            self._work.metrics.dead_letter_oldest_seconds.labels(vpd).set(status["oldest_seconds"])
-            self._work.metrics.dead_letter_alarm.labels(vpd).set(1 if status["alarm"] else 0)
-            if status["alarm"] and vpd not in self._alarmed:
-                log.error("dead letters open for too long", vpd=vpd, seconds=status["oldest_seconds"])
-            (self._alarmed.add if status["alarm"] else self._alarmed.discard)(vpd)
+            self._work.metrics.dead_letter_oldest_seconds.labels(vpd).set(status.oldest_seconds)
+            self._work.metrics.dead_letter_alarm.labels(vpd).set(1 if status.alarm else 0)
+            if status.alarm and vpd not in self._alarmed:
+                log.error("dead letters open for too long", vpd=vpd, seconds=status.oldest_seconds)
+            (self._alarmed.add if status.alarm else self._alarmed.discard)(vpd)
         return 0
 
-    async def get_alarm(self, connection: AsyncConnection, vpd: str) -> dict[str, Any]:
+    async def get_alarm(self, connection: AsyncConnection, vpd: str) -> AgeStatus:
         """Return a trust's oldest open dead letter, its age, and whether that exceeds the limit."""
         now = self._work.clock.now()
         return self._describe((await find_oldest(connection, [vpd], now)).get(vpd), now)
 
-    def _describe(self, row: OldestLetter | None, now: datetime) -> dict[str, Any]:
+    def _describe(self, row: OldestLetter | None, now: datetime) -> AgeStatus:
         seconds = int((now - row.first_at).total_seconds()) if row else 0
-        return {
-            "oldest": row.id if row else None,
-            "oldest_seconds": seconds,
-            "alarm_hours": self._limits.alarm_hours,
-            "alarm": seconds > self._limits.alarm_hours * 3600,
-        }
+        return AgeStatus(
+            oldest=row.id if row else None,
+            oldest_seconds=seconds,
+            alarm_hours=self._limits.alarm_hours,
+            alarm=seconds > self._limits.alarm_hours * 3600,
+        )
 
 
 async def find_oldest(connection: AsyncConnection, vpds: Sequence[str], now: datetime) -> dict[str, OldestLetter]:

@@ -1,13 +1,14 @@
 """Groups dead letters by cause: code, queue and type, never the text of the reason."""
 
 from collections import Counter
-from typing import Any, Final
+from typing import Final
 
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.dead_letters.validation import get_advice, get_meaning
 from shared.contracts.choices import DeadLetterState
+from shared.contracts.dead_letters import LetterGroup
 
 MAX_COUNTED: Final = 20_000
 """The count of one cause stops here."""
@@ -15,7 +16,7 @@ MAX_COUNTED: Final = 20_000
 
 async def list_groups_by_cause(
     connection: AsyncConnection, vpd: str, state: DeadLetterState = "open"
-) -> list[dict[str, Any]]:
+) -> list[LetterGroup]:
     """Return the causes of a trust's dead letters in one state, largest first.
 
     ``more`` means that the count was capped, because a full count would take too long. ``first_at`` is the first
@@ -23,18 +24,18 @@ async def list_groups_by_cause(
     """
     rows = await connection.execute(_GROUPS, {"vpd": vpd, "state": state, "most": MAX_COUNTED + 1})
     return [
-        {
-            "cause": row.cause,
-            "code": row.code,
-            "queue": row.queue,
-            "type": row.type,
-            "meaning": get_meaning(row.code),
-            "advice": get_advice(row.code),
-            "letters": min(row.letters, MAX_COUNTED),
-            "more": row.letters > MAX_COUNTED,
-            "first_at": row.first_at.isoformat(),
-            "last_at": row.last_at.isoformat(),
-        }
+        LetterGroup(
+            cause=row.cause,
+            code=row.code,
+            queue=row.queue,
+            type=row.type,
+            meaning=get_meaning(row.code),
+            advice=get_advice(row.code),
+            letters=min(row.letters, MAX_COUNTED),
+            more=row.letters > MAX_COUNTED,
+            first_at=row.first_at,
+            last_at=row.last_at,
+        )
         for row in rows
     ]
 
@@ -44,8 +45,8 @@ async def count_open_by_code(connection: AsyncConnection, vpd: str) -> tuple[dic
     counts: Counter[str] = Counter()
     causes = await list_groups_by_cause(connection, vpd)
     for group in causes:
-        counts[group["code"]] += group["letters"]
-    return dict(counts), frozenset(group["code"] for group in causes if group["more"])
+        counts[group.code] += group.letters
+    return dict(counts), frozenset(group.code for group in causes if group.more)
 
 
 _GROUPS: Final = text(

@@ -45,11 +45,6 @@ class RecordFinding:
     column: str
     text: str
 
-    @property
-    def as_json(self) -> dict[str, str]:
-        """The finding as JSON, with its advice."""
-        return {"code": self.code, "column": self.column, "text": self.text, "advice": get_advice(self.code)}
-
 
 def get_meaning(code: str) -> str:
     """Return a code's meaning; empty if the code is unknown."""

@@ -1,78 +1,113 @@
 """Formats dead letters for display: no personal data in lists, and values masked unless revealed."""
 
 from collections.abc import Sequence
-from typing import Any, Final
+from typing import Final
 
 import msgspec
+from sqlalchemy import select
+from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console import store
 from services.console.dead_letters.validation import RecordValidator, get_advice, get_meaning
+from services.console.schema import ACTIONS
+from shared.common.credentials import describe_credential
+from shared.contracts import dead_letters as contract
 from shared.messaging.message import Message
 
 MASK: Final = "***"
 
 
-def to_summary(row: store.AnyRow) -> dict[str, Any]:
+def to_summary(row: store.AnyRow) -> contract.LetterSummary:
     """Return a dead letter for a list, without personal data."""
-    return {
-        "vpd": row.vpd,
-        "id": row.id,
-        "state": row.state,
-        "code": row.code,
-        "reason": row.reason,
-        "meaning": get_meaning(row.code),
-        "advice": get_advice(row.code),
-        "type": row.type,
-        "queue": row.queue,
-        "cause": row.cause,
-        "file": row.file,
-        "line": row.line,
-        "failures": row.failures,
-        "replays": row.replay,
-        "first_at": row.first_at.isoformat(),
-        "last_at": row.last_at.isoformat(),
-        "sent_at": row.sent_at.isoformat() if row.sent_at else None,
-        "closed_at": row.closed_at.isoformat() if row.closed_at else None,
-        "outcome": row.outcome,
-        "edited": row.edited is not None,
-        "edits": row.edits,
-        "assignee": row.assignee,
-        "hold_until": row.hold_until.isoformat() if row.hold_until else None,
-        "ticket": row.ticket,
-    }
+    return contract.LetterSummary(
+        vpd=row.vpd,
+        id=row.id,
+        state=row.state,
+        code=row.code,
+        reason=row.reason,
+        meaning=get_meaning(row.code),
+        advice=get_advice(row.code),
+        type=row.type,
+        queue=row.queue,
+        cause=row.cause,
+        file=row.file,
+        line=row.line,
+        failures=row.failures,
+        replays=row.replay,
+        first_at=row.first_at,
+        last_at=row.last_at,
+        sent_at=row.sent_at,
+        closed_at=row.closed_at,
+        outcome=row.outcome,
+        edited=row.edited is not None,
+        edits=row.edits,
+        assignee=row.assignee,
+        hold_until=row.hold_until,
+        ticket=row.ticket,
+    )
 
 
-def to_detail(row: store.AnyRow, *, reveal: bool, schemas: RecordValidator | None = None) -> dict[str, Any]:
+def to_detail(row: store.AnyRow, *, reveal: bool, schemas: RecordValidator | None = None) -> contract.LetterDetail:
     """Return a dead letter with its record's column names, and the values only with ``reveal``.
 
-    ``findings`` has the validation errors of the record as it would be replayed now.
+    ``faults`` has the validation errors of the record as it would be replayed now.
     """
     message = store.decode_current(row)
     fields = decode_fields(message)
     findings = (schemas or RecordValidator()).check(message)
-    shown = {
-        "columns": fields if reveal else dict.fromkeys(fields, MASK),
-        "faults": [finding.as_json for finding in findings],
-    }
-    return to_summary(row) | shown
+    faults = [
+        contract.RecordFault(code=item.code, column=item.column, text=item.text, advice=get_advice(item.code))
+        for item in findings
+    ]
+    return contract.LetterDetail(
+        **dict(to_summary(row)), columns=fields if reveal else dict.fromkeys(fields, MASK), faults=faults
+    )
 
 
-def to_edit_history(row: store.AnyRow, edits: Sequence[store.AnyRow], *, reveal: bool) -> list[dict[str, Any]]:
+def to_edit_history(row: store.AnyRow, edits: Sequence[store.AnyRow], *, reveal: bool) -> list[contract.LetterEdit]:
     """Return each edit with its changes from the previous version."""
     before, entries = store.decode_original(row), []
     for edit in edits:
         after = msgspec.structs.replace(before, body=edit.body)
         entries.append(
-            {
-                "number": edit.number,
-                "at": edit.at.isoformat(),
-                "who": edit.who,
-                "why": edit.why,
-                "changes": _diff_fields(decode_fields(before), decode_fields(after), reveal=reveal),
-            }
+            contract.LetterEdit(
+                number=edit.number,
+                at=edit.at,
+                who=edit.who,
+                why=edit.why,
+                changes=_diff_fields(decode_fields(before), decode_fields(after), reveal=reveal),
+            )
         )
         before = after
     return entries
+
+
+async def list_actions(
+    connection: AsyncConnection, vpd: str, *, letter: str = "", operation: int = 0, after: int = 0, limit: int = 100
+) -> list[contract.LetterAction]:
+    """Return the actions of a trust, a dead letter or an operation, oldest first, after number ``after``."""
+    query = select(ACTIONS).where(ACTIONS.c.vpd == vpd, ACTIONS.c.id > after)
+    if letter:
+        query = query.where(ACTIONS.c.letter == letter)
+    if operation:
+        query = query.where(ACTIONS.c.operation == operation)
+    rows = await connection.execute(query.order_by(ACTIONS.c.id).limit(limit))
+    return [
+        contract.LetterAction(
+            number=row.id,
+            letter=row.letter,
+            at=row.at,
+            who=row.who,
+            **describe_credential(row.credential),
+            action=row.action,
+            why=row.why,
+            columns=row.columns,
+            operation=row.operation,
+            before=row.before,
+            after=row.after,
+        )
+        for row in rows
+    ]
 
 
 def decode_fields(message: Message) -> dict[str, str]:
@@ -83,9 +118,9 @@ def decode_fields(message: Message) -> dict[str, str]:
         return {}
 
 
-def _diff_fields(before: dict[str, str], after: dict[str, str], *, reveal: bool) -> list[dict[str, str | None]]:
+def _diff_fields(before: dict[str, str], after: dict[str, str], *, reveal: bool) -> list[contract.ColumnChange]:
     return [
-        {"column": name, "before": _mask(before.get(name), reveal), "after": _mask(after.get(name), reveal)}
+        contract.ColumnChange(column=name, before=_mask(before.get(name), reveal), after=_mask(after.get(name), reveal))
         for name in sorted(before.keys() | after.keys())
         if before.get(name) != after.get(name)
     ]

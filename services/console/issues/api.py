@@ -1,12 +1,11 @@
 """HTTP API for listing and acknowledging the issues reported by all services."""
 
-from typing import Any
-
 from fastapi import APIRouter, Depends, HTTPException
 
 from services.console.issues import acknowledgements
 from services.console.issues.collection import AttentionReport, collect_issues
 from shared.contracts import console as contract
+from shared.contracts.issues import Issue
 from shared.network.service_client import ServiceClient
 from shared.platform.service.component import Context, IssueReader
 from shared.platform.service.routing import Vpd, handle, reject_nul_characters
@@ -29,17 +28,17 @@ def make_attention_router(context: Context, client: ServiceClient, read_own_issu
             raise HTTPException(404, "trust not found on this bridge")
         return report
 
-    def describe(report: AttentionReport, vpd: str) -> dict[str, Any]:
+    def describe(report: AttentionReport, vpd: str) -> contract.TrustAttention:
         trust, now = context.config.trust(vpd), context.work.clock.now()
-        return {
-            "name": trust.name if trust else "",
-            "needs_somebody": [issue.as_json for issue in report.of(vpd) if not issue.is_transient(now)],
-            "acknowledged": [item.as_json() for item in report.acknowledged_in(vpd)],
-            "unread": list(report.unread),
-        }
+        return contract.TrustAttention(
+            name=trust.name if trust else "",
+            needs_somebody=[_explain(issue) for issue in report.of(vpd) if not issue.is_transient(now)],
+            acknowledged=[_describe_acknowledged(item) for item in report.acknowledged_in(vpd)],
+            unread=list(report.unread),
+        )
 
     @handle(router, contract.GET_ALL_ATTENTION)
-    async def list_for_all_trusts() -> dict[str, dict[str, Any]]:
+    async def list_for_all_trusts() -> dict[str, contract.TrustAttention]:
         """List issues by VPD, including unserved trusts. Issues with no trust are listed under an empty key."""
         async with context.work.reading() as connection:
             own_issues = await read_own_issues(connection, context.config.trusts, context.work.clock.now())
@@ -48,27 +47,38 @@ def make_attention_router(context: Context, client: ServiceClient, read_own_issu
         return {vpd: describe(report, vpd) for vpd in sorted(vpds)}
 
     @handle(router, contract.GET_ATTENTION)
-    async def list_for_trust(vpd: Vpd) -> dict[str, Any]:
+    async def list_for_trust(vpd: Vpd) -> contract.TrustAttention:
         """List the issues that need attention, most severe first. ``unread`` lists services that did not respond."""
         return describe(await collect(vpd), vpd)
 
     @handle(router, contract.ACKNOWLEDGE_ISSUE)
-    async def acknowledge(vpd: Vpd, decision: contract.AcknowledgeRequest) -> dict[str, Any]:
+    async def acknowledge(vpd: Vpd, decision: contract.AcknowledgeRequest) -> contract.Acknowledged:
         """Acknowledge an issue. It will need attention again if it gets worse."""
         issues, now = (await collect(vpd)).of(vpd), context.work.clock.now()
         async with context.work.engine.begin() as connection:
             created = await acknowledgements.acknowledge(
                 connection, issues, decision.what, decision.code, decision.who, decision.why, now, decision.number
             )
-        return {"acknowledged": [item.as_json() for item in created]}
+        return contract.Acknowledged(acknowledged=[_describe_acknowledged(item) for item in created])
 
     @handle(router, contract.UNACKNOWLEDGE_ISSUE)
-    async def unacknowledge(vpd: Vpd, decision: contract.IssueDecision) -> dict[str, Any]:
+    async def unacknowledge(vpd: Vpd, decision: contract.IssueDecision) -> contract.Unacknowledged:
         """Undo an acknowledgement."""
         async with context.work.engine.begin() as connection:
             ended = await acknowledgements.withdraw(
                 connection, vpd, decision.what, decision.code, decision.who, decision.why
             )
-        return {"unacknowledged": [item.as_json() for item in ended]}
+        return contract.Unacknowledged(unacknowledged=[_describe_acknowledged(item) for item in ended])
 
     return router
+
+
+def _explain(issue: Issue | acknowledgements.Acknowledgement) -> contract.ExplainedIssue:
+    what = issue.what
+    return contract.ExplainedIssue(
+        what=what.value, meaning=what.meaning, advice=what.advice, number=issue.number, code=issue.code
+    )
+
+
+def _describe_acknowledged(item: acknowledgements.Acknowledgement) -> contract.AcknowledgedIssue:
+    return contract.AcknowledgedIssue(**dict(_explain(item)), who=item.who, why=item.why, at=item.at)

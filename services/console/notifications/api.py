@@ -4,7 +4,6 @@ from fastapi import APIRouter, Depends
 
 from services.console.notifications.notifier import Notifier
 from services.console.notifications.recipients import HOSTING
-from shared.common.json_types import Json
 from shared.contracts import console as contract
 from shared.contracts.base import Reason
 from shared.platform.service.routing import Vpd, handle, reject_nul_characters
@@ -15,12 +14,12 @@ def make_notifications_router(notifier: Notifier) -> APIRouter:
     router = APIRouter(tags=["notices"], dependencies=[Depends(reject_nul_characters)])
 
     @handle(router, contract.TEST_NOTIFICATIONS)
-    async def send_test(vpd: Vpd, _: Reason) -> list[Json]:
+    async def send_test(vpd: Vpd, _: Reason) -> list[contract.ChannelTest]:
         """Send a test message to each channel of this trust, and return the results."""
         return await notifier.test_channels(vpd)
 
     @handle(router, contract.TEST_HOSTING_NOTIFICATIONS)
-    async def send_hosting_test(_: Reason) -> list[Json]:
+    async def send_hosting_test(_: Reason) -> list[contract.ChannelTest]:
         """Send a test message to each channel of the hosting team, and return the results."""
         return await notifier.test_channels(HOSTING)
 

@@ -4,7 +4,7 @@ import asyncio
 import time
 from collections.abc import Collection, Sequence
 from datetime import datetime
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 from sqlalchemy.ext.asyncio import AsyncConnection
 
@@ -21,6 +21,9 @@ from shared.contracts.issues import IssueCause
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.network.service_client import ServiceClient
 from shared.platform.service.component import IssueReader
+
+if TYPE_CHECKING:
+    from shared.contracts.console import ChannelTest
 
 JOB: Final = "notices"
 
@@ -94,7 +97,7 @@ class Notifier:
             await history.record_night_issues(connection, served, now)
             await self._queue_due(connection, issues, covered, unavailable, now, one_shot=one_shot)
 
-    async def test_channels(self, vpd: str) -> list[dict[str, Any]]:
+    async def test_channels(self, vpd: str) -> list["ChannelTest"]:
         """Send a test message to each channel of a trust, or of ``HOSTING``, and return the results."""
         return await asyncio.gather(*(self._test_channel(channel) for channel in self._channels if channel.vpd == vpd))
 
@@ -126,11 +129,13 @@ class Notifier:
                 connection, channel, due, [writer.write(n, today, stats) for n in due.notifications], now
             )
 
-    async def _test_channel(self, channel: Channel) -> dict[str, Any]:
+    async def _test_channel(self, channel: Channel) -> "ChannelTest":
+        from shared.contracts.console import ChannelTest  # noqa: PLC0415 - a folder's night does not need it
+
         results = await self._dispatcher.send_test(channel, MessageWriter(self._config, channel.vpd).write_test())
         failures = [results[key] for key in channel.recipients]
         if len(set(failures)) == 1:
             reasons = [failure.reason for failure in failures[:1] if failure]
         else:  # identify recipients by position, as the CLI never prints e-mail addresses
             reasons = [f"recipient {n}: {failure.reason}" for n, failure in enumerate(failures, 1) if failure]
-        return {"place": channel.name, "sent": not reasons, "reason": "; ".join(reasons)}
+        return ChannelTest(place=channel.name, sent=not reasons, reason="; ".join(reasons))

@@ -5,9 +5,8 @@ from typing import Annotated
 from fastapi import APIRouter, Depends, Path
 
 from services.console.api import to_selection
-from services.console.runs.operations import get_operation, list_items, list_operations
 from services.console.runs.planning import BulkPlanner, RunOptions
-from shared.common.json_types import Json
+from services.console.runs.views import get_operation, list_items, list_operations
 from shared.contracts import dead_letter_runs as contract
 from shared.contracts.base import MAX_BIGINT, Reason
 from shared.db.engine import TrustReader
@@ -26,13 +25,13 @@ def make_runs_router(reader: TrustReader, planner: BulkPlanner) -> APIRouter:
 
 def _add_plans(router: APIRouter, reader: TrustReader, planner: BulkPlanner) -> None:
     @handle(router, contract.LIST_RUNS)
-    async def list_runs(vpd: Vpd, query: contract.RunQuery) -> list[Json]:
+    async def list_runs(vpd: Vpd, query: contract.RunQuery) -> list[contract.RunSummary]:
         """List plans and runs, newest first."""
         async with reader.trust(vpd) as connection:
             return await list_operations(connection, vpd, limit=query.limit)
 
     @handle(router, contract.PLAN_RUN)
-    async def plan_run(vpd: Vpd, body: contract.PlanRequest) -> Json:
+    async def plan_run(vpd: Vpd, body: contract.PlanRequest) -> contract.RunDetail:
         """Select the dead letters for a replay or discard, and predict each outcome. Nothing runs yet.
 
         ``state`` is ``proposed`` if a second person has to approve the plan, otherwise ``planned``.
@@ -41,13 +40,13 @@ def _add_plans(router: APIRouter, reader: TrustReader, planner: BulkPlanner) -> 
         return await planner.plan(vpd, body.kind, to_selection(body), body.who, body.why, options)
 
     @handle(router, contract.GET_RUN)
-    async def get_run(vpd: Vpd, number: RunNumber) -> Json:
+    async def get_run(vpd: Vpd, number: RunNumber) -> contract.RunDetail:
         """Show a run with its expected and actual outcomes."""
         async with reader.trust(vpd) as connection:
             return await get_operation(connection, vpd, number)
 
     @handle(router, contract.LIST_RUN_ITEMS)
-    async def list_run_items(vpd: Vpd, number: RunNumber, query: contract.RunItemQuery) -> list[Json]:
+    async def list_run_items(vpd: Vpd, number: RunNumber, query: contract.RunItemQuery) -> list[contract.RunItem]:
         """List a run's dead letters in order, each with its expected and actual outcome."""
         async with reader.trust(vpd) as connection:
             return await list_items(connection, vpd, number, state=query.state, after=query.after, limit=query.limit)
@@ -55,31 +54,31 @@ def _add_plans(router: APIRouter, reader: TrustReader, planner: BulkPlanner) -> 
 
 def _add_decisions(router: APIRouter, planner: BulkPlanner) -> None:
     @handle(router, contract.APPROVE_RUN)
-    async def approve_run(vpd: Vpd, number: RunNumber, body: Reason) -> Json:
+    async def approve_run(vpd: Vpd, number: RunNumber, body: Reason) -> contract.RunDetail:
         """Approve a plan. The approver must not be the person who proposed it."""
         return await planner.approve(vpd, number, body.who, body.why)
 
     @handle(router, contract.START_RUN)
-    async def start_run(vpd: Vpd, number: RunNumber, body: Reason) -> Json:
+    async def start_run(vpd: Vpd, number: RunNumber, body: Reason) -> contract.RunDetail:
         """Start a plan with a small canary batch, then ramp up and process the rest."""
         return await planner.start(vpd, number, body.who, body.why)
 
     @handle(router, contract.PAUSE_RUN)
-    async def pause_run(vpd: Vpd, number: RunNumber, body: Reason) -> Json:
+    async def pause_run(vpd: Vpd, number: RunNumber, body: Reason) -> contract.RunDetail:
         """Pause a run."""
         return await planner.pause(vpd, number, body.who, body.why)
 
     @handle(router, contract.RESUME_RUN)
-    async def resume_run(vpd: Vpd, number: RunNumber, body: Reason) -> Json:
+    async def resume_run(vpd: Vpd, number: RunNumber, body: Reason) -> contract.RunDetail:
         """Resume a run that was paused or automatically halted."""
         return await planner.resume(vpd, number, body.who, body.why)
 
     @handle(router, contract.STOP_RUN)
-    async def stop_run(vpd: Vpd, number: RunNumber, body: Reason) -> Json:
+    async def stop_run(vpd: Vpd, number: RunNumber, body: Reason) -> contract.RunDetail:
         """Stop a plan or run permanently."""
         return await planner.stop(vpd, number, body.who, body.why)
 
     @handle(router, contract.UNDO_RUN)
-    async def undo_run(vpd: Vpd, number: RunNumber, body: Reason) -> Json:
+    async def undo_run(vpd: Vpd, number: RunNumber, body: Reason) -> contract.RunDetail:
         """Reopen the dead letters closed by a discard run."""
         return await planner.undo(vpd, number, body.who, body.why)

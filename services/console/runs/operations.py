@@ -1,4 +1,4 @@
-"""Queries on bulk operations, and their JSON form."""
+"""Queries on bulk operations."""
 
 from collections.abc import Sequence
 from typing import Any, Final
@@ -14,46 +14,6 @@ from shared.db.unit_of_work import UnitOfWork
 
 FIRST_COUNT_LIMIT: Final = 20_000
 """The count of a state stops here, unless another state reaches the limit too."""
-
-
-async def list_operations(
-    connection: AsyncConnection, vpd: str, *, before: int = 0, limit: int = 50
-) -> list[dict[str, Any]]:
-    """Return a trust's plans and runs, newest first; with ``before``, only those older than that one."""
-    statement = select(OPERATIONS).where(OPERATIONS.c.vpd == vpd).order_by(OPERATIONS.c.id.desc()).limit(limit)
-    if before:
-        statement = statement.where(OPERATIONS.c.id < before)
-    return [_to_json(row) for row in await connection.execute(statement)]
-
-
-async def get_operation(connection: AsyncConnection, vpd: str, number: int) -> dict[str, Any]:
-    """Return a plan or run with its expected and actual results. Raises DeadLetterError."""
-    statement = select(OPERATIONS).where(OPERATIONS.c.vpd == vpd, OPERATIONS.c.id == number)
-    row = (await connection.execute(statement)).first()
-    if row is None:
-        raise DeadLetterError(f"operation {number} not found in trust {vpd}")
-    return _to_json(row) | {"expected": row.expected, "letters": await count_items(connection, vpd, number)}
-
-
-async def list_items(
-    connection: AsyncConnection, vpd: str, number: int, *, state: str = "", after: int = 0, limit: int = 100
-) -> list[dict[str, Any]]:
-    """Return a plan's items in order after a position, each with its expected and actual result."""
-    statement = select(ITEMS).where(match_items(vpd, number), ITEMS.c.place > after)
-    if state:
-        statement = statement.where(ITEMS.c.state == state)
-    return [
-        {
-            "place": row.place,
-            "letter": row.letter,
-            "expected": row.expected,
-            "because": row.because,
-            "state": row.state,
-            "code": row.code,
-            "at": row.at.isoformat() if row.at else None,
-        }
-        for row in await connection.execute(statement.order_by(ITEMS.c.place).limit(limit))
-    ]
 
 
 async def count_items(connection: AsyncConnection, vpd: str, number: int) -> dict[str, int]:
@@ -79,16 +39,6 @@ async def count_items(connection: AsyncConnection, vpd: str, number: int) -> dic
 def to_domain(row: store.AnyRow) -> BulkOperation:
     """Return the domain object of an operation's row."""
     return BulkOperation(row.id, row.kind, row.state, row.who, row.total, row.approver)
-
-
-def _to_json(row: store.AnyRow) -> dict[str, Any]:
-    names = ("vpd", "kind", "state", "who", "why", "total", "approver", "starter", "canary", "per_second")
-    more = ("allowed_percent", "insist", "place", "sent", "stage", "reason")
-    return (
-        {"operation": row.id}
-        | {name: getattr(row, name) for name in (*names, *more)}
-        | {"created_at": row.created_at.isoformat(), "changed_at": row.changed_at.isoformat()}
-    )
 
 
 async def lock_operation(uow: UnitOfWork, vpd: str, number: int) -> store.AnyRow:

@@ -4,8 +4,10 @@ A plan lists its exact dead letters, each in the version that was seen. They are
 cursor, so a restart does not lose the request.
 """
 
+from __future__ import annotations
+
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import msgspec
 from sqlalchemy import insert, select, update
@@ -30,7 +32,6 @@ from services.console.runs.collecting import CHUNK_SIZE, NO_SEARCH, PlanCollecto
 from services.console.runs.operations import (
     build_update,
     count_items,
-    get_operation,
     lock_operation,
     match_items,
     match_positions,
@@ -38,6 +39,9 @@ from services.console.runs.operations import (
 )
 from services.console.schema import ITEMS, OPERATIONS
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
+
+if TYPE_CHECKING:
+    from shared.contracts.dead_letter_runs import RunDetail
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,7 +74,7 @@ class BulkPlanner:
         options: RunOptions | None = None,
         *,
         at_once: bool = True,
-    ) -> dict[str, Any]:
+    ) -> RunDetail:
         """Select the dead letters of a replay or discard, and predict each result. Nothing is sent or closed yet.
 
         Without ``at_once`` a large plan is returned while it is still collecting, and the runner does the rest. Raises
@@ -117,7 +121,7 @@ class BulkPlanner:
             row = await lock_operation(uow, vpd, number)
             return row.state == "collecting" and await self._collect_chunk(uow, row)
 
-    async def approve(self, vpd: str, number: int, who: str, why: str) -> dict[str, Any]:
+    async def approve(self, vpd: str, number: int, who: str, why: str) -> RunDetail:
         """Approve a large plan as the second person. Raises DeadLetterError for its proposer."""
         async with self._work.unit() as uow:
             row = await lock_operation(uow, vpd, number)
@@ -125,7 +129,7 @@ class BulkPlanner:
             await self._change_state(uow, row, "approve", who, why, state="planned", approver=who)
         return await self.show(vpd, number)
 
-    async def start(self, vpd: str, number: int, who: str, why: str) -> dict[str, Any]:
+    async def start(self, vpd: str, number: int, who: str, why: str) -> RunDetail:
         """Start a plan. Raises DeadLetterError if it still needs approval."""
         async with self._work.unit() as uow:
             row = await lock_operation(uow, vpd, number)
@@ -133,7 +137,7 @@ class BulkPlanner:
             await self._change_state(uow, row, "start", who, why, state="running", starter=who)
         return await self.show(vpd, number)
 
-    async def pause(self, vpd: str, number: int, who: str, why: str) -> dict[str, Any]:
+    async def pause(self, vpd: str, number: int, who: str, why: str) -> RunDetail:
         """Pause a run until it is resumed."""
         async with self._work.unit() as uow:
             row = await lock_operation(uow, vpd, number)
@@ -141,7 +145,7 @@ class BulkPlanner:
             await self._change_state(uow, row, "pause", who, why, state="paused", reason=f"paused by {who}")
         return await self.show(vpd, number)
 
-    async def resume(self, vpd: str, number: int, who: str, why: str) -> dict[str, Any]:
+    async def resume(self, vpd: str, number: int, who: str, why: str) -> RunDetail:
         """Resume a paused or halted run. After a halt, earlier failures no longer count."""
         async with self._work.unit() as uow:
             row = await lock_operation(uow, vpd, number)
@@ -151,7 +155,7 @@ class BulkPlanner:
             await self._change_state(uow, row, "resume", who, why, state="running", reason="", forgiven=forgiven)
         return await self.show(vpd, number)
 
-    async def stop(self, vpd: str, number: int, who: str, why: str) -> dict[str, Any]:
+    async def stop(self, vpd: str, number: int, who: str, why: str) -> RunDetail:
         """End a plan or run permanently. Records already sent are not recalled."""
         async with self._work.unit() as uow:
             row = await lock_operation(uow, vpd, number)
@@ -159,14 +163,16 @@ class BulkPlanner:
             await self._change_state(uow, row, "stop", who, why, state="stopped", reason=f"stopped by {who}")
         return await self.show(vpd, number)
 
-    async def undo(self, vpd: str, number: int, who: str, why: str) -> dict[str, Any]:
+    async def undo(self, vpd: str, number: int, who: str, why: str) -> RunDetail:
         """Reopen every dead letter that a discard closed and that is still closed."""
         while await self._reopen_chunk(vpd, number, who, why):
             pass
         return await self.show(vpd, number)
 
-    async def show(self, vpd: str, number: int) -> dict[str, Any]:
+    async def show(self, vpd: str, number: int) -> RunDetail:
         """Return the current state of a plan or run. Raises DeadLetterError."""
+        from services.console.runs.views import get_operation  # noqa: PLC0415 - a quiet night needs no API models
+
         async with self._work.reading() as connection:
             return await get_operation(connection, vpd, number)
 

@@ -65,7 +65,7 @@ class GuardedBridge:
         await self.bridge.until_idle()
         async with self.bridge.readers["console"].trust("991") as connection:
             rows = await audit_trail.list_entries(connection, "991", AuditFilter(), limit=1000)
-        return [audit_trail.describe_entry(row) for row in rows]
+        return [audit_trail.describe_entry(row).model_dump() for row in rows]
 
 
 @asynccontextmanager

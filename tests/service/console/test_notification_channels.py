@@ -76,13 +76,13 @@ async def test_oauth_fetches_a_token_reuses_it_and_renews_a_revoked_one(rig, tls
         }
 
         mailbox.valid_tokens = set()
-        assert (await rig.notifier.test_channels("991"))[0]["reason"] == "the mail server returned 535 for the login"
+        assert (await rig.notifier.test_channels("991"))[0].reason == "the mail server returned 535 for the login"
         provider.status = 401
-        assert (await rig.notifier.test_channels("991"))[0]["reason"] == "the OAuth2 token endpoint returned 401"
+        assert (await rig.notifier.test_channels("991"))[0].reason == "the OAuth2 token endpoint returned 401"
         provider.status, provider.response = 200, ["odd"]
-        assert (await rig.notifier.test_channels("991"))[0][
-            "reason"
-        ] == "the OAuth2 token endpoint returned no access token"
+        assert (await rig.notifier.test_channels("991"))[
+            0
+        ].reason == "the OAuth2 token endpoint returned no access token"
 
 
 async def test_every_channel_uses_the_installation_ca_and_reports_distrust(rig, tls, write_secret, monkeypatch):
@@ -93,12 +93,12 @@ async def test_every_channel_uses_the_installation_ca_and_reports_distrust(rig, 
             {"address_file": write_secret("teams", f"workflows://{receiver.host}/flow/signature")},
             mail=mailbox.settings | {"user": "bridge", "password_file": write_secret("password", PASSWORD)},
         )
-        assert [result["reason"] for result in await rig.notifier.test_channels("991")] == [""] * 3
+        assert [result.reason for result in await rig.notifier.test_channels("991")] == [""] * 3
         assert (len(mailbox.mails), len(receiver.requests)) == (1, 2)
         monkeypatch.delenv("ESRBRIDGE_CA_FILE")
-        assert [
-            "certificate not trusted" in result["reason"] for result in await rig.notifier.test_channels("991")
-        ] == [True] * 3
+        assert ["certificate not trusted" in result.reason for result in await rig.notifier.test_channels("991")] == [
+            True
+        ] * 3
 
 
 async def test_webhooks_and_chat_go_through_the_proxy(rig, write_secret, monkeypatch):

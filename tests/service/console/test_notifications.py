@@ -167,7 +167,8 @@ async def test_a_failure_ends_with_a_successful_test_or_when_the_recipient_is_re
     assert await list_failing(rig) == [("991", "REFUSED", 2)]
     del mailbox.replies[GOOD]
     reason = "recipient 2: the mail server returned 550 for the address"
-    assert await rig.notifier.test_channels("991") == [{"place": "notify.0 (mail)", "sent": False, "reason": reason}]
+    [result] = await rig.notifier.test_channels("991")
+    assert result.to_json() == {"place": "notify.0 (mail)", "sent": False, "reason": reason}
     assert await list_failing(rig) == [("991", "REFUSED", 1)]
     rig.configure({"mail": [GOOD]}, mail=mailbox.settings)
     assert await list_failing(rig) == []
@@ -176,8 +177,8 @@ async def test_a_failure_ends_with_a_successful_test_or_when_the_recipient_is_re
 async def test_each_channel_of_a_test_has_its_own_result(rig, webhook):
     rig.configure(webhook, {"mail": [GOOD]})
     first, second = await rig.notifier.test_channels("991")
-    assert first == {"place": "notify.0 (webhook)", "sent": True, "reason": ""}
-    assert (second["sent"], second["reason"]) == (False, "'console.mail' must be set to send e-mail")
+    assert first.to_json() == {"place": "notify.0 (webhook)", "sent": True, "reason": ""}
+    assert (second.sent, second.reason) == (False, "'console.mail' must be set to send e-mail")
 
 
 def make_file(age_hours, records, failed=0):

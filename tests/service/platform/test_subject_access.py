@@ -21,6 +21,7 @@ from services.outbound.store.personal_data import PERSONAL_DATA
 from services.outbound.store.schema import METADATA as OUTBOUND
 from services.people import subject_access as people
 from services.people.schema import METADATA as PEOPLE
+from shared.contracts.common import PersonalDataSection
 from shared.db.engine import TrustReader, make_engine
 from shared.platform.subject_access import PersonalDataTable
 from shared.platform.subject_access_api import add_export_route
@@ -173,7 +174,9 @@ def test_staff_numbers_come_from_facts() -> None:
         "rows": [{"data": {"employee_number": "E1", "last_name": "Q"}}, {"data": {"assignment_number": " "}}],
     }
     other = {"name": "people", "rows": [{"data": {"employee_number": "E2"}}]}
-    assert list_staff_numbers([facts, other]) == {"E1"}
+    assert list_staff_numbers([PersonalDataSection(**section, about="", kept="") for section in (facts, other)]) == {
+        "E1"
+    }
 
 
 def test_flatten_lists_each_value_and_skips_empty_ones() -> None:

@@ -12,11 +12,12 @@ from sqlalchemy import select, text
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from esrbridge.embedded import as_role
-from services.console import audit, store
+from services.console import store
 from services.console.dead_letters.actions import DeadLetterCommands
 from services.console.dead_letters.age import AgeMonitor
 from services.console.dead_letters.search import Search, Selection
 from services.console.dead_letters.validation import RecordValidator
+from services.console.dead_letters.views import list_actions
 from services.console.handlers import ConsoleHandlers
 from services.console.limits import DeadLetterLimits
 from services.console.runs.planning import BulkPlanner
@@ -243,7 +244,7 @@ class DeadLetterRig:
 
     async def audit(self, **filters: Any) -> list[dict[str, Any]]:
         async with self.engine.connect() as connection:
-            return await audit.list_actions(connection, VPD, limit=1000, **filters)
+            return [action.to_json() for action in await list_actions(connection, VPD, limit=1000, **filters)]
 
     async def clear_tables(self) -> None:
         async with self.engine.begin() as connection:

@@ -74,9 +74,9 @@ async def test_incident_1_old_letters_alert_and_one_plan_replays_all_573(
     rig.owner.error_code_for = lambda fields: ""
     plan = await rig.planner.plan(VPD, "replay", ALL_OPEN, "ann", "the owner was mended")
     with pytest.raises(DeadLetterError, match="A second person must approve it"):
-        await rig.planner.start(VPD, plan["operation"], "ann", "go")
-    await rig.planner.approve(VPD, plan["operation"], "bob", "seen")
-    await rig.planner.start(VPD, plan["operation"], "ann", "go")
+        await rig.planner.start(VPD, plan.operation, "ann", "go")
+    await rig.planner.approve(VPD, plan.operation, "bob", "seen")
+    await rig.planner.start(VPD, plan.operation, "ann", "go")
     await rig.run_until_idle()
     assert await rig.states() == dict.fromkeys(letters, "resolved")
     await monitor.run()
@@ -90,10 +90,10 @@ async def test_incident_1_letter_on_hold_raises_no_alarm(rig: DeadLetterRig) -> 
     )
     rig.clock.set(NOON + timedelta(days=3))
     async with rig.engine.connect() as connection:
-        assert (await create_age_monitor(rig).get_alarm(connection, VPD))["alarm"] is False
+        assert (await create_age_monitor(rig).get_alarm(connection, VPD)).alarm is False
     rig.clock.set(NOON + timedelta(days=10))
     async with rig.engine.connect() as connection:
-        assert (await create_age_monitor(rig).get_alarm(connection, VPD))["alarm"] is True
+        assert (await create_age_monitor(rig).get_alarm(connection, VPD)).alarm is True
 
 
 def test_incident_1_alert_rules_use_existing_metrics() -> None:
@@ -109,9 +109,9 @@ async def test_incident_2_replay_to_a_slow_service_is_throttled_without_failures
         letters = await rig.create_letters(*["A!"] * 300)
         rig.owner.error_code_for = lambda fields: ""
         plan = await rig.planner.plan(VPD, "replay", ALL_OPEN, "ann", "mended", RunOptions(canary=1))
-        await rig.planner.start(VPD, plan["operation"], "ann", "go")
+        await rig.planner.start(VPD, plan.operation, "ann", "go")
         max_depth = 0
-        while (await rig.planner.show(VPD, plan["operation"]))["state"] == "running":
+        while (await rig.planner.show(VPD, plan.operation)).state == "running":
             await rig.first_replica.runner.run()
             max_depth = max(max_depth, len(rig.broker.queues[QUEUE]))
             batch, rig.broker.queues[QUEUE] = (

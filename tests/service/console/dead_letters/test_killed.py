@@ -28,10 +28,10 @@ async def test_repeatedly_killed_run_has_the_same_result(
         letters = await rig.create_letters(*["A!"] * LETTER_COUNT)
         rig.owner.error_code_for = lambda fields: ""
         plan = await rig.planner.plan(VPD, "replay", ALL_OPEN, "ann", "mended", RunOptions(canary=5, per_second=30))
-        number, read, kills = plan["operation"], 0, 0
+        number, read, kills = plan.operation, 0, 0
         await rig.planner.start(VPD, number, "ann", "go")
         async with asyncio.timeout(300):
-            while (await rig.planner.show(VPD, number))["state"] != "done":
+            while (await rig.planner.show(VPD, number)).state != "done":
                 child = await _start(url, published_file)
                 until = asyncio.get_running_loop().time() + rng.uniform(0.05, 2.5)
                 try:

@@ -11,11 +11,10 @@ from sqlalchemy.exc import DBAPIError
 
 from services.console import audit, store
 from services.console.audit import DeadLetterAction
-from services.console.dead_letters import actions
 from services.console.dead_letters.grouping import list_groups_by_cause
 from services.console.dead_letters.intake import store_letters
 from services.console.dead_letters.search import Search, Selection, list_page
-from services.console.dead_letters.views import to_edit_history
+from services.console.dead_letters.views import list_actions, to_edit_history, to_summary
 from services.console.domain import DeadLetterError
 from shared.accounting import Fate, LineFate
 from shared.esr.faults import RecordCode
@@ -54,7 +53,7 @@ def fields(message: Message) -> dict[str, str]:
 async def test_letter_summary_has_its_details_but_no_plain_staff_number(rig: DeadLetterRig) -> None:
     [letter] = await rig.create_letters("Samp!e", person_id="9000123")
     row = await rig.row(letter)
-    shown = actions.to_summary(row)
+    shown = to_summary(row).to_json()
     assert (shown["file"], shown["line"], shown["type"], shown["queue"]) == (FILE, 2, "person.upsert", QUEUE)
     assert shown["meaning"] == RecordCode.R103.meaning
     assert shown["advice"] == RecordCode.R103.advice
@@ -129,11 +128,11 @@ async def test_letters_are_grouped_by_cause_and_not_by_the_text_of_their_reason(
         await store_letters(connection, [reworded], NOON)
         await store_letters(connection, [other], NOON)
         matches = await list_groups_by_cause(connection, VPD)
-    assert [(entry["cause"], entry["letters"]) for entry in matches] == [
+    assert [(entry.cause, entry.letters) for entry in matches] == [
         (f"R103:{QUEUE}:person.upsert", 3),
         (f"R101:{QUEUE}:person.upsert", 1),
     ]
-    assert all(entry["meaning"] and entry["advice"] for entry in matches)
+    assert all(entry.meaning and entry.advice for entry in matches)
 
 
 async def test_keyset_pagination_returns_each_letter_once(rig: DeadLetterRig) -> None:
@@ -182,7 +181,7 @@ async def test_a_second_edit_counts_and_both_are_kept_with_the_original(rig: Dea
     row = await rig.row(letter)
     async with rig.engine.connect() as connection:
         edits = await store.list_edits(connection, VPD, letter)
-    shown = to_edit_history(row, edits, reveal=True)
+    shown = [edit.to_json() for edit in to_edit_history(row, edits, reveal=True)]
     assert [(entry["who"], entry["why"], entry["changes"]) for entry in shown] == [
         ("ann", "first try", [{"column": "last_name", "before": "A!", "after": "B!"}]),
         (
@@ -412,5 +411,5 @@ async def test_actions_recorded_together_keep_their_order_in_the_audit(rig: Dead
     notes = [(f"L{number}", DeadLetterAction("sam", "note", "seen")) for number in (3, 1, 2)]
     async with rig.first_replica.work.engine.begin() as connection:
         await audit.record_actions(connection, VPD, NOON, notes)
-        entries = await audit.list_actions(connection, VPD)
-    assert [entry["letter"] for entry in entries] == ["L3", "L1", "L2"]
+        entries = await list_actions(connection, VPD)
+    assert [entry.letter for entry in entries] == ["L3", "L1", "L2"]

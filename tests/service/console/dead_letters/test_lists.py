@@ -14,7 +14,7 @@ from services.console import store
 from services.console.dead_letters.grouping import MAX_COUNTED, count_open_by_code
 from services.console.dead_letters.search import Search, Selection, list_page
 from services.console.domain import STATES
-from services.console.runs import operations
+from services.console.runs import operations, views
 from services.console.schema import ITEMS, LETTERS
 from services.console.web.pages.overview.night_summary import summarise_dead_letters as told_tonight
 from shared.db.engine import make_engine
@@ -130,8 +130,8 @@ async def test_plan_from_a_search_in_any_state_predicts_each_letter(rig: DeadLet
     await rig.first_replica.operator().discard(VPD, letters[1], "not needed")
     selection = Selection(search=Search(state=None, code="R103", type="person.upsert"))
     plan = await rig.planner.plan(VPD, "replay", selection, "ann", "mended")
-    assert [item.letter for item in await rig.items(plan["operation"])] == letters
-    assert plan["expected"] == {"apply": 4, "left_out": 1}
+    assert [item.letter for item in await rig.items(plan.operation)] == letters
+    assert plan.expected == {"apply": 4, "left_out": 1}
 
 
 async def test_plan_predictions_add_up_across_chunks(rig: DeadLetterRig, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -139,7 +139,7 @@ async def test_plan_predictions_add_up_across_chunks(rig: DeadLetterRig, monkeyp
     letters = await rig.create_letters(*["A!"] * 5)
     await rig.first_replica.operator().discard(VPD, letters[4], "not needed")
     plan = await rig.planner.plan(VPD, "replay", Selection(search=Search(state=None)), "ann", "mended")
-    assert (plan["total"], plan["expected"]) == (5, {"apply": 4, "left_out": 1})
+    assert (plan.total, plan.expected) == (5, {"apply": 4, "left_out": 1})
 
 
 @pytest.mark.parametrize("most", [1, 2, 3, 20_000])
@@ -149,7 +149,7 @@ async def test_plan_counts_are_exact_for_any_count_limit(
     monkeypatch.setattr("services.console.runs.operations.FIRST_COUNT_LIMIT", most)
     await rig.create_letters(*["A!"] * 12)
     plan = await rig.planner.plan(VPD, "replay", Selection(search=Search()), "ann", "mended")
-    number = plan["operation"]
+    number = plan.operation
     states = ["applied"] * 5 + ["failed"] * 3 + ["skipped"]
     async with rig.engine.begin() as connection:
         for position in range(13):
@@ -163,7 +163,7 @@ async def test_plan_counts_are_exact_for_any_count_limit(
             )
             counts = Counter(await connection.scalars(select(ITEMS.c.state).where(ITEMS.c.operation == number)))
             assert await operations.count_items(connection, VPD, number) == dict(counts)
-            assert (await operations.get_operation(connection, VPD, number))["letters"] == dict(counts)
+            assert (await views.get_operation(connection, VPD, number)).letters == dict(counts)
 
 
 async def test_prefix_search_returns_two_letters_when_ambiguous(rig: DeadLetterRig) -> None:

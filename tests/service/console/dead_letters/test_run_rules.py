@@ -33,8 +33,8 @@ async def start_run(
     rig: DeadLetterRig, kind: Any = "replay", selection: Selection = ALL_OPEN, who: str = "ann", **options: Any
 ) -> int:
     plan = await rig.planner.plan(VPD, kind, selection, "ann", "the owner was mended", RunOptions(**options))
-    await rig.planner.start(VPD, plan["operation"], who, "go")
-    return int(plan["operation"])
+    await rig.planner.start(VPD, plan.operation, who, "go")
+    return int(plan.operation)
 
 
 async def item_results(rig: DeadLetterRig, number: int) -> list[tuple[str, str]]:
@@ -63,15 +63,15 @@ async def test_discard_skips_letters_changed_after_planning(rig: DeadLetterRig) 
     await rig.first_replica.operator("bob").edit(VPD, edited, {"last_name": "A"}, "typing error")
     await rig.first_replica.operator("bob").replay(VPD, replayed, "mine")
     rig.broker.take(QUEUE)
-    await rig.planner.start(VPD, plan["operation"], "ann", "go")
+    await rig.planner.start(VPD, plan.operation, "ann", "go")
     await rig.run_until_idle()
-    assert await item_results(rig, plan["operation"]) == [
+    assert await item_results(rig, plan.operation) == [
         ("skipped", "CHANGED"),
         ("skipped", "CHANGED"),
         ("discarded", ""),
     ]
     assert await rig.states() == {edited: "open", replayed: "replayed", same: "discarded"}
-    assert (await rig.planner.show(VPD, plan["operation"]))["reason"] == "1 discarded"
+    assert (await rig.planner.show(VPD, plan.operation)).reason == "1 discarded"
 
 
 async def test_undo_reopens_only_discarded_letters_unchanged_since(rig: DeadLetterRig) -> None:
@@ -108,10 +108,10 @@ async def test_failure_rate_counts_sent_letters_but_not_skipped_ones(rig: DeadLe
         VPD, Selection(ids=tuple(letters[:8])), NOON + timedelta(days=1), "wait"
     )
     rig.owner.error_code_for = lambda fields: "R103" if fields["employee_number"] == "E10" else ""
-    await rig.planner.start(VPD, plan["operation"], "ann", "go")
+    await rig.planner.start(VPD, plan.operation, "ann", "go")
     await rig.run_until_idle()
-    shown = await rig.planner.show(VPD, plan["operation"])
-    assert (shown["state"], shown["sent"], shown["reason"]) == ("halted", 2, "1 of 2 failed again (stage: canary)")
+    shown = await rig.planner.show(VPD, plan.operation)
+    assert (shown.state, shown.sent, shown.reason) == ("halted", 2, "1 of 2 failed again (stage: canary)")
 
 
 async def test_record_without_an_outcome_is_awaited_and_never_marked_quiet(
@@ -142,21 +142,21 @@ async def test_allowed_failure_rate_can_be_zero(rig: DeadLetterRig) -> None:
     number = await start_run(rig, canary=5, allowed_percent=0)
     await rig.run_until_idle()
     plan = await rig.planner.show(VPD, number)
-    assert (plan["allowed_percent"], plan["state"], plan["letters"]["failed"]) == (0, "halted", 1)
+    assert (plan.allowed_percent, plan.state, plan.letters["failed"]) == (0, "halted", 1)
 
 
 async def test_failures_before_a_pause_still_count_after_resuming(rig: DeadLetterRig) -> None:
     await create_fixed_letters(rig, *["A!"] * 8, *["B!?"] * 2, *["C!?"] * 30)
     number = await start_run(rig, canary=10, allowed_percent=25)
-    while (await rig.planner.show(VPD, number))["letters"].get("failed", 0) < 2:
+    while (await rig.planner.show(VPD, number)).letters.get("failed", 0) < 2:
         await rig.first_replica.runner.run()
         await rig.deliver()
     await rig.planner.pause(VPD, number, "bob", "look first")
     await rig.planner.resume(VPD, number, "bob", "fine")
     await rig.run_until_idle()
     plan = await rig.planner.show(VPD, number)
-    assert plan["state"] == "halted"
-    assert plan["reason"].startswith(f"{plan['letters']['failed']} of ")  # the two before the pause among them
+    assert plan.state == "halted"
+    assert plan.reason.startswith(f"{plan.letters['failed']} of ")  # the two before the pause among them
 
 
 async def test_planner_approver_and_starter_are_recorded(module_database: str, passwords: Mapping[str, str]) -> None:
@@ -165,11 +165,11 @@ async def test_planner_approver_and_starter_are_recorded(module_database: str, p
     ) as rig:
         letters = await create_fixed_letters(rig, "A!", "B!")
         plan = await rig.planner.plan(VPD, "replay", ALL_OPEN, "ann", "mended")
-        await rig.planner.approve(VPD, plan["operation"], "bob", "seen")
-        await rig.planner.start(VPD, plan["operation"], "cyd", "go")
+        await rig.planner.approve(VPD, plan.operation, "bob", "seen")
+        await rig.planner.start(VPD, plan.operation, "cyd", "go")
         await rig.run_until_idle()
-        shown = await rig.planner.show(VPD, plan["operation"])
-        assert (shown["who"], shown["approver"], shown["starter"]) == ("ann", "bob", "cyd")
+        shown = await rig.planner.show(VPD, plan.operation)
+        assert (shown.who, shown.approver, shown.starter) == ("ann", "bob", "cyd")
         audit_events = await rig.audit(letter=letters[0])
         assert [(entry["who"], entry["action"], entry["why"]) for entry in audit_events] == [
             ("cyd", "replay", "mended")

@@ -14,7 +14,7 @@ from services.console.dead_letters.intake import store_letters
 from services.console.dead_letters.search import Search, Selection
 from services.console.domain import DeadLetterError
 from services.console.limits import DeadLetterLimits
-from services.console.runs import operations
+from services.console.runs import views
 from services.console.runs.planning import RunOptions
 from shared import events
 from shared.messaging.message import Message
@@ -46,7 +46,7 @@ async def create_fixed_letters(rig: DeadLetterRig, *names: str) -> list[str]:
 
 async def create_plan(rig: DeadLetterRig, selection: Selection = ALL_OPEN, **options: Any) -> int:
     plan = await rig.planner.plan(VPD, "replay", selection, "ann", "the owner was mended", RunOptions(**options))
-    return int(plan["operation"])
+    return int(plan.operation)
 
 
 async def start_run(rig: DeadLetterRig, selection: Selection = ALL_OPEN, **options: Any) -> int:
@@ -86,16 +86,16 @@ async def test_plan_predicts_each_letters_replay_with_a_reason(rig: DeadLetterRi
     all_ids = tuple(sorted(await rig.states()))
     plan = await rig.planner.plan(VPD, "replay", Selection(ids=all_ids), "ann", "look")
     async with rig.engine.connect() as connection:
-        items = {entry["letter"]: entry for entry in await operations.list_items(connection, VPD, plan["operation"])}
-    expected = {letter: entry["expected"] for letter, entry in items.items()}
+        items = {entry.letter: entry for entry in await views.list_items(connection, VPD, plan.operation)}
+    expected = {letter: entry.expected for letter, entry in items.items()}
     assert expected == {
         valid: "apply", faulty: "apply", edited: "apply", held: "left_out", discarded: "left_out", older: "superseded",
         bad.message_id: "fail_again", service_error.message_id: "fail_again", unexpected.message_id: "unknown",
         without_queue.message_id: "left_out", newer.message_id: "left_out",
     }  # fmt: skip
-    assert items[bad.message_id]["because"] == "R103: hire_date is not a valid date"
+    assert items[bad.message_id].because == "R103: hire_date is not a valid date"
     assert "31 February" not in str(items)
-    assert plan["expected"] == dict(Counter(expected.values()))
+    assert plan.expected == dict(Counter(expected.values()))
     assert rig.broker.sent_records() == []  # a plan sends nothing
 
 
@@ -168,7 +168,7 @@ async def test_a_run_sends_a_canary_waits_for_its_end_then_ramps_then_sends_the_
         await rig.deliver()
     assert sizes == [5, 10, 85]
     plan = await rig.planner.show(VPD, number)
-    assert (plan["state"], plan["reason"], plan["letters"]) == ("done", "100 sent, 0 failed again", {"applied": 100})
+    assert (plan.state, plan.reason, plan.letters) == ("done", "100 sent, 0 failed again", {"applied": 100})
 
 
 async def test_run_halts_in_the_canary_when_the_cause_is_not_fixed(rig: DeadLetterRig) -> None:
@@ -176,7 +176,7 @@ async def test_run_halts_in_the_canary_when_the_cause_is_not_fixed(rig: DeadLett
     number = await start_run(rig, canary=5)
     await rig.run_until_idle()
     plan = await rig.planner.show(VPD, number)
-    assert (plan["state"], plan["reason"]) == ("halted", "5 of 5 failed again (stage: canary)")
+    assert (plan.state, plan.reason) == ("halted", "5 of 5 failed again (stage: canary)")
     assert len(rig.broker.sent_records()) == 5
     assert await rig.states() == dict.fromkeys(letters, "open")
     assert [(entry["who"], entry["action"]) for entry in await rig.audit(operation=number) if not entry["letter"]] == [
@@ -194,15 +194,15 @@ async def test_run_halts_above_the_failure_threshold_and_can_be_resumed(
         number = await start_run(rig, canary=10, allowed_percent=15)
         await rig.run_until_idle()
         halted = await rig.planner.show(VPD, number)
-        assert halted["state"] == "halted"
-        assert halted["letters"] == {"applied": 40, "failed": 10, "waiting": 30}
+        assert halted.state == "halted"
+        assert halted.letters == {"applied": 40, "failed": 10, "waiting": 30}
         with pytest.raises(DeadLetterError, match=r"is halted\. It can only be started when it is planned"):
             await rig.planner.start(VPD, number, "ann", "go on")
         rig.owner.error_code_for = lambda fields: ""
         await rig.planner.resume(VPD, number, "ann", "the owner was mended again")
         await rig.run_until_idle()
         plan = await rig.planner.show(VPD, number)
-        assert (plan["state"], plan["letters"]) == ("done", {"applied": 70, "failed": 10})
+        assert (plan.state, plan.letters) == ("done", {"applied": 70, "failed": 10})
 
 
 async def test_a_paused_run_sends_nothing_and_a_stopped_one_never_again(rig: DeadLetterRig) -> None:
@@ -240,7 +240,7 @@ async def test_a_run_keeps_to_its_rate(rig: DeadLetterRig, monkeypatch: pytest.M
     assert max(size for _, size in batches) <= 20
     for (start, size), (next_start, _) in pairwise(batches):
         assert next_start >= start + timedelta(seconds=size / 20)
-    assert (await rig.planner.show(VPD, number))["state"] == "done"
+    assert (await rig.planner.show(VPD, number)).state == "done"
 
 
 async def test_unresponsive_service_is_not_flooded_and_nothing_is_marked_failed(
@@ -255,9 +255,9 @@ async def test_unresponsive_service_is_not_flooded_and_nothing_is_marked_failed(
                 await rig.deliver()
         assert len(rig.broker.queues[QUEUE]) == 20
         plan = await rig.planner.show(VPD, number)
-        assert (plan["state"], plan["letters"].get("failed", 0)) == ("running", 0)
+        assert (plan.state, plan.letters.get("failed", 0)) == ("running", 0)
         await rig.run_until_idle()
-        assert (await rig.planner.show(VPD, number))["letters"] == {"applied": 100}
+        assert (await rig.planner.show(VPD, number)).letters == {"applied": 100}
 
 
 async def test_replayed_event_without_a_line_is_marked_quiet(rig: DeadLetterRig) -> None:
@@ -275,7 +275,7 @@ async def test_replayed_event_without_a_line_is_marked_quiet(rig: DeadLetterRig)
         await connection.execute(text("UPDATE console.operation_letters SET at = at - interval '1 hour'"))
     await rig.run_until_idle()
     assert (await rig.items(number))[0].state == "quiet"
-    assert (await rig.planner.show(VPD, number))["state"] == "done"
+    assert (await rig.planner.show(VPD, number)).state == "done"
     assert (await rig.row("e1")).state == "replayed"  # it was sent, but nothing reports that it was applied
 
 
@@ -308,8 +308,8 @@ async def test_a_large_replay_needs_a_second_person_and_never_the_same(
 async def test_bulk_discard_needs_approval_and_its_undo_is_audited_per_letter(rig: DeadLetterRig) -> None:
     letters = await rig.create_letters(*["A!"] * 11)
     plan = await rig.planner.plan(VPD, "discard", ALL_OPEN, "ann", "an old test file")
-    assert (plan["state"], plan["expected"]) == ("proposed", {"close": 11})
-    number = plan["operation"]
+    assert (plan.state, plan.expected) == ("proposed", {"close": 11})
+    number = plan.operation
     await rig.planner.approve(VPD, number, "bob", "seen")
     await rig.planner.start(VPD, number, "ann", "go")
     await rig.run_until_idle()
@@ -337,7 +337,7 @@ async def test_a_plan_without_letters_or_reason_is_refused_and_leaves_nothing_be
     with pytest.raises(DeadLetterError, match="a reason is required"):
         await rig.planner.plan(VPD, "replay", ALL_OPEN, "ann", " ")
     async with rig.engine.connect() as connection:
-        assert await operations.list_operations(connection, VPD) == []
+        assert await views.list_operations(connection, VPD) == []
 
 
 # --- crashes and replicas ---------------------------------------------------------------------------------------
@@ -358,12 +358,12 @@ async def test_collecting_a_plan_resumes_after_a_crash(rig: DeadLetterRig) -> No
         await create_plan(rig)
     rig.planner.collect = original_collect  # type: ignore[method-assign]
     async with rig.engine.connect() as connection:
-        [before] = await operations.list_operations(connection, VPD)
-    assert (before["state"], before["total"]) == ("collecting", 1_000)
+        [before] = await views.list_operations(connection, VPD)
+    assert (before.state, before.total) == ("collecting", 1_000)
     while await rig.replicas[1].runner.run():
         pass
-    after = await rig.planner.show(VPD, before["operation"])
-    assert (after["state"], after["total"], after["letters"]) == ("proposed", 2_500, {"waiting": 2_500})
+    after = await rig.planner.show(VPD, before.operation)
+    assert (after.state, after.total, after.letters) == ("proposed", 2_500, {"waiting": 2_500})
 
 
 @pytest.mark.parametrize("moment", ["before", "after"])
@@ -379,7 +379,7 @@ async def test_run_survives_a_crash_at_any_step_and_applies_nothing_twice(rig: D
         except KilledError:
             await replica.work.outbox.sweep(age=0)
         await rig.deliver(step % 2)
-        if (await rig.planner.show(VPD, number))["state"] == "done":
+        if (await rig.planner.show(VPD, number)).state == "done":
             break
     assert await rig.states() == dict.fromkeys(letters, "resolved")
     assert Counter(rig.owner.applied) == dict.fromkeys(((FILE, line) for line in range(2, 62)), 1)

@@ -12,10 +12,10 @@ import pytest
 from fastapi import FastAPI
 from sqlalchemy import select
 
+from services.console.all_services_api import make_person_router
 from services.console.dead_letters.actions import DeadLetterCommands
 from services.console.schema import AUDIT_EVENTS
 from services.console.subject_access import SERVICES
-from services.console.subject_access_api import make_person_router
 from tests.service.console.web.rig import FIELDS, ConsoleRig, open_console_rig
 
 PAGE = "/trusts/991/person"

@@ -7,7 +7,7 @@ import httpx2
 import pytest
 from sqlalchemy import select
 
-from services.console import audit
+from services.console.dead_letters.views import list_actions
 from services.console.limits import DeadLetterLimits
 from services.console.runs.planning import BulkPlanner
 from services.console.runs.running import BulkRunner
@@ -222,8 +222,8 @@ async def test_every_decision_is_audited_with_its_reason(site: ConsoleRig) -> No
     await decide(site, plan, "start", why="looked at it")
     await decide(site, plan, "stop", why="enough")
     async with site.site.work.engine.connect() as connection:
-        actions = await audit.list_actions(connection, "991", operation=int(plan.rpartition("/")[2]), limit=100)
-    entries = [(entry["who"], entry["action"], entry["why"]) for entry in actions]
+        actions = await list_actions(connection, "991", operation=int(plan.rpartition("/")[2]), limit=100)
+    entries = [(entry.who, entry.action, entry.why) for entry in actions]
     assert entries == [
         ("person-1", "plan replay", "of a test"),
         ("person-1", "start", "looked at it"),

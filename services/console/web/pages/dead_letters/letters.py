@@ -3,12 +3,12 @@
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime
-from typing import Any, Final, cast
+from typing import Any, Final
 
 from sqlalchemy import select
 from starlette.responses import RedirectResponse, Response
 
-from services.console import audit, store
+from services.console import store
 from services.console.dead_letters import grouping, search, views
 from services.console.dead_letters.actions import DeadLetterCommands
 from services.console.dead_letters.search import Search, Selection
@@ -323,11 +323,11 @@ async def _load_history(context: PageRequest, letter_id: str) -> list[dict[str, 
     """Return the actions on a dead letter and the reveals of it, newest first, without values."""
     reveals_query = select(AUDIT_EVENTS.c.at, AUDIT_EVENTS.c.who, AUDIT_EVENTS.c.column, AUDIT_EVENTS.c.why)
     async with context.site.reader.trust(context.vpd) as connection:
-        done = await audit.list_actions(connection, context.vpd, letter=letter_id, limit=500)
+        done = await views.list_actions(connection, context.vpd, letter=letter_id, limit=500)
         reveals = await connection.execute(
             reveals_query.where(AUDIT_EVENTS.c.vpd == context.vpd, AUDIT_EVENTS.c.subject == letter_id)
         )
-        entries = [entry | {"at": datetime.fromisoformat(cast("str", entry["at"]))} for entry in done]
+        entries = [dict(entry) for entry in done]
         entries += [
             {"at": row.at, "who": row.who, "action": "viewed", "why": row.why, "columns": [row.column]}
             for row in reveals

@@ -9,8 +9,8 @@ from services.console.dead_letters.search import Selection
 from services.console.dead_letters.validation import RecordValidator
 from services.console.domain import DeadLetterError, is_same_person
 from services.console.limits import DeadLetterLimits
-from services.console.runs.operations import get_operation, list_items, list_operations
 from services.console.runs.planning import BulkPlanner, RunOptions
+from services.console.runs.views import get_operation, list_items, list_operations
 from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.page_helpers import REASON_REQUIRED_MESSAGE, form_reason, run_own_action
 from services.console.web.pages.dead_letters import letters as dead_letter_pages
@@ -96,7 +96,7 @@ async def list_plans(context: PageRequest) -> Response:
         trust=context.trust,
         runs=rows[:PAGE_SIZE],
         states=STATES,
-        before=str(rows[PAGE_SIZE - 1]["operation"]) if len(rows) > PAGE_SIZE else "",
+        before=str(rows[PAGE_SIZE - 1].operation) if len(rows) > PAGE_SIZE else "",
         paged=bool(last),
     )
 
@@ -131,7 +131,7 @@ async def create_plan(context: PageRequest) -> Response:
             )
     except DeadLetterError as error:
         return _render_form(context, ids, ("why", error.sentence), status=409)
-    return RedirectResponse(context.path("dead-letter-runs", str(plan["operation"]), done="plan"), 303)
+    return RedirectResponse(context.path("dead-letter-runs", str(plan.operation), done="plan"), 303)
 
 
 async def show(context: PageRequest) -> Response:
@@ -168,7 +168,7 @@ def _render_form(
     )
 
 
-_Decision = Callable[[BulkPlanner, str, int, str, str], Awaitable[dict[str, Any]]]
+_Decision = Callable[[BulkPlanner, str, int, str, str], Awaitable[contract.RunDetail]]
 
 
 def _create_decision_page(name: str, operation: AnyOperation, decide: _Decision) -> Page:
@@ -229,12 +229,12 @@ async def _render_plan(context: PageRequest, status: int = 200, **extra: Any) ->
         progress=_progress(plan),
         offers=_available_actions(context, plan),
         pointless=_would_all_fail(plan),
-        mine=is_same_person(plan["who"], context.caller.who),
+        mine=is_same_person(plan.who, context.caller.who),
         letters=rows[:PAGE_SIZE],
-        after=str(rows[PAGE_SIZE - 1]["place"]) if len(rows) > PAGE_SIZE else "",
+        after=str(rows[PAGE_SIZE - 1].place) if len(rows) > PAGE_SIZE else "",
         paged=cursor > 0,
         state=state if state in OUTCOME_LABELS else "",
-        live=plan["state"] in LIVE_STATES and context.query_param("updates") != "off",
+        live=plan.state in LIVE_STATES and context.query_param("updates") != "off",
         states=STATES,
         expected=PREDICTION_LABELS,
         became=OUTCOME_LABELS,
@@ -244,21 +244,21 @@ async def _render_plan(context: PageRequest, status: int = 200, **extra: Any) ->
     )
 
 
-def _progress(plan: Mapping[str, Any]) -> dict[str, int]:
+def _progress(plan: contract.RunDetail) -> dict[str, int]:
     """Return the number of sent records with a known outcome, and the number that failed."""
-    counts = plan["letters"]
-    return {"known": plan["sent"] - counts.get("sent", 0), "failed": counts.get("failed", 0)}
+    counts = plan.letters
+    return {"known": plan.sent - counts.get("sent", 0), "failed": counts.get("failed", 0)}
 
 
-def _would_all_fail(plan: Mapping[str, Any]) -> bool:
+def _would_all_fail(plan: contract.RunDetail) -> bool:
     """Whether starting the plan would send nothing, because every record would fail again."""
-    fails = plan["expected"].get("fail_again", 0)
-    return plan["state"] == "planned" and not plan["insist"] and 0 < fails == plan["total"]
+    fails = plan.expected.get("fail_again", 0)
+    return plan.state == "planned" and not plan.insist and 0 < fails == plan.total
 
 
-def _available_actions(context: PageRequest, plan: Mapping[str, Any]) -> list[str]:
+def _available_actions(context: PageRequest, plan: contract.RunDetail) -> list[str]:
     """Return the actions available to this user in the plan's current state."""
-    closes = plan["kind"] == "discard"
+    closes = plan.kind == "discard"
     by_state = {
         "collecting": ["stop"],
         "proposed": ["approve", "stop"],
@@ -269,10 +269,10 @@ def _available_actions(context: PageRequest, plan: Mapping[str, Any]) -> list[st
         "done": ["undo"] if closes else [],
         "stopped": ["undo"] if closes else [],
     }
-    offered = [action for action in by_state[plan["state"]] if context.may(_DECISIONS[action].right)]
-    if is_same_person(plan["who"], context.caller.who):
+    offered = [action for action in by_state[plan.state] if context.may(_DECISIONS[action].right)]
+    if is_same_person(plan.who, context.caller.who):
         offered = [action for action in offered if action != "approve"]
-    if not plan["letters"].get("discarded"):
+    if not plan.letters.get("discarded"):
         offered = [action for action in offered if action != "undo"]
     return offered
 

@@ -35,7 +35,7 @@ async def show_tasks(context: PageRequest, status: int = 200, problem: tuple[str
         tests = await audit_trail.list_entries(connection, context.vpd, AuditFilter(deed=_TESTED), limit=1)
     progress = Progress(
         current,
-        have_connections_passed=audit_trail.describe_entry(tests[0])["about"] == "passed" if tests else None,
+        have_connections_passed=audit_trail.describe_entry(tests[0]).about == "passed" if tests else None,
         people=sum(counts.values()),
         unapplied_files=sum(issue.number for issue in report.of(context.vpd) if issue.what in _UNAPPLIED_FILES),
         mappings=len(mapped.in_force.get("mappings", ())),

@@ -107,7 +107,7 @@ def _csv_row(row: dict[str, Any]) -> list[Any]:
         row["deed"],
         row["about"],
         row["plan"] or "",
-        " ".join(display["columns"]),
+        " ".join(display.columns),
         row["why"],
         json.dumps(row["before"]) if row["before"] else "",
         json.dumps(row["after"]) if row["after"] else "",

@@ -85,15 +85,16 @@ async def _search_people(context: PageRequest, number: str) -> list[dict[str, An
 
 
 async def _build_export(context: PageRequest, person_id: str) -> dict[str, Any]:
-    async def fetch_sections(service: str) -> list[dict[str, Any]]:
+    async def fetch_sections(service: str) -> list[common.PersonalDataSection]:
         try:
             data = await context.site.client.call(common.GET_PERSONAL_DATA.on(service).at(context.vpd, person_id))
         except ServiceError:
             raise _unavailable_error(service) from None
-        return [section.to_json() for section in data.sections]
+        return data.sections
 
     site = context.site
-    return await subject_access.build_export(fetch_sections, site.reader, site.clock, context.vpd, person_id)
+    export = await subject_access.build_export(fetch_sections, site.reader, site.clock, context.vpd, person_id)
+    return export.to_json()
 
 
 def _unavailable_error(service: str) -> PageError:

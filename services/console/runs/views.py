@@ -1,0 +1,56 @@
+"""Plans and runs as operators see them."""
+
+from sqlalchemy import select
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.console.domain import DeadLetterError
+from services.console.runs.operations import count_items, match_items
+from services.console.schema import ITEMS, OPERATIONS
+from services.console.store import AnyRow
+from shared.contracts.dead_letter_runs import RunDetail, RunItem, RunSummary
+
+
+async def list_operations(
+    connection: AsyncConnection, vpd: str, *, before: int = 0, limit: int = 50
+) -> list[RunSummary]:
+    """Return a trust's plans and runs, newest first; with ``before``, only those older than that one."""
+    statement = select(OPERATIONS).where(OPERATIONS.c.vpd == vpd).order_by(OPERATIONS.c.id.desc()).limit(limit)
+    if before:
+        statement = statement.where(OPERATIONS.c.id < before)
+    return [_summarise(row) for row in await connection.execute(statement)]
+
+
+async def get_operation(connection: AsyncConnection, vpd: str, number: int) -> RunDetail:
+    """Return a plan or run with its expected and actual results. Raises DeadLetterError."""
+    statement = select(OPERATIONS).where(OPERATIONS.c.vpd == vpd, OPERATIONS.c.id == number)
+    row = (await connection.execute(statement)).first()
+    if row is None:
+        raise DeadLetterError(f"operation {number} not found in trust {vpd}")
+    return RunDetail(**dict(_summarise(row)), expected=row.expected, letters=await count_items(connection, vpd, number))
+
+
+async def list_items(
+    connection: AsyncConnection, vpd: str, number: int, *, state: str = "", after: int = 0, limit: int = 100
+) -> list[RunItem]:
+    """Return a plan's items in order after a position, each with its expected and actual result."""
+    statement = select(ITEMS).where(match_items(vpd, number), ITEMS.c.place > after)
+    if state:
+        statement = statement.where(ITEMS.c.state == state)
+    return [
+        RunItem(
+            place=row.place,
+            letter=row.letter,
+            expected=row.expected,
+            because=row.because,
+            state=row.state,
+            code=row.code,
+            at=row.at,
+        )
+        for row in await connection.execute(statement.order_by(ITEMS.c.place).limit(limit))
+    ]
+
+
+def _summarise(row: AnyRow) -> RunSummary:
+    return RunSummary(
+        operation=row.id, **{name: getattr(row, name) for name in RunSummary.model_fields if name != "operation"}
+    )
