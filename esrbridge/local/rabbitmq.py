@@ -4,15 +4,15 @@ import logging
 import os
 import secrets
 import shutil
+import subprocess
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 
 from esrbridge.local.apt import install_rabbitmq
-from esrbridge.local.docker import ContainerError, container, is_docker_available
-from esrbridge.local.rabbitmq_container import ContainerNode
-from esrbridge.local.rabbitmq_node import PrivateNode, is_broker_ready, running_node
+from esrbridge.local.docker import ContainerError, RunningContainer, container, is_docker_available
+from esrbridge.local.rabbitmq_node import CONTROL_ENVIRONMENT, PrivateNode, is_broker_ready, running_node
 from shared.errors import BackendUnavailableError
 
 IMAGE = "rabbitmq:4.3-alpine"
@@ -31,6 +31,34 @@ NOT_FOUND_MESSAGE = (
 )
 
 _log = logging.getLogger(__name__)
+
+
+class ContainerNode:
+    """A containerised node whose data and port survive ``kill`` and ``start``."""
+
+    def __init__(self, container: RunningContainer) -> None:
+        self._container = container
+
+    def kill(self) -> None:
+        """Kill the node immediately to simulate a power failure."""
+        self._container.handle.kill()
+        self._container.handle.wait()
+
+    def start(self) -> None:
+        """Restart a killed node and wait until it accepts connections.
+
+        Raises ``ContainerError`` on failure.
+        """
+        self._container.handle.start()
+        self._container.wait_until_ready()
+
+    def control(self, *arguments: str) -> str:
+        """Run ``rabbitmqctl`` on the node and return its output. Raises CalledProcessError."""
+        command = ["rabbitmqctl", *arguments]
+        exit_code, output = self._container.handle.exec_run(command, environment=CONTROL_ENVIRONMENT)
+        if exit_code:
+            raise subprocess.CalledProcessError(exit_code, command, output)
+        return str(output.decode())
 
 
 @dataclass(frozen=True, slots=True)

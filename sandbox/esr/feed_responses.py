@@ -5,13 +5,20 @@ import sqlite3
 import zlib
 from collections.abc import Iterable, Sequence
 from dataclasses import astuple
-from datetime import date, datetime
+from datetime import date, datetime, time
 from pathlib import Path
+from typing import Final
 
-from sandbox.esr.confirmations import FileConfirmation, InvalidInboundFileError, RejectedRecord, read_confirmation
-from sandbox.esr.format import LAYOUTS, parse_name, split_record
+from sandbox.esr.confirmations import (
+    FileConfirmation,
+    InvalidInboundFileError,
+    RejectedRecord,
+    check_name,
+    read_confirmation,
+    split_crlf_lines,
+)
+from sandbox.esr.format import LAYOUTS, is_timestamp, parse_name, split_record
 from sandbox.esr.ledger import key_column
-from sandbox.esr.requests import read_request
 
 
 class FeedResponses:
@@ -46,7 +53,7 @@ class FeedResponses:
                 if kind == "CTC":
                     self._save_confirmation(*read_confirmation(path.name, content, vpd, self.get_sent_records))
                 else:
-                    day = read_request(path.name, content, vpd, now, sent_up_to)
+                    day = _read_request(path.name, content, vpd, now, sent_up_to)
                     self._db.execute("insert or ignore into request values (?, '')", (day.isoformat(),))
             except InvalidInboundFileError as error:
                 self.record_violation(path.name, str(error))
@@ -132,3 +139,33 @@ def _response_kind(path: Path) -> str:
 def _sort_key(path: Path) -> tuple[int, date, str]:
     parts = parse_name(path.name)
     return (parts.sequence, parts.day, path.name) if parts else (0, date.min, path.name)
+
+
+# Every request has this sequence number. Requests differ only in their day.
+REQUEST_SEQUENCE: Final = 1
+
+
+def _read_request(name: str, content: bytes, vpd: str, now: datetime, sent_up_to: date | None) -> date:
+    """Return the day at whose midnight the full file is to be created.
+
+    ``now`` is the delivery time in naive UK time, and ``sent_up_to`` is the end of the last window. The request must
+    arrive before the requested time, which must be the end of a window that is still open; otherwise records would be
+    missed or repeated. Raises InvalidInboundFileError.
+    """
+    parts = check_name(name, "CSR", vpd)
+    lines = [split_record(line) for line in split_crlf_lines(content)]
+    if len(lines) != 1 or len(lines[0]) != 3 or lines[0][:2] != ["HDR", name]:
+        raise InvalidInboundFileError("a request must be a single line: HDR, the file name and a timestamp")
+    if parts.sequence != REQUEST_SEQUENCE:
+        raise InvalidInboundFileError(f"a request must have sequence number {REQUEST_SEQUENCE:08d}")
+    text = lines[0][2]
+    if not is_timestamp(text):
+        raise InvalidInboundFileError("the requested time is not a valid timestamp")
+    requested_at = datetime.strptime(text, "%Y%m%d %H%M%S")  # noqa: DTZ007 - the files use UK local time
+    if requested_at.time() != time.min:
+        raise InvalidInboundFileError("the requested time must be midnight, because windows end at midnight")
+    if requested_at.date() != parts.day:
+        raise InvalidInboundFileError("the date in the file name does not match the requested time")
+    if now >= requested_at or (sent_up_to is not None and requested_at.date() < sent_up_to):
+        raise InvalidInboundFileError("the request arrived after the requested time, so that window is closed")
+    return requested_at.date()

@@ -4,14 +4,23 @@ It copies between the bridge's folders (``to-esr``, ``from-esr``) and ESR's. Fau
 their confirmations. Every file sent is retained for tests to inspect.
 """
 
-from dataclasses import dataclass, field
+from collections.abc import Callable
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from pathlib import Path
 from random import Random
 from typing import Final
 
-from sandbox.esr import corruption as esr_mishaps
-from sandbox.esr.format import FileName, parse_name, write_atomically
+from sandbox.esr.format import (
+    FileName,
+    build_file,
+    format_record,
+    format_timestamp,
+    parse_name,
+    split_lines,
+    split_record,
+    write_atomically,
+)
 
 DUPLICATE_SEQUENCE_OFFSET: Final = 50_000_000
 """Added to the sequence number of a duplicated confirmation. ESR's own sequence never gets this high."""
@@ -99,7 +108,7 @@ class UnreliableTransport:
                 self._delayed.append((now + timedelta(days=1, hours=1), inbox, content))
                 return
             case "sent_damaged":
-                content = esr_mishaps.drop_last_record(content)
+                content = _drop_last_record(content)
             case "sent_twice":
                 self._delayed.append((now + timedelta(days=2), inbox, content))
         write_atomically(inbox, content)
@@ -119,14 +128,14 @@ class UnreliableTransport:
             case "twice":
                 self._delayed.append((now + timedelta(days=1), inbox, content))
             case "said_again":
-                new_name, copy = esr_mishaps.renumber_confirmation(
+                new_name, copy = _renumber_confirmation(
                     parts, content, self._duplicate_sequence(parts), now + timedelta(days=1)
                 )
                 self._delayed.append((now + timedelta(days=1), inbox.with_name(str(new_name)), copy))
             case "in_part":
-                content = esr_mishaps.drop_some_results(content, self.rng)
+                content = _drop_some_results(content, self.rng)
             case "with_a_stranger":
-                content = esr_mishaps.add_unknown_result(content)
+                content = _add_unknown_result(content)
         write_atomically(inbox, content)
 
     def _duplicate_sequence(self, parts: FileName) -> int:
@@ -145,3 +154,44 @@ def _list_files(folder: Path) -> list[Path]:
     if not folder.is_dir():
         return []
     return sorted(path for path in folder.iterdir() if path.is_file() and not path.name.startswith("."))
+
+
+def _drop_last_record(content: bytes) -> bytes:
+    """Remove the last data record but leave the trailer's count, which gives F005."""
+    lines = split_lines(content)
+    return ("\r\n".join((*lines[:-2], lines[-1])) + "\r\n").encode("iso-8859-1")
+
+
+def _rewrite_records(content: bytes, change: Callable[[list[str]], list[str]]) -> bytes:
+    """Change a file's data records and correct the trailer's count."""
+    header, *records, _ = split_lines(content)
+    changed = change(records)
+    return ("\r\n".join((header, *changed, f"TRL~{len(changed)}")) + "\r\n").encode("iso-8859-1")
+
+
+def _drop_some_results(content: bytes, rng: Random) -> bytes:
+    """Remove random results from a confirmation, leaving its summary unchanged."""
+    return _rewrite_records(
+        content, lambda records: [*records[:1], *(record for record in records[1:] if rng.random() < 0.5)]
+    )
+
+
+def _add_unknown_result(content: bytes) -> bytes:
+    """Add a result for a record that was never sent."""
+    unknown = {
+        "record_position": "999",
+        "confirmed_record_type": "TCA",
+        "echoed_reference": "L000-4040404040",
+        "load_status": "SUCCESS",
+    }
+    return _rewrite_records(content, lambda records: [*records, format_record("CFD", unknown)])
+
+
+def _renumber_confirmation(name: FileName, content: bytes, sequence: int, now: datetime) -> tuple[FileName, bytes]:
+    """Return a copy of a confirmation under another sequence number."""
+    new_name = replace(name, day=now.date(), sequence=sequence)
+    header, *records, _ = split_lines(content)
+    previous = split_record(header)[4]
+    current = split_record(header)[5]
+    created = format_timestamp(now.replace(tzinfo=None))
+    return new_name, build_file(new_name, created=created, previous=previous, current=current, records=records)

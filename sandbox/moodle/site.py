@@ -12,18 +12,16 @@ from collections.abc import Callable, Sequence
 from contextlib import closing
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Any, Literal
+from typing import Any, Final, Literal
 
 from sandbox import database
-from sandbox.moodle import accounts as moodle_accounts
-from sandbox.moodle import fields, params, schema
-from sandbox.moodle import functions as moodle_functions
-from sandbox.moodle.access import Caller, authenticate, require_login, resolve_timezone
+from sandbox.moodle import accounts, courses, fields, lookups, params, ratings, reports, schema
+from sandbox.moodle.access import Caller, authenticate, require_function, require_login, resolve_timezone
 from sandbox.moodle.competencies import Competencies
 from sandbox.moodle.courses import Courses
 from sandbox.moodle.errors import MoodleError, database_unavailable, maintenance, refused, write_failed
 from sandbox.moodle.params import Tree
-from sandbox.moodle.plugin import api
+from sandbox.moodle.plugin import api, ask
 from sandbox.moodle.plugin.administration import Plugin, delete_user_data
 from sandbox.moodle.ratings import GRADE
 from sandbox.moodle.reports import Reports
@@ -102,7 +100,7 @@ class SandboxMoodle:
             require_login(db, caller, form.get("wsfunction"), self.faults.login_error)
             if form.get("wsfunction") in api.FUNCTIONS:
                 return self._call_plugin(db, caller, form)
-            result = moodle_functions.call_function(db, caller, form, raced=raced)
+            result = call_function(db, caller, form, raced=raced)
         if isinstance(result, MoodleError):
             raise result
         return result
@@ -124,7 +122,7 @@ class SandboxMoodle:
             return False
         rival = self.faults.rivals.pop()
         ours = params.validate(params.CREATE, {"users": form.get("users")})["users"][0]
-        self.add_account(**({name: ours[name] for name in moodle_accounts.MAX_LENGTHS if name in ours} | rival))
+        self.add_account(**({name: ours[name] for name in accounts.MAX_LENGTHS if name in ours} | rival))
         return True
 
     # Administrator actions
@@ -235,3 +233,34 @@ class SandboxMoodle:
 def _copy_database(source: Path, target: Path) -> None:
     with closing(sqlite3.connect(source)) as reading, closing(sqlite3.connect(target)) as writing:
         reading.backup(writing)
+
+
+_LEARNING: Final = ratings.FUNCTIONS | courses.FUNCTIONS | reports.FUNCTIONS | ask.FUNCTIONS
+
+
+def call_function(db: sqlite3.Connection, caller: Caller, form: Tree, *, raced: bool = False) -> Any:  # noqa: ANN401
+    """Run the function that a form names. Raises MoodleError for parameters, then capabilities, then rules.
+
+    ``raced`` makes a creation's uniqueness checks miss what a concurrent call has created.
+    """
+    function = require_function(db, form.get("wsfunction"))
+    raw_args = params.get_arguments(form)
+    match function:
+        case "core_webservice_get_site_info":
+            params.validate(params.NO_PARAMS, raw_args)
+            return lookups.site_info(db, caller)
+        case "core_user_create_users":
+            users = params.validate(params.CREATE, raw_args)["users"]
+            return accounts.create_users(db, caller, users, raced=raced)
+        case "core_user_update_users":
+            users = params.validate(params.UPDATE, raw_args)["users"]
+            return accounts.update_users(db, caller, users)
+        case "core_user_get_users_by_field":
+            args = params.validate(params.BY_FIELD, raw_args)
+            return lookups.get_users_by_field(db, caller, args["field"], args["values"])
+        case "core_user_get_users":
+            args = params.validate(params.SEARCH, raw_args)
+            return lookups.search_users(db, caller, args["criteria"])
+        case _:
+            parameters, handler = _LEARNING[function]
+            return handler(db, caller, params.validate(parameters, raw_args))

@@ -10,13 +10,37 @@ from pydantic import ValidationError
 from shared.config.bridge import BridgeConfig, TrustConfig
 from shared.config.console import ConsoleSettings
 from shared.config.validation_errors import SettingsError, convert_validation_error, describe_duplicate_key
-from shared.config.yaml_file import UnreadableSettingsError, read_yaml_file
 from shared.errors import ConfigurationError
 from shared.formats.parsing.names import is_ignored_name
-from shared.formats.parsing.yaml_reader import DuplicateKey, KeyPath, LineMap
+from shared.formats.parsing.text import NotTextError, read_text
+from shared.formats.parsing.yaml_reader import DuplicateKey, InvalidYamlError, KeyPath, LineMap, YamlDocument, read_yaml
 
 TRUSTS: Final = "trusts"
 TRUSTS_FROM: Final = "trusts_from"
+
+
+class UnreadableSettingsError(Exception):
+    """A file is missing or is not YAML."""
+
+    def __init__(self, fault: SettingsError) -> None:
+        super().__init__(fault.text)
+        self.fault = fault
+
+
+def _read_yaml_file(path: Path) -> YamlDocument:
+    """Parse a YAML file. Raises UnreadableSettingsError without quoting the content, which may be secret."""
+    try:
+        return read_yaml(read_text(path))
+    except OSError as error:
+        raise _create_error(path, f"cannot be read: {error.strerror}") from None
+    except NotTextError:
+        raise _create_error(path, "is not a text file", "Save it as UTF-8.") from None
+    except InvalidYamlError as error:
+        raise _create_error(path, f"is not valid YAML: {error.text}", line=error.line) from None
+
+
+def _create_error(path: Path, text: str, remedy: str = "", line: int = 0) -> UnreadableSettingsError:
+    return UnreadableSettingsError(SettingsError(str(path), line, "the file", text, remedy))
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,7 +88,7 @@ class LoadedSettings:
 def read_settings(path: Path) -> LoadedSettings:
     """Load all settings, validating each trust separately so that one trust's errors do not affect the others."""
     try:
-        document = read_yaml_file(path)
+        document = _read_yaml_file(path)
     except UnreadableSettingsError as error:
         return LoadedSettings(path, faults=(error.fault,))
     if duplicates := [
@@ -128,7 +152,7 @@ def _load_folder(path: Path, folder: Path) -> tuple[list[TrustSection], list[Set
 
 def _load_trust_file(file: Path) -> TrustSection:
     try:
-        document = read_yaml_file(file)
+        document = _read_yaml_file(file)
     except UnreadableSettingsError as error:
         return TrustSection(file, (), LineMap(), faults=(error.fault,))
     return _add_duplicate_errors(_parse_section(file, (), document.data, document.lines()), document.duplicates)

@@ -1,9 +1,10 @@
 """Connections to PostgreSQL."""
 
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Iterable
 from contextlib import asynccontextmanager
+from dataclasses import dataclass
 from functools import partial
-from typing import Any, Final
+from typing import Any, ClassVar, Final
 
 import asyncpg
 import msgspec
@@ -14,7 +15,6 @@ from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine, create_async_en
 
 from shared.common.transient_errors import get_sqlstate
 from shared.db.rights.roles import DEFAULT_ROLES
-from shared.db.session import TypeCachingConnection
 from shared.db.url import parse_database_url
 
 STATEMENT_TIMEOUT_SECONDS: Final = 60
@@ -47,6 +47,46 @@ SELECT set_config('esrbridge.vpd', :vpd, true), set_config(
 
 An administrator has no reader role of its own, and gets the default.
 """
+
+
+FIRST_USER_OID: Final = 16_384
+"""Types from this OID on were created in the database. Lower ones are the same on every server."""
+
+COMMON_ARRAYS: Final = frozenset({199, 1000, 1001, 1005, 1007, 1015, 1016, 1022, 1182, 1185, 3807})
+"""The OIDs of arrays of json, bool, bytea, int2, int4, varchar, int8, float8, date, timestamptz and jsonb.
+
+Asking for all of them costs as much as asking for one.
+"""
+
+
+@dataclass(frozen=True, slots=True)
+class _NoStatement:
+    """Stands in for the introspection statement. It has a name, so asyncpg assumes no unnamed one was replaced."""
+
+    name: str = "known"
+
+
+class TypeCachingConnection(asyncpg.Connection):
+    """An asyncpg connection that caches array type introspection for the whole process.
+
+    asyncpg queries the server for an array type's elements in every new session. That takes 10 to 20 ms, longer than
+    most of the work for which a session is opened.
+    """
+
+    type_cache: ClassVar[dict[frozenset[int], Any]] = {}
+
+    async def _introspect_types(
+        self,
+        typeoids: Iterable[int],
+        timeout: float | None,  # noqa: ASYNC109 - the driver's
+    ) -> tuple[Any, Any]:
+        oids = COMMON_ARRAYS.union(typeoids)
+        if oids in self.type_cache:
+            return self.type_cache[oids], _NoStatement()
+        types, statement = await super()._introspect_types(oids, timeout)  # type: ignore[no-untyped-call]
+        if max(oids) < FIRST_USER_OID:
+            self.type_cache[oids] = types
+        return types, statement
 
 
 def make_engine(

@@ -12,7 +12,7 @@ from services.ingest.main import SENDER_ROUTES
 from shared.config import BridgeConfig
 from shared.db.engine import make_engine
 from shared.db.releases import SERVICES
-from shared.platform.service.server import bind_ports
+from shared.platform.service.ports import bind_ports
 from tests.service.harness import TOKEN, bearer, running
 from tests.service.ingest.test_completions_api import item
 from tests.service.test_service_apis import api_routes

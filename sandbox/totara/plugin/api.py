@@ -1,5 +1,6 @@
 """The plugin's installation and its operations."""
 
+from collections import Counter
 from collections.abc import Callable, Mapping
 from functools import partial
 from pathlib import Path
@@ -9,9 +10,10 @@ from sandbox import database
 from sandbox.plugin_feed import create_token
 from sandbox.site_calendar import SiteCalendar
 from sandbox.totara import state
-from sandbox.totara.certifications.rules import METHODS
+from sandbox.totara.certifications import state as certs
+from sandbox.totara.certifications.rules import METHODS, UnusableSettingsError, shift_timestamp
 from sandbox.totara.engine import RefusedError
-from sandbox.totara.plugin import feed, health, jobs, links, listing, tables
+from sandbox.totara.plugin import feed, jobs, links, listing, tables
 from sandbox.totara.plugin.comparison import Comparison
 from sandbox.totara.plugin.writes import UserWriter, build_outcome
 from sandbox.totara.state import TotaraSettings
@@ -75,7 +77,7 @@ class SandboxPlugin:
         """The resolver of each field in the schema."""
         handlers: Mapping[str, Handler] = {
             "site": lambda *_: self._describe_site(),
-            "health": partial(health.check_site, self._settings),
+            "health": partial(check_site, self._settings),
             "certifications": lambda comparison, _: _list_certifications(comparison),
             "accounts": listing.find_accounts,
             "deleted_accounts": listing.find_deleted_accounts,
@@ -157,3 +159,37 @@ def _preview_completions(comparison: Comparison, params: Json) -> Json:
     response = _write_rows(UserWriter.preview_completion, comparison, params)
     db.execute("rollback to preview")
     return response
+
+
+TASKS: Final = frozenset(
+    {
+        r"\totara_certification\task\update_certification_task",
+        r"\totara_program\task\completions_task",
+        r"\totara_program\task\user_assignments_task",
+    }
+)
+
+
+def check_site(settings: TotaraSettings, comparison: Comparison, params: Json) -> Json:
+    """Return the site's problems, each as a code and the task, capability or certification concerned."""
+    rows = [row for row in state.find(comparison.db, "certif") if row["idnumber"]]
+    harmless = () if settings.hides_suspension else ("moodle/user:viewhiddendetails",)
+    subjects = {
+        "cron-stopped": [""] * settings.cron_stopped,
+        "task-disabled": sorted(settings.disabled_tasks & TASKS),
+        "certification-duplicated": [name for name, n in Counter(row["idnumber"] for row in rows).items() if n > 1],
+        "certification-unusable": [row["idnumber"] for row in rows if not _can_expire(settings, comparison, row["id"])],
+        "capability-missing": [
+            name for name in params.get("capabilities") or () if name not in {*settings.capabilities, *harmless}
+        ],
+    }
+    return {"problems": [{"code": code, "subject": name} for code, names in subjects.items() for name in names]}
+
+
+def _can_expire(settings: TotaraSettings, comparison: Comparison, certifid: int) -> bool:
+    terms = certs.get_terms(comparison.db, certifid, settings.zone)
+    try:
+        expires = shift_timestamp(comparison.now, terms.active, 1, terms.zone)
+        return shift_timestamp(expires, terms.window, -1, terms.zone) >= comparison.now
+    except UnusableSettingsError:
+        return False

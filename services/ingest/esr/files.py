@@ -3,10 +3,10 @@
 from collections.abc import Iterator
 from pathlib import Path
 
-from services.ingest.esr.people import read_person_mentions
 from services.ingest.source import FileCheckResult, FileOffset, PersonMention, SourceLine
 from shared.accounting import Fate
 from shared.errors import FileRefusedError
+from shared.esr.lines import READ_BYTES, read_lines
 from shared.esr.profile import Profile
 from shared.esr.reader import Position, Record, read_records
 from shared.esr.structure import check_structure
@@ -57,7 +57,7 @@ class EsrFileSource:
     def read_people(self, path: Path, name: str) -> Iterator[PersonMention]:
         """Yield the person mentioned by each person record. Files without person records yield nothing."""
         del name
-        return read_person_mentions(path, self._profile)
+        return _read_person_mentions(path, self._profile)
 
     def read_records(self, path: Path, name: str, start: FileOffset) -> Iterator[SourceLine]:
         """Yield the data records, without treating warnings as errors."""
@@ -79,3 +79,33 @@ def _ignored_outcome(record: Record) -> Fate | None:
     if record.ignored:
         return Fate.IGNORED_UNKNOWN_TYPE if record.faults else Fate.IGNORED_LIST_OF_VALUES
     return None if record.routing else Fate.IGNORED_NOT_USED
+
+
+_ACTIONS = {"person.upsert": False, "person.delete": True}
+
+
+def _read_person_mentions(path: Path, profile: Profile) -> Iterator[PersonMention]:
+    """Yield each person record's ID in file order, skipping blank IDs (which R101 reports)."""
+    delimiter = profile.delimiter.encode("ascii")
+    record_types = {
+        code.encode("ascii"): (_ACTIONS[routing], _id_column_index(profile, code))
+        for code, routing in profile.routing.items()
+        if routing in _ACTIONS
+    }
+    with path.open("rb", buffering=READ_BYTES) as file:
+        for body, _ in read_lines(file):
+            if body is None:
+                continue
+            record_type = record_types.get(body.partition(delimiter)[0])
+            if record_type is None:
+                continue
+            deleted, index = record_type
+            parts = body.split(delimiter, index + 1)
+            person_id = parts[index].decode(profile.encoding, "replace").replace("\0", "") if index < len(parts) else ""
+            if person_id.strip():
+                yield PersonMention(person_id, deleted)
+
+
+def _id_column_index(profile: Profile, code: str) -> int:
+    layout = profile.records[code]
+    return [column.name for column in layout.columns].index(layout.key[0])

@@ -1,18 +1,58 @@
 """Counts the records that have another number of columns, and works out where the columns differ."""
 
 from collections import Counter, defaultdict
-from collections.abc import Iterator
-from dataclasses import replace
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
 from typing import Final
 
 from shared.esr.differences.model import Difference, ProfileChange
-from shared.esr.differences.positions import Placement, place_block
-from shared.esr.differences.shapes import SAMPLE_ROWS, sample_columns
+from shared.esr.differences.shapes import SAMPLE_ROWS, ColumnSample, sample_columns
 from shared.esr.profile import Profile
+from shared.esr.specification.layout import Column
 
 _MAX_SAMPLED_WIDTHS: Final = 8
 _MAX_SUGGESTED_COLUMNS: Final = 50
 _RERUN: Final = "These records' values are checked once the number of columns matches."
+
+
+@dataclass(frozen=True, slots=True)
+class Placement:
+    """The indexes at which the block may start. ``candidates`` are contradicted equally little, likeliest first.
+
+    ``misfits`` is the number of columns whose values contradict even these.
+    """
+
+    candidates: tuple[int, ...]
+    misfits: int
+
+
+def _place_block(columns: Sequence[Column], samples: Sequence[ColumnSample]) -> Placement:
+    """Compare the profile's columns with the sampled ones, for every position of the block.
+
+    Only contradictions rule a position out. Weaker evidence orders the rest, so that the range to check stays honest.
+    """
+    surplus = len(samples) - len(columns)
+    added, removed = max(0, surplus), max(0, -surplus)
+    # Columns before the block line up with the start of the row, and those after it with the end.
+    before = list(zip(columns, samples, strict=False))
+    after = list(zip(columns[removed:], samples[added:], strict=True))
+
+    def total_by_position(head: list[bool], tail: list[bool]) -> dict[int, int]:
+        return {position: sum(head[:position]) + sum(tail[position:]) for position in range(1, len(after) + 1)}
+
+    misfits = total_by_position(
+        *([sample.contradicts(column) for column, sample in pairs] for pairs in (before, after))
+    )
+    matches = total_by_position(*([sample.confirms(column) for column, sample in pairs] for pairs in (before, after)))
+
+    def rank(position: int) -> tuple[int, bool, int, int]:
+        # Layouts usually change at the end. Elsewhere, dropping a doubtful value is safer than storing it wrongly.
+        dropped = sum(sample.filled for sample in samples[position : position + added])
+        return matches[position], position == len(after), dropped, position
+
+    fewest = min(misfits.values())
+    best = (position for position, count in misfits.items() if count == fewest)
+    return Placement(tuple(sorted(best, key=rank, reverse=True)), fewest)
 
 
 class ColumnCounts:
@@ -51,7 +91,7 @@ class ColumnCounts:
         if width not in self._samples:
             return difference
         columns, surplus = self._columns, width - len(self._columns)
-        placement = place_block(columns, sample_columns(self._samples[width], self._syntax))
+        placement = _place_block(columns, sample_columns(self._samples[width], self._syntax))
         likeliest, first, last = placement.candidates[0], min(placement.candidates), max(placement.candidates)
         if surplus > 0:
             others = f"it fits after any column from {columns[first - 1].name} to {columns[last - 1].name}"

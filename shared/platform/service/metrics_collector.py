@@ -2,15 +2,17 @@
 
 import asyncio
 import time
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
+from datetime import datetime
 from typing import Final
 
 import structlog
 
+from shared.common.metrics.snapshot import ATTENTION, ATTENTION_SECONDS, GaugeReading
 from shared.common.transient_errors import get_error_code, is_transient
 from shared.config import TrustConfig
+from shared.contracts.issues import Issue
 from shared.messaging.broker import Broker
-from shared.platform.issue_gauges import build_issue_gauges
 from shared.platform.service.attention import collect_service_issues
 from shared.platform.service.component import BackgroundTask, Component
 
@@ -88,3 +90,12 @@ class MetricsCollector:
 def create_metrics_task(component: Component, broker: Broker, trusts: Sequence[TrustConfig]) -> BackgroundTask:
     """Return the background task that collects a service's metrics."""
     return BackgroundTask(TASK_NAME, MetricsCollector(component, broker, trusts).run)
+
+
+def build_issue_gauges(issues: Iterable[Issue], now: datetime) -> GaugeReading:
+    """Return the gauge values for these issues."""
+    by_cause: dict[tuple[str, ...], Issue] = {
+        (issue.vpd, issue.what.value, issue.code): issue for issue in issues if issue.number
+    }
+    ages = {key: (now - issue.since).total_seconds() for key, issue in by_cause.items() if issue.since}
+    return {ATTENTION: {key: issue.number for key, issue in by_cause.items()}, ATTENTION_SECONDS: ages}

@@ -25,9 +25,8 @@ from shared.messaging.tracing.tracer import TRACER
 from shared.network.tls import describe_failure, find_verification_error
 from shared.platform.service.component import Build, Component, Context
 from shared.platform.service.loops import ServiceLoops
-from shared.platform.service.public_port import PublicPortMiddleware, create_public_filter
+from shared.platform.service.ports import PublicPortMiddleware, bind_ports, create_public_filter
 from shared.platform.service.reloader import ServiceReloader
-from shared.platform.service.server import bind_ports
 from shared.platform.service.web import WakeTasksMiddleware, create_http_app
 from shared.settings.config_source import FileConfigSource, StaticConfigSource
 from shared.settings.environment import Settings, load_settings

@@ -3,25 +3,26 @@
 import asyncio
 from collections import Counter
 from collections.abc import Callable, Sequence
+from typing import Any
 
 from fastapi import APIRouter, Depends, FastAPI, Response
 from prometheus_client import CONTENT_TYPE_LATEST, generate_latest
-from sqlalchemy import text
+from sqlalchemy import Row, text
 from starlette.types import ASGIApp, Receive, Scope, Send
 
 from shared.common.transient_errors import get_error_code
 from shared.config import TrustConfig
 from shared.contracts import common
-from shared.contracts.base import ERROR_RESPONSES
+from shared.contracts.base import ERROR_RESPONSES, Reason
 from shared.db.engine import TrustReader
 from shared.errors import ConfigurationError
+from shared.platform.republish.republisher import StateRepublisher
 from shared.platform.service.attention import make_attention_router
 from shared.platform.service.auditing import create_audit_dependency
 from shared.platform.service.authentication import Guard, create_token_guard
 from shared.platform.service.component import Component, Context
 from shared.platform.service.loops import ServiceLoops
-from shared.platform.service.resync_api import make_resync_router
-from shared.platform.service.routing import handle, join_routers
+from shared.platform.service.routing import Vpd, handle, join_routers
 from shared.platform.service.scheduler_api import make_scheduler_router
 from shared.settings.config_source import ConfigSource
 
@@ -69,7 +70,7 @@ def add_api_routes(
     if component.nights is not None:
         routers.append(make_scheduler_router(component.nights, reader, component.work.clock))
     if component.retelling is not None:
-        routers.append(make_resync_router(component.retelling, reader))
+        routers.append(_make_resync_router(component.retelling, reader))
     dependencies = [Depends(guard)] if guard else []
     dependencies.append(Depends(create_audit_dependency(component)))
     app.include_router(join_routers(*routers), dependencies=dependencies, responses=ERROR_RESPONSES if guard else None)
@@ -141,3 +142,24 @@ async def _check_database(context: Context) -> dict[str, str]:
     except Exception as error:  # noqa: BLE001 - any failure means that the database is unusable
         return {"database": get_error_code(error)}
     return {}
+
+
+def _make_resync_router(republisher: StateRepublisher, reader: TrustReader) -> APIRouter:
+    router = APIRouter(tags=["resync"])
+
+    @handle(router, common.GET_RESYNC)
+    async def get_resync(vpd: Vpd) -> list[common.PendingResync]:
+        """List the parts of a trust's state that have not been republished yet."""
+        async with reader.trust(vpd) as connection:
+            return _describe(await republisher.list_pending(connection, vpd))
+
+    @handle(router, common.START_RESYNC)
+    async def start_resync(vpd: Vpd, body: Reason) -> list[common.PendingResync]:
+        """Republish this service's whole state for a trust."""
+        return _describe(await republisher.request(vpd, body.who, body.why))
+
+    return router
+
+
+def _describe(rows: Sequence[Row[Any]]) -> list[common.PendingResync]:
+    return [common.PendingResync(part=row.part, asked_at=row.asked_at, who=row.who, why=row.why) for row in rows]

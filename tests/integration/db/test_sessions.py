@@ -5,8 +5,7 @@ import asyncio
 import asyncpg
 from sqlalchemy import text
 
-from shared.db.engine import make_engine
-from shared.db.session import TypeCachingConnection
+from shared.db.engine import TypeCachingConnection, make_engine
 
 ARRAYS = "SELECT unnest(CAST(:numbers AS bigint[])), unnest(CAST(:days AS date[]))"
 

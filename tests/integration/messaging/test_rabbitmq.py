@@ -20,7 +20,7 @@ from aiormq.connection import Connection
 
 from esrbridge.local import LocalRabbitMQ
 from shared.errors import BrokerUnavailableError, TopologyError, UnroutableError
-from shared.messaging import rabbit_declare, rabbit_link
+from shared.messaging import rabbit_link
 from shared.messaging.deliveries import Delivery
 from shared.messaging.message import Message
 from shared.messaging.rabbit_link import LinkChannel
@@ -447,7 +447,7 @@ async def test_starting_twice_and_from_two_replicas_at_once_declares_the_same(
 async def test_broker_dead_letters_a_message_that_keeps_crashing_its_consumer(
     rabbitmq_url: str, queues: Topology, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(rabbit_declare, "DELIVERY_LIMIT", 2)
+    monkeypatch.setattr("shared.messaging.rabbitmq.DELIVERY_LIMIT", 2)
     async for broker in _started(rabbitmq_url, queues):
         sent = Message(
             exchange=queues.exchanges[0],

@@ -12,7 +12,7 @@ from aio_pika.exceptions import ChannelNotFoundEntity
 
 from esrbridge.local import LocalRabbitMQ
 from shared.errors import BrokerUnavailableError, MessageTooLargeError
-from shared.messaging import rabbit_declare, rabbit_legacy_queues, rabbit_link
+from shared.messaging import rabbit_legacy_queues, rabbit_link
 from shared.messaging.message import Message
 from shared.messaging.rabbitmq import RabbitBroker
 from shared.messaging.topology import DEAD, Topology
@@ -141,7 +141,7 @@ async def test_callers_queued_for_an_unresponsive_broker_time_out(
 async def test_only_the_message_that_crashes_its_consumer_is_dead_lettered(
     rabbitmq_url: str, queues: Topology, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(rabbit_declare, "DELIVERY_LIMIT", 25)
+    monkeypatch.setattr("shared.messaging.rabbitmq.DELIVERY_LIMIT", 25)
     broker = RabbitBroker(rabbitmq_url, queues)
     await broker.start()
     queue, handled = queues.queues[0], set[str]()

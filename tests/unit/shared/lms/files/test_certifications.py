@@ -7,7 +7,7 @@ import pytest
 
 from shared.errors import ConfigurationError
 from shared.lms.files import LmsProfile, load_lms_profile, read_completions, validate_lms_file
-from shared.lms.files.certifications import CertificationRowParser
+from shared.lms.files.reading import CertificationRowParser
 
 REPORT = load_lms_profile("totara-certification-report")
 HISTORY = load_lms_profile("totara-certification-history")

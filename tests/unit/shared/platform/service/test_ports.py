@@ -5,7 +5,7 @@ import socket
 import pytest
 
 from shared.errors import ConfigurationError
-from shared.platform.service.server import bind_ports
+from shared.platform.service.ports import bind_ports
 
 
 def test_bound_ports_refuse_connections_until_the_server_listens():

@@ -1,10 +1,12 @@
-"""A second port that serves only public content: ingest's sender routes, and the console's pages and tokens.
+"""A service's ports, and the filter for the public one: ingest's sender routes, and the console's pages and tokens.
 
 Sender routes have the trust in the middle of the path, which neither an Ingress nor an HTTPRoute can match portably.
 The service therefore filters requests itself, and a reverse proxy can safely forward everything to this port.
 """
 
-from collections.abc import Callable, Sequence
+import socket
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import ExitStack, contextmanager
 from typing import Final
 
 from starlette.datastructures import Headers
@@ -12,6 +14,7 @@ from starlette.responses import JSONResponse
 from starlette.routing import BaseRoute, Match, Mount, compile_path
 from starlette.types import ASGIApp, Receive, Scope, Send
 
+from shared.errors import ConfigurationError
 from shared.platform.service.authentication import is_same_token
 from shared.platform.service.component import Component
 
@@ -49,3 +52,35 @@ class PublicPortMiddleware:
         """Handle a request, taking the port from the socket address in ``server``, which headers cannot spoof."""
         is_refused = scope["type"] == "http" and scope["server"][1] == self._port and not self._is_public(scope)
         await (JSONResponse({"detail": "Not Found"}, 404) if is_refused else self._app)(scope, receive, send)
+
+
+@contextmanager
+def bind_ports(host: str, ports: Iterable[int]) -> Iterator[list[socket.socket]]:
+    """Bind each port on every address of ``host``, and close the sockets afterwards.
+
+    The sockets refuse connections until uvicorn has started the application and listens on them, as probes expect.
+    Raises ConfigurationError if a port cannot be bound.
+    """
+    with ExitStack() as stack:
+        sockets = []
+        for port in ports:
+            try:
+                addresses = socket.getaddrinfo(host or None, port, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE)
+                for family, kind, protocol, _, address in dict.fromkeys(addresses):
+                    try:
+                        listener = stack.enter_context(socket.socket(family, kind, protocol))
+                    except OSError:
+                        if len(addresses) == 1:
+                            raise
+                        continue  # "localhost" may resolve to ::1 on a machine without IPv6
+                    listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+                    if family == socket.AF_INET6:
+                        listener.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY, 1)
+                    listener.bind(address)
+                    sockets.append(listener)
+            except OSError as error:
+                raise ConfigurationError(
+                    f"Cannot listen on {host} port {port}: {error.strerror}. "
+                    "Check ESRBRIDGE_HOST, ESRBRIDGE_PORT and ESRBRIDGE_PUBLIC_PORT."
+                ) from error
+        yield sockets
