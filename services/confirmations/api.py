@@ -5,6 +5,7 @@ from contextlib import asynccontextmanager
 from typing import Final
 
 from fastapi import APIRouter, HTTPException
+from pydantic import ValidationError
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.confirmations import stats, views
@@ -91,5 +92,7 @@ async def _open_connection(reader: TrustReader, vpd: str) -> AsyncIterator[Async
     try:
         async with reader.trust(vpd) as connection:
             yield connection
+    except ValidationError:  # also a ValueError, but not the caller's mistake
+        raise
     except ValueError as error:
         raise HTTPException(422, "'after' is not a valid page cursor") from error

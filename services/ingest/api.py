@@ -5,6 +5,7 @@ from pathlib import Path as FilePath
 from typing import Annotated
 
 from fastapi import APIRouter, HTTPException, Path
+from pydantic import ValidationError
 
 from services.ingest import listing
 from services.ingest.actions import FileAction, FileCommands
@@ -45,6 +46,8 @@ def _add_files(router: APIRouter, reader: TrustReader, work: UnitOfWorkFactory) 
         async with reader.trust(vpd) as connection:
             try:
                 return await listing.page(connection, vpd, **dict(query))
+            except ValidationError:  # also a ValueError, but not the caller's mistake
+                raise
             except ValueError as error:
                 raise HTTPException(422, "'after' or 'before' is not a valid page cursor") from error
 
