@@ -264,8 +264,8 @@ async def test_incident_10_any_step_can_be_rerun_without_exporting_twice(
 
     assert [run.result["completions"] for run in runs] == [2, 0, 0]
     assert _references(learning) == [_both_references(learning)]
-    (export,) = [step for step in runs[-1]["steps"] if step.step == "completion-file"]
-    assert [request["who"] for request in export["asked"]] == ["a.nother"] * 3
+    (export,) = [step for step in runs[-1].steps if step.step == "completion-file"]
+    assert [request.who for request in export.asked] == ["a.nother"] * 3
     for name, component in learning.bridge.components.items():
         for step in component.nights.steps(learning.vpd) if component.nights else ():
             rerun = await component.nights.run_manually(learning.vpd, step, night, "a.nother", "an exercise")  # type: ignore[union-attr]

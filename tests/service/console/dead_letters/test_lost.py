@@ -36,7 +36,7 @@ async def test_a_run_whose_canary_was_lost_goes_on_after_half_an_hour(rig: DeadL
     await rig.run_until_idle()
     assert await rig.states() == dict.fromkeys(letters, "resolved")
     plan = await rig.planner.show(VPD, number)
-    assert (plan["state"], plan["letters"]) == ("done", {"applied": 20})
+    assert (plan.state, plan.letters) == ("done", {"applied": 20})
 
 
 async def test_nothing_is_sent_again_while_a_queue_holds_anything(rig: DeadLetterRig) -> None:

@@ -78,7 +78,7 @@ class DeadLetterMachine(RuleBasedStateMachine):
         result = self._try(
             self.rig.replicas[by].operator("ann").edit(VPD, letter, {"last_name": name}, "edited"), by, ""
         )
-        if result and result["changed"]:
+        if result:
             self.expected_actions[letter, "edit"] += 1
 
     @rule(at=pick, by=replica, dies=crash_point)
@@ -106,8 +106,8 @@ class DeadLetterMachine(RuleBasedStateMachine):
         options = RunOptions(canary=canary, allowed_percent=50, insist=insist)
         result = self._try(self.rig.planner.plan(VPD, "replay", ALL_OPEN, "ann", "all", options), 0, "")
         if result:
-            self.plans.append(result["operation"])
-            self.run_sync(self.rig.planner.start(VPD, result["operation"], "ann", "go"))
+            self.plans.append(result.operation)
+            self.run_sync(self.rig.planner.start(VPD, result.operation, "ann", "go"))
 
     @precondition(lambda self: self.plans)
     @rule(at=pick, action=st.sampled_from(["pause", "resume", "stop"]))
