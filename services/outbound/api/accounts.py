@@ -40,7 +40,7 @@ def make_people_router(work: UnitOfWorkFactory, reader: TrustReader, config: Bri
         return account
 
     @handle(router, starters.LIST_ACCOUNTS)
-    async def list_starter_accounts(vpd: Vpd, query: starters.PeriodQuery) -> dict[str, str]:
+    async def list_starter_accounts(vpd: Vpd, query: starters.PeriodQuery) -> dict[str, starters.AccountStatus]:
         """Show, by person ID, whether the account is ready for each applicant and each person hired in the period."""
         async with reader.trust(vpd) as connection:
             return await report_store.load_starter_statuses(connection, vpd, query.first, query.last)

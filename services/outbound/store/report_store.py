@@ -2,7 +2,7 @@
 
 from collections.abc import Collection, Sequence
 from datetime import date, datetime, timedelta
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
@@ -27,6 +27,9 @@ from shared.errors import LmsBusyError
 from shared.platform.erasure.findings import Findings
 from shared.platform.subject_access import DataSubject
 
+if TYPE_CHECKING:  # a quiet night does not load this contract
+    from shared.contracts.starters import AccountStatus
+
 
 async def count_by_state(connection: AsyncConnection, vpd: str) -> dict[str, dict[str, int]]:
     """Count a trust's accounts, deliveries and completions by state."""
@@ -46,7 +49,9 @@ async def count_pending_decisions(connection: AsyncConnection, vpd: str) -> dict
     return dict((await connection.execute(_DECISIONS, {"vpd": vpd})).mappings().one())
 
 
-async def load_starter_statuses(connection: AsyncConnection, vpd: str, first: date, last: date) -> dict[str, str]:
+async def load_starter_statuses(
+    connection: AsyncConnection, vpd: str, first: date, last: date
+) -> "dict[str, AccountStatus]":
     """Return the status of the accounts of applicants, and of those hired in a period, by person ID."""
     params = {"vpd": vpd, "first": first.isoformat(), "last": last.isoformat()}
     return {row.person_id: row.status for row in await connection.execute(_STATUSES, params)}

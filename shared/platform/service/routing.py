@@ -8,7 +8,7 @@ from typing import Annotated, Any, TypeVar
 from fastapi import APIRouter, HTTPException, Path, Query, Request, Response
 
 from shared.config import BridgeConfig, TrustConfig
-from shared.contracts.operation import AnyOperation
+from shared.contracts.operation import AnyOperation, Operation
 from shared.errors import DecisionError
 from shared.platform.service.auditing import audit_call
 
@@ -16,24 +16,25 @@ Vpd = Annotated[str, Path(pattern=r"^[0-9]{3,4}$")]
 
 TrustLookup = Callable[[str], TrustConfig]
 
-Handler = TypeVar("Handler", bound=Callable[..., Awaitable[Any]])
+Result = TypeVar("Result")
+Handler = Callable[..., Awaitable[Result]]
 
 
 def handle(
     router: APIRouter,
-    operation: AnyOperation,
+    operation: Operation[..., Result],
     *,
     refusal_code: bool = True,
     **options: Any,  # noqa: ANN401 - FastAPI's route options
-) -> Callable[[Handler], Handler]:
+) -> Callable[[Handler[Result | Response]], Handler[Result]]:
     """Return a decorator that registers a function as the handler of an operation.
 
-    The handler receives the path parameters and the operation's request model, and returns the response model or
-    equivalent JSON. A DecisionError becomes a 409 response, whose detail starts with the error code unless
+    The handler receives the path parameters and the operation's request model, and must return its response
+    model. A DecisionError becomes a 409 response, whose detail starts with the error code unless
     ``refusal_code`` is false. Calls are audited as declared by the operation.
     """
 
-    def bind(handler: Handler) -> Handler:
+    def bind(handler: Handler[Any]) -> Handler[Result]:
         @wraps(handler)
         async def endpoint(**arguments: object) -> object:
             async with audit_call(operation.audit, arguments):
