@@ -144,7 +144,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: the number of accounts to suspend is over the trust's daily limit ({{ $value }} in total)"
-          description: "Ask HR whether these people have left. Then decide with `esrbridge approvals`."
+          description: "Ask HR whether these people have left. Then approve or reject the suspensions."
           runbook_url: docs/runbook.md#suspensionswait
       - alert: MatchesWait
         expr: >-
@@ -441,7 +441,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: repairs to the LMS need approval, because they are over the daily limit or come from a first check ({{ $value }} in total)"
-          description: "Check that it is the right site, and what would be overwritten. Then decide with `esrbridge approvals`."
+          description: "Check that it is the right site, and what would be overwritten. Then approve or reject the repairs."
           runbook_url: docs/runbook.md#repairsheld
       - alert: LmsDiffers
         expr: >-
@@ -485,7 +485,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: the number of completions to withdraw from ESR is over the trust's daily limit ({{ $value }} in total)"
-          description: "Check whether the LMS has lost data. Then decide with `esrbridge approvals`."
+          description: "Check whether the LMS has lost data. Then approve or reject the withdrawals."
           runbook_url: docs/runbook.md#esrwithdrawalsheld
       - alert: LmsWithdrawalsHeld
         expr: >-
@@ -496,7 +496,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: the number of training records to withdraw from the LMS is over the trust's daily limit ({{ $value }} in total)"
-          description: "Check that they were removed from ESR on purpose. Then decide with `esrbridge approvals`."
+          description: "Check that they were removed from ESR on purpose. Then approve or reject the withdrawals."
           runbook_url: docs/runbook.md#lmswithdrawalsheld
       - alert: ValuesNotCleared
         expr: >-
@@ -518,7 +518,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: the number of accounts to suspend on a coming day is over the trust's daily limit ({{ $value }} in total)"
-          description: "Check the leavers with HR, then approve that day in advance with `esrbridge approvals`."
+          description: "Check the leavers with HR, then approve that day in advance."
           runbook_url: docs/runbook.md#upcomingsuspensionsoverlimit
       - alert: ErasureUnfinished
         expr: >-
@@ -540,7 +540,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: unusually many people are past their retention period, so their erasure needs approval ({{ $value }} in total)"
-          description: "Check their leaving dates and the periods. Then decide with `esrbridge approvals`."
+          description: "Check their leaving dates and the periods. Then approve or reject the erasures."
           runbook_url: docs/runbook.md#erasuresheld
       - alert: ErasureRecord
         expr: >-

@@ -12,7 +12,7 @@ from shared.formats.cstf import format_competence_name
 def describe_holds(holds: Sequence[Hold], target: str, vpd: str) -> Iterator[str]:
     """Yield the lines of a table of holds."""
     if not holds:
-        yield "Nothing waits for approval."
+        yield "No changes are on hold. 'esrbridge status' lists any files, questions and drafts that wait."
         return
     width = max(len(hold.id) for hold in holds)
     yield f"{'ID':{width}}  Changes  Rejected  {'Checksum':16}  If approved"

@@ -83,6 +83,8 @@ def describe_status(status: PlanStatus, location: str, organisation: str) -> Ite
         yield f"{refused} {format_count(stage.refused, 'record')}.\n  next: esrbridge {command} {location}"
     if status.is_fully_approved:
         yield f"Every stage is approved.\n  next: esrbridge go-live start {location} --why REASON"
+    elif status.plan and status.plan.state == "incomplete" and status.plan.number == status.newest_plan:
+        yield f"next: esrbridge plan {location}"
     elif all(stage.state != "rolling-back" for stage in status.stages):
         ward = status.organisation or organisation  # the ID, if a name was given
         upcoming = next((stage for stage in status.stages if not _covers(stage, ward)), None)

@@ -27,6 +27,7 @@ from shared.contracts.operation import Audit, Operation
 from shared.contracts.rights import Right
 
 MAX_DECISIONS: Final = 2_000
+HOW_TO_CONFIRM_IN_BULK: Final = "link it on its own, or enter 'yes' in the spreadsheet's column 'Confirm'"
 
 _NOT_SHOWN: Final = "If no account is shown, it may be another trust's."
 
@@ -360,7 +361,7 @@ RETRY_LMS: Final = Operation(
 )
 
 MATCH_RESULT_TEXT: Final = (
-    "Person {person_id}: recorded the decision '{decision}'. The match is now {state}.",
+    "Person {person_id}: recorded the decision '{decision}'. The next sync carries it out.",
     "{note}",
 )
 

@@ -348,7 +348,7 @@ class IssueKind(StrEnum):
     SUSPENSIONS = Declaration(
         "suspensions",
         meaning="the number of accounts to suspend is over the trust's daily limit",
-        advice="Ask HR whether these people have left. Then decide with `esrbridge approvals`.",
+        advice="Ask HR whether these people have left. Then approve or reject the suspensions.",
         severity=Severity.URGENT,
         page="guards",
         command=Command("approvals list"),
@@ -779,9 +779,7 @@ class IssueKind(StrEnum):
     REPAIRS = Declaration(
         "repairs",
         meaning="repairs to the LMS need approval, because they are over the daily limit or come from a first check",
-        advice=(
-            "Check that it is the right site, and what would be overwritten. Then decide with `esrbridge approvals`."
-        ),
+        advice=("Check that it is the right site, and what would be overwritten. Then approve or reject the repairs."),
         page="reconciliation",
         section="reconciliation",
         command=Command("approvals list"),
@@ -846,7 +844,7 @@ class IssueKind(StrEnum):
     ESR_WITHDRAWALS = Declaration(
         "esr-withdrawals",
         meaning="the number of completions to withdraw from ESR is over the trust's daily limit",
-        advice="Check whether the LMS has lost data. Then decide with `esrbridge approvals`.",
+        advice="Check whether the LMS has lost data. Then approve or reject the withdrawals.",
         page="guards",
         command=Command("approvals list"),
         alert=Alert("EsrWithdrawalsHeld", after="15m"),
@@ -868,7 +866,7 @@ class IssueKind(StrEnum):
     LMS_WITHDRAWALS = Declaration(
         "lms-withdrawals",
         meaning="the number of training records to withdraw from the LMS is over the trust's daily limit",
-        advice="Check that they were removed from ESR on purpose. Then decide with `esrbridge approvals`.",
+        advice="Check that they were removed from ESR on purpose. Then approve or reject the withdrawals.",
         page="guards",
         command=Command("approvals list"),
         alert=Alert("LmsWithdrawalsHeld", after="15m"),
@@ -894,7 +892,7 @@ class IssueKind(StrEnum):
     UPCOMING_SUSPENSIONS = Declaration(
         "upcoming-suspensions",
         meaning="the number of accounts to suspend on a coming day is over the trust's daily limit",
-        advice="Check the leavers with HR, then approve that day in advance with `esrbridge approvals`.",
+        advice="Check the leavers with HR, then approve that day in advance.",
         severity=Severity.ADVANCE,
         page="guards",
         command=Command("approvals list"),
@@ -925,7 +923,7 @@ class IssueKind(StrEnum):
     ERASURES_HELD = Declaration(
         "erasures-held",
         meaning="unusually many people are past their retention period, so their erasure needs approval",
-        advice="Check their leaving dates and the periods. Then decide with `esrbridge approvals`.",
+        advice="Check their leaving dates and the periods. Then approve or reject the erasures.",
         page="guards",
         command=Command("approvals list"),
         alert=Alert("ErasuresHeld"),

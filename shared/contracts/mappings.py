@@ -354,6 +354,10 @@ HISTORY_TEXT: Final = Table(
 DISCARDED_TEXT: Final = "Discarded the draft, version {discarded}."
 APPLIED_TEXT: Final = "Version {version} is active from {from}.[ It affects {people:person/people}.]"
 UNDONE_TEXT: Final = "Undid version {undone}. Version {version} is active.[ It affects {people:person/people}.]"
+STAYS_AFTER_UNDO: Final = (
+    "Training that was written under the undone mappings stays in the LMS and in ESR. If it is wrong, it has to be "
+    "removed there."
+)
 
 _MAPPING_TEXT: Final = (
     "  {row}. {certification}: [{competence!c}][ (ID {competence_id})][, only {direction}][, from {from}]"
@@ -501,6 +505,6 @@ COMMANDS: Final = (
         UNDO_VERSION,
         "Go back to the previous version, or cancel one that is not active yet.",
         (_CONFIRM,),
-        text=UNDONE_TEXT,
+        text=(UNDONE_TEXT, STAYS_AFTER_UNDO),
     ),
 )

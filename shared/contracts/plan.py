@@ -167,6 +167,8 @@ class PlanStatus(ResponseModel):
     lms_error: str
     organisation: str = ""
     """The ID of the organisation that was asked for."""
+    newest_plan: int = 0
+    """The number of the newest plan. One that only confirmed an approval is not shown."""
     live_since: Timestamp | None = None
     """When the go-live was approved. Null in plan mode, and for a trust that is live by its settings."""
 

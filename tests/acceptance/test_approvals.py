@@ -156,7 +156,7 @@ def test_mistakes_decide_nothing_and_the_printed_commands_work(trust):
     options = lines[4].partition("#")[0].partition(str(trust.folder))[2].split()
     assert run_for_text(trust, "approvals approve", *options) == "Approved 3 changes in suspensions.\n"
     assert list_suspended(trust, people) == people
-    assert run_for_text(trust, "approvals list") == "Nothing waits for approval.\n"
+    assert run_for_text(trust, "approvals list").startswith("No changes are on hold.")
 
 
 def test_upcoming_day_is_approved_in_advance(trust):

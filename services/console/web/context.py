@@ -223,6 +223,8 @@ class PageRequest:
             "here": self.request.url.path,
             "demo": self.site.is_fictional,
         }
+        if isinstance(variables.get("problem"), tuple):  # the macro `why` puts the typed reason back
+            variables["problem"] = (*variables["problem"], self.form.get("why", ""))
         response = HTMLResponse(self.site.templates.get_template(template).render(**frame | variables), status)
         if self.fresh:
             self.site.set_cookie(response, "form", self.fresh)

@@ -125,6 +125,7 @@ async def _describe_status(
         mode="live" if live_since or trust.is_live_in_files else "plan",
         live_since=live_since,
         organisation=organisation,
+        newest_plan=newest.number if newest else 0,
         plan=await describe_plan(connection, vpd, shown, scope) if shown else None,
         request=await describe_plan(connection, vpd, request, scope) if request else None,
         stages=[await _describe_stage(connection, trust, stage, stages.get(stage), day) for stage in STAGE_LABELS],
@@ -231,7 +232,7 @@ def _describe_gaps(gaps: PlanGaps) -> list[str]:
         accounts = format_count(gaps.awaiting_history, "linked account", "linked accounts")
         notes.append(
             f"The training in {accounts} has not arrived yet, so training and completions are incomplete. "
-            "Plan again after the next read of the LMS's feed."
+            "Plan again after the next read of the LMS's feed, which is hourly unless 'every_minutes' is set."
         )
     if gaps.overdue_history:
         accounts = format_count(gaps.overdue_history, "linked account", "linked accounts")

@@ -18,7 +18,7 @@ from shared.common.json_types import Json
 from shared.config import BridgeConfig
 from shared.config.accounts import AccountPolicy
 from shared.config.shared_sites import list_same_site
-from shared.contracts.accounts import MatchResult
+from shared.contracts.accounts import HOW_TO_CONFIRM_IN_BULK, MatchResult
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
 from shared.events import Person, PersonLinked
@@ -186,7 +186,7 @@ def _check_contradictions(
     is_shown = match.is_question and match.candidate(decision.lms_id) is not None
     contradictions = list_to_confirm(evidence, is_shown=is_shown)
     if contradictions and not decision.is_confirmed:
-        how = "link it on its own, or enter 'yes' in the spreadsheet's column 'Confirm'" if is_bulk else HOW_TO_CONFIRM
+        how = HOW_TO_CONFIRM_IN_BULK if is_bulk else HOW_TO_CONFIRM
         raise DecisionError(
             f"{describe_contradictions(contradictions)}. If account {decision.lms_id} is the person's, {how}"
         )

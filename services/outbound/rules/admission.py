@@ -42,7 +42,7 @@ def choose_changes(hold: Hold, shown: Collection[str], only: Collection[str] = (
     if unknown := set(only).difference(*((change.key, change.person_id) for change in covered)):
         raise DecisionError(
             f"nothing was decided, because no change that was shown still waits for {', '.join(sorted(unknown))}. "
-            "Give person IDs, or keys in brackets, from 'esrbridge approvals show'"
+            "Someone may have decided it meanwhile. Look at the list again, and use its person IDs or keys"
         )
     return [change for change in covered if not only or change.key in only or change.person_id in only]
 

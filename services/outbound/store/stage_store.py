@@ -56,11 +56,12 @@ async def resolve_organisation(connection: AsyncConnection, vpd: str, organisati
         return organisation
     wanted = organisation.casefold().split()
     known = await list_organisations(connection, vpd)
-    found = [item.id for item in known if item.name.casefold().split() == wanted]
+    # ESR begins an organisation's name with the trust's number, which nobody says.
+    found = [item.id for item in known if item.name.casefold().split() in (wanted, [vpd, *wanted])]
     if not found:
-        raise DecisionError("ESR has sent no organisation with this ID or name. Use one from the plan's items")
+        raise DecisionError("ESR has sent no organisation with this ID or name. 'esrbridge go-live wards' lists them")
     if len(found) > 1:
-        raise DecisionError(f"several organisations have this name. Use one of their IDs: {', '.join(found)}")
+        raise DecisionError(f"several organisations have this name. Use one of their IDs: {', '.join(sorted(found))}")
     return found[0]
 
 

@@ -61,7 +61,7 @@ def test_a_ward_is_chosen_by_name_and_the_workbook_names_people_only_on_request(
     output = run("apply", folder, "--stage", "accounts", "--organisation", "Ward 20", *WHY)
     assert (list_accounts(folder), "--stage training --organisation 'Ward 20'" in output) == ({"3": "open"}, True)
 
-    day, twin = date(2026, 3, 4), ("ORA", make_organisation("21")[1] | {"organisation_name": "Ward 20"})
+    day, twin = date(2026, 3, 4), ("ORA", make_organisation("21")[1] | {"organisation_name": "999 Ward 20"})
     story.put(folder, VPD, feed.name(VPD, day, 2), feed.feed(VPD, day, 2, [twin]))
     assert "Use one of their IDs: 20, 21" in run("plan", folder, "--organisation", "Ward 20", *NOW, code=2)
 

@@ -44,7 +44,7 @@ CASES = [
     ("reconcile FOLDER", 0, "Accounts and training records not verified"),
     ("plan FOLDER", 2, "set 'mode: plan'"),
     ("reconciliation list FOLDER", 0, "[]"),
-    ("approvals list FOLDER", 0, "Nothing waits for approval."),
+    ("approvals list FOLDER", 0, "No changes are on hold."),
     ("withdrawals held FOLDER", 0, '"withdrawals": 0'),
     ("mappings show FOLDER", 0, "FIRE"),
     ("requirements check FOLDER", 0, "Fire safety"),

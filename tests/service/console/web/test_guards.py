@@ -110,6 +110,7 @@ async def test_rejection_is_shown_only_while_a_rejected_suspension_is_on_hold(si
     assert "sam rejected" not in await get_page(site, PAGE)
     site.responses |= stub_hold("suspensions", 212, SUSPENSION, rejected=199)
     assert "sam rejected 200 suspensions on 4 March 2026, 7:00am: half a file." in await get_page(site, PAGE)
+    assert "This overrules the rejection of 199" in await get_page(site, PAGE)
 
 
 async def test_held_file_is_listed_however_many_files_followed(site: ConsoleRig) -> None:
@@ -209,6 +210,7 @@ async def test_decision_needs_a_choice_and_reason_and_refusals_are_shown(site: C
         response = await site.form(PAGE, f"{PAGE}/{path}", decision=decision, why="a test", checksum=CHECKSUM)
         assert response.status_code == 409
     assert "File is complete; release is not possible" in response.text
+    assert response.text.count('value="a test"') == 1
 
 
 async def test_only_an_operator_decides(site: ConsoleRig) -> None:

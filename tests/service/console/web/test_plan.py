@@ -63,7 +63,10 @@ async def test_a_stage_is_applied_for_everyone_only_by_choice(site):
 async def test_page_explains_a_stale_plan(site):
     stale = PLAN | {"state": "stale", "changed": ["suspension"]}
     site.responses["outbound/plan"] = RESPONSES["outbound/plan"] | {"plan": stale}
-    assert "These had changed: Suspensions." in await get_page(site, PAGE)
+    body = await get_page(site, f"{PAGE}?done=apply")
+    assert ("These had changed: Suspensions." in body, "planning again" in body) == (True, False)
+    site.responses["outbound/plan"] |= {"newest_plan": 8}  # which approved the stage
+    assert "approved nothing" not in await get_page(site, PAGE)
 
 
 @pytest.mark.parametrize(

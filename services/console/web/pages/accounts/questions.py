@@ -8,9 +8,10 @@ from starlette.responses import Response
 from services.console.web.context import PageRequest
 from services.console.web.page_helpers import Render, fetch_optional, fetch_visible, load_person_hasher, submit_action
 from shared.contracts import accounts
-from shared.contracts.accounts import MATCH_REASONS, OpenMatch, PersonDecision
+from shared.contracts.accounts import HOW_TO_CONFIRM_IN_BULK, MATCH_REASONS, OpenMatch, PersonDecision
 
 _ALTERNATIVES: Final = {"second-account": "Keep the present account", "doubtful-link": "Undo the link"}
+_HOW_TO_CONFIRM: Final = "open that person from this list, and confirm the link on their page"
 _DECISION_FIELD: Final = "decision-"
 _VERDICTS: Final[dict[str, Literal["link", "new"]]] = {"link": "link", "new": "new"}
 
@@ -54,4 +55,10 @@ async def submit_answers(context: PageRequest, render: Render, done_url: str) ->
     ]
     if not decisions:
         return await render(context, 422, ("decisions", "Select a decision for at least one person"))
-    return await submit_action(context, accounts.DECIDE_MATCHES, "decide-why", render, done_url, decisions=decisions)
+
+    async def show_problem(context: PageRequest, status: int, problem: tuple[str, str]) -> Response:
+        return await render(context, status, (problem[0], problem[1].replace(HOW_TO_CONFIRM_IN_BULK, _HOW_TO_CONFIRM)))
+
+    return await submit_action(
+        context, accounts.DECIDE_MATCHES, "decide-why", show_problem, done_url, decisions=decisions
+    )

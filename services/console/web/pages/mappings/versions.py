@@ -39,7 +39,7 @@ SUCCESS_MESSAGES: Final = {
         "The draft has been applied. It is active now, or will be on its start date. The people affected will then be "
         "updated within minutes."
     ),
-    "undo": "The previous version is active again, or the scheduled version has been cancelled.",
+    "undo": f"The previous version is active again, or the scheduled one is cancelled. {mappings.STAYS_AFTER_UNDO}",
 }
 
 
