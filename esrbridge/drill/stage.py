@@ -14,7 +14,7 @@ from sqlalchemy import select
 from esrbridge.embedded import Bridge
 from esrbridge.lms import IN_PROCESS
 from sandbox.lms.site import SandboxLms
-from services.confirmations import views as confirmations
+from services.confirmations import store as confirmations
 from services.console import store
 from services.console.dead_letters.views import list_actions
 from services.ingest.schema import ACTIONS as FILE_ACTIONS

@@ -8,7 +8,7 @@ from fastapi import APIRouter, HTTPException
 from pydantic import ValidationError
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.confirmations import stats, views
+from services.confirmations import stats, store
 from services.confirmations.ledger import completions as ledger
 from shared.config import BridgeConfig
 from shared.contracts import confirmations as contract
@@ -45,7 +45,7 @@ def _add_items(router: APIRouter, reader: TrustReader, config: BridgeConfig) -> 
         that ESR should have confirmed by now and that have not been resent.
         """
         async with _open_connection(reader, vpd) as connection:
-            return await views.list_items(
+            return await store.list_items(
                 connection, vpd, _get_filters(query), query.after, query.limit, overdue=query.overdue
             )
 
@@ -62,25 +62,25 @@ def _add_totals(router: APIRouter, reader: TrustReader) -> None:
     async def list_sent_files(vpd: Vpd, query: contract.SentFileQuery) -> contract.SentFilePage:
         """List completion files with their totals and open references, newest first."""
         async with _open_connection(reader, vpd) as connection:
-            return await views.list_sent_files(connection, vpd, query.after, query.limit, only=query.file or "")
+            return await store.list_sent_files(connection, vpd, query.after, query.limit, only=query.file or "")
 
     @handle(router, contract.LIST_NIGHTS)
     async def list_nights(vpd: Vpd, query: contract.DayRange) -> list[contract.NightTotals]:
         """List the totals of each day's completion files, newest first."""
         async with _open_connection(reader, vpd) as connection:
-            return await views.daily_totals(connection, vpd, since=query.since, until=query.until)
+            return await store.daily_totals(connection, vpd, since=query.since, until=query.until)
 
     @handle(router, contract.LIST_REFUSALS)
     async def list_refusals(vpd: Vpd) -> list[contract.RefusalGroup]:
         """Count rejections by ESR code, with each code's meaning, recommended action and automatic handling."""
         async with _open_connection(reader, vpd) as connection:
-            return await views.summarise_refusals(connection, vpd)
+            return await store.summarise_refusals(connection, vpd)
 
     @handle(router, contract.LIST_ANOMALIES)
     async def list_anomalies(vpd: Vpd, query: contract.PageQuery) -> contract.AnomalyPage:
         """List confirmations that match no item or contradict another confirmation."""
         async with _open_connection(reader, vpd) as connection:
-            return await views.list_anomalies(connection, vpd, query.after, query.limit)
+            return await store.list_anomalies(connection, vpd, query.after, query.limit)
 
 
 def _get_filters(query: contract.CompletionFilter) -> dict[str, str]:

@@ -10,7 +10,7 @@ from typing import Any
 
 from sandbox.lms.site import SandboxLms
 from services.competency import summary
-from services.confirmations import views as confirmations
+from services.confirmations import store as confirmations
 from services.console import store as console
 from services.ingest import store as ingest
 from services.outbound.store import report_store

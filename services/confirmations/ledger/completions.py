@@ -11,7 +11,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.confirmations.deadlines import due_at
 from services.confirmations.ledger.completion_status import describe_status
 from services.confirmations.schema import COMPLETIONS, DIFFERENCES, ITEMS
-from services.confirmations.views import describe_item
+from services.confirmations.store import describe_item
 from shared.config import CompletionPolicy, FileCalendar, TrustConfig
 from shared.contracts import confirmations as contract
 from shared.contracts.choices import MAX_COMPLETION_HISTORIES

@@ -230,3 +230,41 @@ FROM outbound.accounts a LEFT JOIN outbound.hierarchy h
     ON (h.vpd, h.kind, h.key) = (a.vpd, 'organisation', a.person->>'organisation_id')
 WHERE a.vpd = :vpd AND a.person_id = ANY(CAST(:people AS text[]))
 """)
+
+_POSSIBLE_DUPLICATE: Final = (
+    "CASE WHEN own_person IS NOT NULL AND holder IN ('', vpd || '-' || person_id) "
+    "THEN NULLIF(person->>'same_as', COALESCE(own_person->>'same_as', '')) END"
+)
+
+_SHOWN: Final = f"""
+SELECT person_id, person->>'state' AS state, seen->>'idnumber' AS idnumber, seen IS NOT NULL AS made,
+    CAST(seen->>'suspended' AS boolean) AS suspended, seen->>'account_type' AS account_type, refused,
+    dirty OR EXISTS (SELECT FROM outbound.held_changes h
+        WHERE (h.vpd, h.kind, h.key) = (a.vpd, 'suspensions', a.person_id) AND {IS_WAITING}) AS waiting,
+    matched, CASE WHEN seen IS NOT NULL OR COALESCE(person->>'same_as', '') = '' THEN closes_on END AS closes_on,
+    jobs_refused, (SELECT array_agg(key) FROM jsonb_object_keys(jobs) AS key) AS jobs,
+    string_to_array(warnings, ' ') AS warnings, uncleared,
+    NULLIF(NULLIF(holder, ''), vpd || '-' || person_id) AS uses_account, {_POSSIBLE_DUPLICATE} AS may_be_same_as
+FROM outbound.accounts a WHERE vpd = :vpd
+"""
+
+ONE_ACCOUNT: Final = text(f"{_SHOWN} AND person_id = :person_id")
+
+ACCOUNTS_WITH_WARNINGS: Final = text(
+    f"{_SHOWN} AND person_id > :after AND warnings <> '' AND NOT CAST(seen->>'suspended' AS boolean) "
+    "ORDER BY person_id LIMIT :limit"
+)
+
+WAITING_ACCOUNTS: Final = text(
+    f"{_SHOWN} AND person_id > :after AND (refused <> '' OR uncleared <> '{{}}' "
+    f"OR seen IS NULL AND (dirty OR matched = 'asked' OR {_POSSIBLE_DUPLICATE} IS NOT NULL)) "
+    "ORDER BY person_id LIMIT :limit"
+)
+
+LEARNER_ACCOUNTS: Final = text(f"""
+SELECT a.person_id, a.seen, a.dirty, a.refused, a.matched, a.closes_on, a.warnings, a.holder,
+    COALESCE(a.person->>'same_as', '') AS same_as, COALESCE(a.own_person, a.person)->>'same_as' AS own_same_as,
+    {build_stage_condition("accounts", "a")} AS accounts, {build_stage_condition("training", "a")} AS training,
+    {build_stage_condition("completions", "a")} AS completions
+FROM outbound.accounts a WHERE a.vpd = :vpd AND a.person_id = ANY(CAST(:people AS text[])) ORDER BY a.person_id
+""")

@@ -1,6 +1,6 @@
 """What the API shows of single accounts and decisions.
 
-These queries are apart from ``report_store`` because their models are slow to import, and a folder's status needs none.
+These are apart from ``report_store`` because their models are slow to import, and a folder's status needs none.
 """
 
 from collections.abc import Sequence
@@ -9,8 +9,7 @@ from typing import Any, Final
 from sqlalchemy import Row, and_, exists, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.store import site_store
-from services.outbound.store.conditions import IS_WAITING, build_stage_condition
+from services.outbound.store import report_store, site_store
 from services.outbound.store.decision_store import VERDICTS
 from services.outbound.store.report_store import OWN_ROWS, count_pending_decisions
 from services.outbound.store.schema import DECISIONS, GUARDS
@@ -43,7 +42,7 @@ async def list_guard_days(connection: AsyncConnection, vpd: str) -> list[GuardDa
 
 async def get_account_status(connection: AsyncConnection, vpd: str, person_id: str) -> Account | None:
     """Return an account's status as keys, states and codes, without personal values."""
-    result = await connection.execute(_ACCOUNT, {"vpd": vpd, "person_id": person_id})
+    result = await connection.execute(report_store.ONE_ACCOUNT, {"vpd": vpd, "person_id": person_id})
     row = result.mappings().one_or_none()
     return None if row is None else Account(**row)
 
@@ -55,7 +54,10 @@ async def list_pending_accounts(
 
     With ``warnings``, return instead the active accounts that have a substituted value.
     """
-    query, params = _WITH_WARNINGS if warnings else _WAITING, {"vpd": vpd, "after": after, "limit": limit}
+    query, params = (
+        report_store.ACCOUNTS_WITH_WARNINGS if warnings else report_store.WAITING_ACCOUNTS,
+        {"vpd": vpd, "after": after, "limit": limit},
+    )
     return [Account(**row) for row in (await connection.execute(query, params)).mappings()]
 
 
@@ -64,7 +66,7 @@ async def load_learner_status(
 ) -> Deliveries:
     """Return the account of a person with these records, and the state of their training."""
     params = {"vpd": vpd, "people": people}
-    accounts = (await connection.execute(_LEARNER_ACCOUNTS, params | {"is_planning": is_planning})).all()
+    accounts = (await connection.execute(report_store.LEARNER_ACCOUNTS, params | {"is_planning": is_planning})).all()
     # Of merged records, the one that holds the account has no `same_as`.
     holder = min(accounts, key=lambda row: (bool(row.same_as), row.seen is None), default=None)
     differences: Sequence[Json] = (await connection.scalars(_LEARNER_DIFFERENCES, params)).all()
@@ -144,44 +146,6 @@ async def list_decisions(
         for row in await connection.execute(query.order_by(DECISIONS.c.number.desc()).limit(limit))
     ]
 
-
-_POSSIBLE_DUPLICATE: Final = (
-    "CASE WHEN own_person IS NOT NULL AND holder IN ('', vpd || '-' || person_id) "
-    "THEN NULLIF(person->>'same_as', COALESCE(own_person->>'same_as', '')) END"
-)
-
-_SHOWN: Final = f"""
-SELECT person_id, person->>'state' AS state, seen->>'idnumber' AS idnumber, seen IS NOT NULL AS made,
-    CAST(seen->>'suspended' AS boolean) AS suspended, seen->>'account_type' AS account_type, refused,
-    dirty OR EXISTS (SELECT FROM outbound.held_changes h
-        WHERE (h.vpd, h.kind, h.key) = (a.vpd, 'suspensions', a.person_id) AND {IS_WAITING}) AS waiting,
-    matched, CASE WHEN seen IS NOT NULL OR COALESCE(person->>'same_as', '') = '' THEN closes_on END AS closes_on,
-    jobs_refused, (SELECT array_agg(key) FROM jsonb_object_keys(jobs) AS key) AS jobs,
-    string_to_array(warnings, ' ') AS warnings, uncleared,
-    NULLIF(NULLIF(holder, ''), vpd || '-' || person_id) AS uses_account, {_POSSIBLE_DUPLICATE} AS may_be_same_as
-FROM outbound.accounts a WHERE vpd = :vpd
-"""
-
-_ACCOUNT: Final = text(f"{_SHOWN} AND person_id = :person_id")
-
-_WITH_WARNINGS: Final = text(
-    f"{_SHOWN} AND person_id > :after AND warnings <> '' AND NOT CAST(seen->>'suspended' AS boolean) "
-    "ORDER BY person_id LIMIT :limit"
-)
-
-_WAITING: Final = text(
-    f"{_SHOWN} AND person_id > :after AND (refused <> '' OR uncleared <> '{{}}' "
-    f"OR seen IS NULL AND (dirty OR matched = 'asked' OR {_POSSIBLE_DUPLICATE} IS NOT NULL)) "
-    "ORDER BY person_id LIMIT :limit"
-)
-
-_LEARNER_ACCOUNTS: Final = text(f"""
-SELECT a.person_id, a.seen, a.dirty, a.refused, a.matched, a.closes_on, a.warnings, a.holder,
-    COALESCE(a.person->>'same_as', '') AS same_as, COALESCE(a.own_person, a.person)->>'same_as' AS own_same_as,
-    {build_stage_condition("accounts", "a")} AS accounts, {build_stage_condition("training", "a")} AS training,
-    {build_stage_condition("completions", "a")} AS completions
-FROM outbound.accounts a WHERE a.vpd = :vpd AND a.person_id = ANY(CAST(:people AS text[])) ORDER BY a.person_id
-""")
 
 _LEARNER_DIFFERENCES: Final = text(f"SELECT change FROM outbound.differences WHERE {OWN_ROWS} AND state <> 'repaired'")
 _LEARNER_DELIVERIES: Final = text(f"SELECT person_id, key, state, code FROM outbound.deliveries WHERE {OWN_ROWS}")

@@ -10,7 +10,7 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from esrbridge.embedded import as_role
-from services.confirmations import schema, views
+from services.confirmations import schema, store
 from services.confirmations.domain import ConfirmationDetail
 from services.confirmations.handlers import ConfirmationHandlers
 from services.confirmations.monitor import ConfirmationMonitor
@@ -139,7 +139,7 @@ class ConfirmationsRig:
 
     async def items(self) -> dict[tuple[str, int], tuple[str, str]]:
         """State and code of each item, by file and position."""
-        result = await self.read(lambda connection: views.list_items(connection, VPD, {}))
+        result = await self.read(lambda connection: store.list_items(connection, VPD, {}))
         return {(entry.sent.sent_file, entry.sent.position): (entry.state, entry.code) for entry in result}
 
     async def rows(self, statement: str, **values: Any) -> list[tuple[Any, ...]]:
@@ -153,7 +153,7 @@ class ConfirmationsRig:
 
     async def anomalies(self) -> list[tuple[int, str]]:
         """Return the line and code of each unresolved anomaly."""
-        page = await self.read(lambda connection: views.list_anomalies(connection, VPD))
+        page = await self.read(lambda connection: store.list_anomalies(connection, VPD))
         return [(entry.line, entry.code) for entry in page.unmatched]
 
     def pop_event_names(self) -> list[str]:

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from services.confirmations import stats, views
+from services.confirmations import stats, store
 from services.confirmations.ledger.completions import load_ledger
 from shared import events
 from shared.config import TrustConfig
@@ -187,7 +187,7 @@ async def test_file_and_night_totals_add_up_and_list_open_items(rig: Confirmatio
     )
     rig.clock.set(datetime.fromisoformat("2026-03-04T10:00"))
     await rig.run_monitor()
-    page = (await rig.read(lambda connection: views.list_sent_files(connection, VPD))).to_json()
+    page = (await rig.read(lambda connection: store.list_sent_files(connection, VPD))).to_json()
     files, last = page["files"], page["next"]
     sums = ("file", "sent", "confirmed", "refused", "open", "overdue", "named")
     assert [tuple(entry[name] for name in sums) for entry in files] == [
@@ -195,17 +195,17 @@ async def test_file_and_night_totals_add_up_and_list_open_items(rig: Confirmatio
         (SENT, 3, 1, 1, 1, 1, ["R3"]),
     ]
     assert (files[1]["answers"], last) == ([{"file": cmc(1), "line": 2, "status": "PARTIAL", "code": ""}], "")
-    first = await rig.read(lambda connection: views.list_sent_files(connection, VPD, "", 1))
-    rest = await rig.read(lambda connection: views.list_sent_files(connection, VPD, first.next, 1))
+    first = await rig.read(lambda connection: store.list_sent_files(connection, VPD, "", 1))
+    rest = await rig.read(lambda connection: store.list_sent_files(connection, VPD, first.next, 1))
     assert [entry.file for entry in (*first.files, *rest.files)] == [OTHER, SENT]
-    alone = await rig.read(lambda connection: views.list_sent_files(connection, VPD, only=SENT))
+    alone = await rig.read(lambda connection: store.list_sent_files(connection, VPD, only=SENT))
     assert [entry.file for entry in alone.files] == [SENT]
-    nights = await rig.read(lambda connection: views.daily_totals(connection, VPD))
+    nights = await rig.read(lambda connection: store.daily_totals(connection, VPD))
     assert [(str(entry.day), entry.files, entry.sent, entry.open, entry.named) for entry in nights] == [
         ("2026-03-04", 1, 1, 1, ["R4"]),
         ("2026-03-03", 1, 3, 1, ["R3"]),
     ]
-    only_one = await rig.read(lambda connection: views.daily_totals(connection, VPD, until=date(2026, 3, 3)))
+    only_one = await rig.read(lambda connection: store.daily_totals(connection, VPD, until=date(2026, 3, 3)))
     assert [str(entry.day) for entry in only_one] == ["2026-03-03"]
     assert await rig.read(lambda connection: stats.count_by_state(connection, VPD)) == {
         "open": 2,
@@ -222,7 +222,7 @@ async def test_rejections_are_grouped_by_code_with_meaning_and_next_step(rig: Co
         rejection_line(), rejection_line("R2", 4, position=2), rejection_line("R3", 5, code="Z999", position=3)
     )
     await rig.deliver(completion_sent("R1", file=OTHER, change="resend", sent_at=LATER))
-    first, second = await rig.read(lambda connection: views.summarise_refusals(connection, VPD))
+    first, second = await rig.read(lambda connection: store.summarise_refusals(connection, VPD))
     assert (first.code, first.number, first.standing, str(first.oldest)) == ("B201", 2, 1, "2026-03-03")
     assert (first.meaning, first.remedy) == ("Person is not known to the receiver", "person")
     assert "resend" in first.next

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from services.confirmations import views
+from services.confirmations import store
 from services.confirmations.monitor import ConfirmationMonitor
 from shared import events
 from shared.config import TrustConfig
@@ -163,7 +163,7 @@ async def test_gauges_show_overdue_count_oldest_age_and_unmatched_count(
         )
         await overdue_count_at(rig, "2026-03-04T20:00")
         assert gauge("esrbridge_completions_overdue") == 1  # the resend is waited for, not the original
-        late = await rig.read(lambda connection: views.list_items(connection, VPD, {}, overdue=True))
+        late = await rig.read(lambda connection: store.list_items(connection, VPD, {}, overdue=True))
         assert [item.sent.reference for item in late] == ["R2"]
 
 

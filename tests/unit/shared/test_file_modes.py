@@ -9,9 +9,11 @@ from esrbridge.commands.compliance import _write_report
 from services.ingest.arrival.archive import Archive
 from shared.common.atomic_files import write_atomically
 from shared.common.config_types.connections import Connection
+from shared.contracts.compliance import CompliancePeople
 from shared.lms.products.totara.drop_folder import create_drop_folder
 from shared.network.transport.folder import _write
 from shared.network.transport.local import AtomicDownload
+from tests.support.responses import build_model
 
 
 def archive(folder):
@@ -37,7 +39,9 @@ WRITERS = {
     "over an earlier release's leftover": put_after_a_crash,
     "file on a share": lambda folder: _write(folder / "file", bytes),
     "HR Import": lambda folder: create_drop_folder(Connection(), folder, folder)._stage("user.csv", b"x"),
-    "compliance export": lambda folder: _write_report({"rows": []}, "json", folder / "list.json"),
+    "compliance export": lambda folder: _write_report(
+        build_model(CompliancePeople, {"rules": {}}), "json", folder / "list.json"
+    ),
 }
 
 

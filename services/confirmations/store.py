@@ -1,7 +1,5 @@
 """Operator views of items, refusals, anomalies and totals. They use indexes or per-file counts, to stay fast."""
 
-# ruff: noqa: S608 - statements are made of constants
-
 from datetime import date
 from typing import Any, Final
 
