@@ -192,7 +192,7 @@ async def test_user_cannot_read_or_change_data_of_another_trust(building: TwoTru
     foreign = sorted({value for values in theirs.values.values() for value in values if words(value) & secrets})
 
     rng = random.Random(ATTEMPTS)
-    status_codes = set()
+    status_codes, refused_subjects = set(), set()
     for number in range(ATTEMPTS):
         endpoint = building.endpoints[number % len(building.endpoints)]
         vpd = rng.choice(FOREIGN_VPDS) if endpoint.guarded and rng.random() < 0.3 else OURS
@@ -203,6 +203,10 @@ async def test_user_cannot_read_or_change_data_of_another_trust(building: TwoTru
             body["csrf"] = building.csrf
         response = await endpoint.call(vpd, values, params, body)
         sent_words = words(unquote_plus(str(response.request.url))) | words(json.dumps(body))
+        if endpoint.method == "POST" and vpd == OURS and response.status_code in (404, 409):
+            refused_subjects |= words(" ".join(values.values()))
+        # The audit trail repeats the ID that a refused action was sent with.
+        sent_words |= refused_subjects if "/audit" in endpoint.path else set()
         leaked = (words(response.text) & secrets) - sent_words
         assert not leaked, (endpoint.method, str(response.request.url), body, sorted(leaked)[:5])
         # 503: the console's API calls other services over HTTP, and none are running here.
