@@ -401,7 +401,7 @@ async def test_affected_people_are_rederived_in_bounded_batches(
     monkeypatch.setattr("services.competency.handlers.REDERIVE_BATCH_SIZE", 1)
     async with running_rig(database, passwords) as rig:
         await save_draft(rig, MappingSet())
-        assert (await rig.competency.mapping_commands.apply(VPD, "sam", "start anew")).people == 3
+        assert (await rig.competency.mapping_commands.apply(VPD, "sam", "start again")).people == 3
         assert [await rig.competency.tick() for _ in range(4)] == [1, 1, 1, 0]
         async with rig.reader.trust(VPD) as connection:
             assert await summary.count_by_verdict(connection, VPD) == {"evidence": 5, "unmapped": 1}

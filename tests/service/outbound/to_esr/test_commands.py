@@ -64,7 +64,7 @@ async def test_resend_by_rejection_code(bench: CompletionBench) -> None:
     first, second = bench.events_of(events.CompletionSent)
     await bench.handle_events(bench.confirmation_for(first, "B999"), bench.confirmation_for(second, "B204"))
     assert await bench.run_night() == []
-    assert (await bench.commands.resend(VPD, "ESR mended it", code="B999")).completions == 1
+    assert (await bench.commands.resend(VPD, "ESR fixed it", code="B999")).completions == 1
     assert len(bench.records((await bench.run_night())[0])) == 1
 
 
