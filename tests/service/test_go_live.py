@@ -89,7 +89,8 @@ async def test_an_operator_goes_live_with_their_token_and_the_settings_still_cou
 
         await anna.post(f"{PLAN}/live", json=REASON)
         set_mode("live")
-        await outbound.wait_for_json(PLAN, lambda status: status["live_since"] is None)
+        # The first service to reload ends the approval. The mode is live again once outbound has reloaded too.
+        await outbound.wait_for_json(PLAN, lambda status: (status["mode"], status["live_since"]) == ("live", None))
         assert "live by its settings" in (await anna.post(f"{PLAN}/return", json=REASON)).text
         set_mode("plan")
         await wait_until_planning(True)

@@ -142,6 +142,8 @@ async def return_to_plan(work: UnitOfWorkFactory, trust: TrustConfig, reason: Re
         if trust.is_live_in_files:
             raise DecisionError("the trust is live by its settings. Set 'mode: plan' there")
         if not await live_trusts.get_start(connection, trust.vpd):
+            if not trust.is_planning:  # either it was returned, or its files now say live
+                raise DecisionError("the trust's mode has just changed. Try again in a moment")
             raise DecisionError("the trust is in plan mode already")
         await live_trusts.set_start(connection, trust.vpd, None)
         decision = AuditedDecision(PLAN_SUBJECT, "return to plan", reason.who, reason.why, {})
