@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, Literal
 
 import typer
 
+from esrbridge.commands.board_pack import write_pack
 from esrbridge.commands.compliance_tables import print_report
 from esrbridge.commands.options import (
     JsonOption,
@@ -25,6 +26,7 @@ from esrbridge.commands.options import (
 from esrbridge.reports.screen import Screen
 from shared.common.counts import format_count
 from shared.contracts import compliance as contract
+from shared.contracts.board import GET_PACK
 from shared.contracts.choices import MAX_COMPLIANCE_ROWS, ComplianceGrouping, ComplianceStatus
 from shared.errors import ConfigurationError
 
@@ -38,7 +40,7 @@ MIN_TABLE_WIDTH: Final = 120
 """The minimum width of a table, however narrow the terminal is."""
 
 
-@returns(contract.GET_STATISTICS, contract.LIST_PEOPLE, contract.GET_MATRIX, contract.GET_PEOPLE_MATRIX)
+@returns(contract.GET_STATISTICS, contract.LIST_PEOPLE, contract.GET_MATRIX, contract.GET_PEOPLE_MATRIX, GET_PACK)
 def compliance(
     target: TargetArgument,
     by: Annotated[ComplianceGrouping, typer.Option("--by", help="How to group the statistics.")] = "trust",
@@ -49,6 +51,7 @@ def compliance(
         Literal["organisation", "division", "staff-group", "person"] | None,
         typer.Option("--matrix", help="Show a matrix with these rows, and a column for each subject."),
     ] = None,
+    levels: Annotated[bool, typer.Option("--levels", help="Give each level its own column in --matrix.")] = False,
     organisation: Annotated[
         str | None, typer.Option("--organisation", help="Filter by organisation ID, including those beneath it.")
     ] = None,
@@ -56,8 +59,16 @@ def compliance(
         bool, typer.Option("--direct", help="Leave out the organisations beneath --organisation.")
     ] = False,
     staff_group: Annotated[str | None, typer.Option("--staff-group", help="Filter by staff group.")] = None,
-    subject: Annotated[str | None, typer.Option("--subject", help="Filter by subject or competence.")] = None,
-    day: Annotated[datetime | None, date_option("--day", help="Date to report on. Default: today.")] = None,
+    subject: Annotated[
+        str | None, typer.Option("--subject", help="Filter by subject, level (such as resuscitation:2) or competence.")
+    ] = None,
+    day: Annotated[
+        datetime | None,
+        date_option("--day", help="Date to report on. Default: today, or the last stored month for --pack."),
+    ] = None,
+    pack: Annotated[
+        bool, typer.Option("--pack", help="Make the monthly board pack. --output names an .xlsx or .html file.")
+    ] = False,
     form: Annotated[Format, typer.Option("--format", help="Output format.")] = "text",
     output: Annotated[Path | None, typer.Option("--output", help="Write to this file.", dir_okay=False)] = None,
     reveal: Annotated[
@@ -80,14 +91,17 @@ def compliance(
     --list, valid means compliant or due, and lacking means expired or never.
     """
     with exit_on_error():
-        if json_ and form not in ("text", "json"):
-            raise ConfigurationError(f"--json cannot be combined with --format {form}")
-        if form == "xlsx" and output is None:
-            raise ConfigurationError("--format xlsx requires --output")
-        if matrix and (list_ or by != "trust"):
-            raise ConfigurationError("--matrix cannot be combined with --list or --by")
-        if direct and not organisation:
-            raise ConfigurationError("--direct requires --organisation")
+        conflicts = {
+            f"--json cannot be combined with --format {form}": json_ and form not in ("text", "json"),
+            "--format xlsx requires --output": form == "xlsx" and output is None,
+            "--matrix cannot be combined with --list or --by": matrix and (list_ or by != "trust"),
+            "--levels requires --matrix. For statistics, use --by level": levels and not matrix,
+            "--direct requires --organisation": direct and not organisation,
+            "--pack cannot be combined with --by, --list, --matrix, --subject or --reveal": pack
+            and (by != "trust" or list_ or matrix or subject is not None or reveal),
+        }
+        for message in (message for message, applies in conflicts.items() if applies):
+            raise ConfigurationError(message)
         destination = create_target(target, trust, now)
         filters: dict[str, Any] = {
             "day": destination.resolve_day(day),
@@ -96,12 +110,16 @@ def compliance(
             "staff_group": staff_group,
             "subject": subject,
         }
+    if pack:
+        del filters["subject"]
+        write_pack(destination, filters | {"day": day.date() if day else None}, "json" if json_ else form, output)
+        return
 
     async def read(session: "Session") -> "Report":
         if matrix == "person":
-            return await session.call(contract.GET_PEOPLE_MATRIX, limit=limit, reveal=reveal, **filters)
+            return await session.call(contract.GET_PEOPLE_MATRIX, limit=limit, reveal=reveal, levels=levels, **filters)
         if matrix:
-            return await session.call(contract.GET_MATRIX, by=matrix, **filters)
+            return await session.call(contract.GET_MATRIX, by=matrix, levels=levels, **filters)
         if list_ is None:
             return await session.call(contract.GET_STATISTICS, by=by, **filters)
         return await session.call(contract.LIST_PEOPLE, status=list_, limit=limit, reveal=reveal, **filters)

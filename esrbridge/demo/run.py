@@ -6,6 +6,7 @@ from typing import Any, Final
 
 from rich.console import Console
 
+from esrbridge.demo.earlier_months import import_earlier_months
 from esrbridge.demo.scenario import LMS_STATE, VPD, Scenario
 from esrbridge.demo.summary import print_repairs, print_summary
 from esrbridge.embedded import Bridge
@@ -41,6 +42,7 @@ async def run_demo(folder: Path, people: int, seed: int, screen: Console) -> int
     async def work(bridge: Bridge) -> dict[str, Any]:
         await scenario.run(bridge)
         client, operation = create_local_client(bridge), starters.GET_STARTERS.at(VPD)
+        await import_earlier_months(client, VPD, scenario.clock.today(), seed)
         periods = [await client.call(operation, first=first, last=last, limit=0) for first, last in STARTER_PERIODS]
         return await collect_report(bridge) | {"starters": periods}
 
@@ -52,6 +54,7 @@ async def run_demo(folder: Path, people: int, seed: int, screen: Console) -> int
     screen.print(f"From the LMS:    {folder / VPD / 'from-lms'}\nState and log:   {folder / 'state'}")
     screen.print(f"Next: esrbridge status {folder}   esrbridge dead list {folder}")
     screen.print(f"      esrbridge starters {folder} --now {scenario.clock.today()}")
+    screen.print(f"      esrbridge compliance {folder} --now {scenario.clock.today()} --pack --output pack.html")
     for period in report["starters"]:
         screen.print()
         print_figures(period, screen)

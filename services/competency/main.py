@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from services.competency import attention, handlers
+from services.competency.board.month_end_step import create_month_end_task
 from services.competency.comparison import store as comparisons
-from services.competency.compliance.month_ends import create_month_end_task
 from services.competency.handlers import CompetencyHandlers
 from services.competency.republish import build_publishers
 from services.competency.schema import METADATA
@@ -23,6 +23,7 @@ from shared.platform.scheduler import runner
 from shared.platform.scheduler.runner import Scheduler
 from shared.platform.scheduler.tasks import create_new_day_task
 from shared.platform.service.component import BackgroundTask, Component, Context
+from shared.platform.service.peers import create_peer_client
 
 if TYPE_CHECKING:
     from fastapi import APIRouter
@@ -33,9 +34,11 @@ NAME = "competency"
 def build(context: Context) -> Component:
     """Build the service."""
     competency = CompetencyHandlers(context.work, context.config)
+    client = create_peer_client(context)
 
     def build_router() -> APIRouter:
         from services.competency.api import make_router
+        from services.competency.board.api import add_board_routes
         from services.competency.compliance.api import add_compliance_routes
         from services.competency.rules.api import add_requirement_routes
         from services.competency.starters.api import add_starter_routes
@@ -45,6 +48,7 @@ def build(context: Context) -> Component:
 
         router = make_router(context.reader, competency.mapping_commands)
         add_compliance_routes(router, context.reader, context.config, context.clock)
+        add_board_routes(router, context, client)
         add_training_record_route(router, context.reader, context.config, context.clock)
         add_requirement_routes(router, context.reader, competency.requirement_commands)
         add_starter_routes(router, context.reader, context.config, context.clock)
@@ -60,7 +64,7 @@ def build(context: Context) -> Component:
         context.config.trusts,
         [
             create_new_day_task(competency.tick, context.work.prune_counters),
-            create_month_end_task(context.work, context.config),
+            create_month_end_task(context.work, context.config, client),
         ],
         METADATA,
     )

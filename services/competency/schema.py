@@ -229,6 +229,17 @@ MONTH_ENDS: Final = Table(
     Column("settings", JSON, nullable=False, comment="the requirements and report rules in force"),
 )
 
+FIGURE_IMPORTS: Final = Table(
+    "figure_imports",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("number", BigInteger, primary_key=True, autoincrement=False),
+    Column("at", DateTime(timezone=True), nullable=False),
+    Column("who", Text, nullable=False),
+    Column("why", Text, nullable=False),
+    Column("months", JSONB, nullable=False, comment="all imported months after this import"),
+)
+
 ANSWERS: Final = Table(
     "answers",
     METADATA,

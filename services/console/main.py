@@ -17,7 +17,6 @@ from services.console.erasure.retention import Retention, retention_step
 from services.console.handlers import ConsoleHandlers
 from services.console.issues import acknowledgements
 from services.console.limits import DeadLetterLimits
-from services.console.peers import create_peer_client
 from services.console.runs import lost_replays
 from services.console.runs.planning import BulkPlanner
 from services.console.runs.running import BulkRunner
@@ -33,6 +32,7 @@ from shared.platform.scheduler.runner import JOB as NIGHTS_JOB
 from shared.platform.scheduler.runner import Scheduler
 from shared.platform.scheduler.tasks import ScheduledTask
 from shared.platform.service.component import BackgroundTask, Component, Context, IssueReader
+from shared.platform.service.peers import create_peer_client
 
 if TYPE_CHECKING:
     from fastapi import APIRouter

@@ -1,18 +1,6 @@
-"""Creates the client that the console uses to call other services."""
+"""The services that the console calls."""
 
 from typing import Final
 
-from shared.network.service_client import ServiceClient
-from shared.platform.service.component import Context
-
 SERVICES: Final = ("ingest", "people", "competency", "outbound", "confirmations")
 """The other services, in pipeline order."""
-
-
-def create_peer_client(context: Context) -> ServiceClient:
-    """Create a client that calls the services in-process if they are embedded, or over HTTP otherwise."""
-    if context.peers is not None:
-        return ServiceClient(context.peers, relay_key=context.relay_key)
-    return ServiceClient.over_http(
-        context.config.console.services.model_dump(), context.api_token, relay_key=context.relay_key
-    )

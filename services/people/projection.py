@@ -4,11 +4,13 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date
 
+from msgspec.structs import replace
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people import org_units, restriction_store
 from services.people.derivation.hierarchy import OrgUnits
 from services.people.derivation.result import DerivationRules, DerivedPerson, referenced_org_units
+from services.people.derivation.slices import AssignmentSlice, parse_facts
 from services.people.deriver import PersonDeriver
 from services.people.domain import derive_person
 from services.people.schema import SCHEMA
@@ -20,7 +22,7 @@ from shared.facts import Fact
 
 @dataclass(frozen=True, slots=True)
 class Projection:
-    """Some people's facts, with today's organisations and restriction."""
+    """Some people's facts, with one day's organisations and today's restriction."""
 
     facts: Mapping[str, Sequence[Fact]]
     units: OrgUnits
@@ -40,6 +42,26 @@ class Projection:
             day = derived.due
         return None
 
+    def find_working(self, person_id: str, day: date, today: date) -> tuple[Person, bool] | None:
+        """Return someone who worked for the trust on a past day, and whether later details stand in for that day's.
+
+        A full file or a correction may leave no record of the day, but the hire and leaving dates still cover it.
+        """
+        person = self.derive(person_id, day)
+        if person.state in ("employee", "non_staff"):
+            has_later_post = not person.jobs and self._has_only_later_assignments(person_id, day)
+            later = self.derive(person_id, today) if has_later_post else person
+            return (later, True) if has_later_post and later.jobs else (person, False)
+        later = self.derive(person_id, today) if person.state == "unknown" else person
+        if later.state in ("employee", "leaver") and "" < later.hire_date <= day.isoformat():
+            has_left = later.state == "leaver" and later.termination_date < day.isoformat()
+            return None if has_left else (replace(later, state="employee"), True)
+        return None
+
+    def _has_only_later_assignments(self, person_id: str, day: date) -> bool:
+        assignments = parse_facts(self.facts.get(person_id, ()), "assignment", AssignmentSlice)
+        return all(assignment.effective_start > day for assignment in assignments)
+
     def _derive(self, person_id: str, day: date) -> DerivedPerson:
         return derive_person(person_id, self.facts.get(person_id, ()), day, self.units, self.rules)
 
@@ -51,11 +73,13 @@ class PersonProjector:
         self._deriver = deriver
         self._clock = clock
 
-    async def load(self, connection: AsyncConnection, vpd: str, person_ids: Iterable[str]) -> Projection:
-        """Return the projection of these people."""
+    async def load(
+        self, connection: AsyncConnection, vpd: str, person_ids: Iterable[str], day: date | None = None
+    ) -> Projection:
+        """Return the projection of these people, with the positions and organisations of ``day`` or of today."""
         facts = await FactStore(SCHEMA).load_live(connection, {(vpd, person_id) for person_id in person_ids})
         keys = {(vpd, *key) for own in facts.values() for key in referenced_org_units(own)}
-        units = await org_units.derive_org_units(connection, keys, self._clock.today())
+        units = await org_units.derive_org_units(connection, keys, day or self._clock.today())
         applied = await restriction_store.get_applied(connection, vpd)
         settings = (
             restriction_store.parse_settings(applied.content) if applied else self._deriver.configured_settings(vpd)

@@ -3,8 +3,9 @@
 ESR's days are UK days, so Europe/London defines a day, which may have 23 or 25 hours.
 """
 
+import calendar
 from dataclasses import dataclass
-from datetime import UTC, date, datetime
+from datetime import UTC, date, datetime, time, timedelta
 from typing import Protocol
 from zoneinfo import ZoneInfo
 
@@ -56,3 +57,18 @@ class FixedClock:
     def set(self, moment: datetime) -> None:
         """Set the current time. A naive datetime is interpreted as UK local time."""
         self.moment = moment.replace(tzinfo=LONDON) if moment.tzinfo is None else moment.astimezone(LONDON)
+
+
+def find_month_end(day: date) -> date:
+    """Return the last day of a day's month."""
+    return day.replace(day=calendar.monthrange(day.year, day.month)[1])
+
+
+def find_day_end(day: date) -> datetime:
+    """Return the midnight that ends a day in the UK."""
+    return datetime.combine(day + timedelta(days=1), time(), LONDON)
+
+
+def format_day(day: date) -> str:
+    """Format a day as 4 March 2026."""
+    return f"{day.day} {day:%B %Y}"

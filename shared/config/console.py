@@ -124,7 +124,7 @@ class SessionLimits(_Section):
 
 
 class ServiceUrls(_Section):
-    """The base URLs of the other services."""
+    """The base URLs at which the services call each other."""
 
     ingest: Url = "http://ingest:8000"
     """The URL of ``ingest``."""

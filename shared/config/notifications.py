@@ -51,8 +51,10 @@ class NotificationChannel(_Section):
     """The kinds of issue that raise an alert; by default, the urgent ones. ``[]`` turns alerts off."""
     summary: TimeOfDay | Literal[""] = "07:30"
     """The local time of the morning summary. ``""`` turns it off."""
+    board_pack: bool = False
+    """Whether to send a link to the board pack when a month's compliance figures have been stored."""
     quiet: QuietHours | None = None
-    """The hours during which alerts are delayed."""
+    """The hours during which alerts and links to the board pack are delayed."""
 
     @model_validator(mode="after")
     def _check_single_destination(self) -> Self:

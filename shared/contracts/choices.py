@@ -13,8 +13,9 @@ FileStatus = Literal[
 DeadLetterState = Literal["open", "replayed", "resolved", "discarded"]
 """The state of a dead letter."""
 
-ComplianceGrouping = Literal["trust", "division", "organisation", "staff-group", "subject"]
-"""How compliance statistics are grouped. A ``division`` includes the organisations beneath it."""
+ComplianceGrouping = Literal["trust", "division", "organisation", "staff-group", "subject", "level"]
+"""How compliance statistics are grouped. A ``division`` includes the organisations beneath it, and ``level``
+splits each subject by level."""
 
 MatrixGrouping = Literal["division", "organisation", "staff-group"]
 """The rows of a matrix of groups by subject."""

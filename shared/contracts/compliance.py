@@ -9,12 +9,12 @@ from shared.contracts.base import STORABLE, TRUST, RequestModel, ResponseModel
 from shared.contracts.choices import MAX_COMPLIANCE_ROWS, ComplianceGrouping, ComplianceStatus, MatrixGrouping
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.rights import Right
+from shared.formats.spreadsheets import Sheet
 
 
-class ComplianceFilter(RequestModel):
-    """The day, people and requirements to report on."""
+class PeopleFilter(RequestModel):
+    """The people to report on."""
 
-    day: date | None = Field(default=None, description="Defaults to today.")
     organisation: str | None = Field(
         default=None,
         pattern=STORABLE,
@@ -29,7 +29,17 @@ class ComplianceFilter(RequestModel):
     staff_group: str | None = Field(
         default=None, pattern=STORABLE, description="A staff group. Leave empty for people with no staff group."
     )
-    subject: str | None = Field(default=None, pattern=STORABLE, description="A CSTF subject or a competence name.")
+
+
+class ComplianceFilter(PeopleFilter):
+    """The day, people and requirements to report on."""
+
+    day: date | None = Field(default=None, description="Defaults to today.")
+    subject: str | None = Field(
+        default=None,
+        pattern=STORABLE,
+        description="A subject's key, a level such as `resuscitation:2`, or a competence name.",
+    )
 
 
 class ExportQuery(ComplianceFilter):
@@ -50,14 +60,18 @@ class TrendQuery(ComplianceFilter):
     months: int = Field(default=12, ge=1, le=60)
 
 
+Levels = Annotated[bool, Field(description="Give each level of a subject its own column.")]
+
+
 class MatrixQuery(ExportQuery):
     """Query parameters for the matrix of groups by subject."""
 
     by: MatrixGrouping = "organisation"
+    levels: Levels = False
 
 
-class PeopleMatrixQuery(ExportQuery):
-    """Query parameters for the matrix of people by subject. Revealing names is audited."""
+class PersonRowsQuery(ExportQuery):
+    """The rows to return of a report about people."""
 
     offset: int = Field(default=0, ge=0, le=MAX_COMPLIANCE_ROWS, description="The number of rows to skip.")
     limit: int | None = Field(
@@ -69,7 +83,13 @@ class PeopleMatrixQuery(ExportQuery):
     reveal: bool = False
 
 
-class PeopleQuery(PeopleMatrixQuery):
+class PeopleMatrixQuery(PersonRowsQuery):
+    """Query parameters for the matrix of people by subject. Revealing names is audited."""
+
+    levels: Levels = False
+
+
+class PeopleQuery(PersonRowsQuery):
     """Query parameters for listing people's requirements. Revealing names is audited."""
 
     status: ComplianceStatus = "lacking"
@@ -112,6 +132,13 @@ class ComplianceReport(ResponseModel):
     notes: list[str] = Field(default_factory=list)
     organisation_path: list[Heading] = Field(default_factory=list)
     subject_name: str = ""
+    covers: str = Field(default="", description="Whose figures these are. Empty for the whole trust.")
+
+    def mark_basis(self, table: Sheet, heading: str) -> Sheet:
+        """Add a last column to a table that is recalculated or a forecast, so that every copy of a row says so."""
+        if self.basis not in ("recalculated", "forecast"):
+            return table
+        return Sheet(table.title, [*table.headings, heading], [[*row, self.basis] for row in table.rows])
 
 
 class ComplianceRow(ResponseModel):

@@ -37,7 +37,7 @@ class Right(Enum):
     RELEASE = auto()
     """Approve or reject what is on hold, and apply or roll back a stage of a go-live plan."""
     DRAFT = auto()
-    """Edit, check, preview and discard a draft of the mappings or requirements."""
+    """Edit, check, preview and discard a draft of the mappings or requirements, and import monthly figures."""
     APPLY = auto()
     """Activate draft mappings or requirements, and roll back to the previous version."""
     APPROVE = auto()

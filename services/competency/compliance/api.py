@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable
+from datetime import date
 from typing import Annotated, Final, TypeVar
 
 from fastapi import APIRouter, Header, HTTPException
@@ -31,20 +32,22 @@ _Report = TypeVar("_Report", bound=Report)
 _SPREADSHEETS: Final[dict[int, Json]] = {200: {"content": {MEDIA_TYPES["csv"]: {}, MEDIA_TYPES["xlsx"]: {}}}}
 
 
+def to_scope(query: contract.PeopleFilter, day: date) -> ComplianceScope:
+    """Return a request's scope. ``day`` applies unless it has its own."""
+    within = None if query.within is None else {key.strip() for key in query.within.split(",")} - {""}
+    day, subject = (query.day or day, query.subject) if isinstance(query, contract.ComplianceFilter) else (day, None)
+    return ComplianceScope(day, query.organisation, query.staff_group, subject, query.direct, within)
+
+
 def add_compliance_routes(router: APIRouter, reader: TrustReader, config: BridgeConfig, clock: Clock) -> None:
     """Add the routes."""
     cache = FigureCache()
-
-    def to_scope(query: contract.ComplianceFilter) -> ComplianceScope:
-        within = None if query.within is None else {key.strip() for key in query.within.split(",")} - {""}
-        day = query.day or clock.today()
-        return ComplianceScope(day, query.organisation, query.staff_group, query.subject, query.direct, within)
 
     async def run(
         compute: Callable[..., Awaitable[_Result]], vpd: str, query: contract.ComplianceFilter, **options: object
     ) -> _Result:
         async with reader.trust(vpd) as connection:
-            scope = to_scope(query)
+            scope = to_scope(query, clock.today())
             settings = await load_settings(connection, vpd, config, scope.day)
             return await compute(connection, vpd, settings, scope, today=clock.today(), **options)
 
@@ -63,12 +66,12 @@ def add_compliance_routes(router: APIRouter, reader: TrustReader, config: Bridge
     ) -> contract.ComplianceMatrix | Response:
         """Show the share of valid training for each organisation, division or staff group, in each subject."""
         file_format = query.format or _choose_format(accept)
-        report = await run(reports.compute_matrix, vpd, query, by=query.by, cache=cache)
+        report = await run(reports.compute_matrix, vpd, query, by=query.by, levels=query.levels, cache=cache)
         return await _render(report, file_format, f"compliance-{vpd}-{query.by}-matrix")
 
     @handle(router, contract.GET_TREND)
     async def get_trend(vpd: Vpd, query: contract.TrendQuery) -> contract.ComplianceTrend:
-        """Show monthly compliance rates, with a forecast that assumes no further training."""
+        """Show stored and recalculated months, and a forecast. For months that can be compared, use ``history``."""
         return await run(compute_trend, vpd, query, months=query.months)
 
     @handle(router, contract.LIST_PEOPLE, responses=_SPREADSHEETS)
@@ -86,11 +89,13 @@ def add_compliance_routes(router: APIRouter, reader: TrustReader, config: Bridge
     ) -> contract.PeopleMatrix | Response:
         """List one row per person, with their status in each subject. Set ``reveal`` to include names."""
         file_format = query.format or _choose_format(accept)
-        report = await run(reports.compute_people_matrix, vpd, query, **_list_options(query, file_format))
+        report = await run(
+            reports.compute_people_matrix, vpd, query, levels=query.levels, **_list_options(query, file_format)
+        )
         return await _render(report, file_format, f"compliance-{vpd}-person-matrix")
 
 
-def _list_options(query: contract.PeopleMatrixQuery, file_format: Format) -> dict[str, object]:
+def _list_options(query: contract.PersonRowsQuery, file_format: Format) -> dict[str, object]:
     limit = query.limit or (DEFAULT_JSON_ROWS if file_format == "json" else MAX_COMPLIANCE_ROWS)
     return {"reveal": query.reveal, "offset": query.offset, "limit": limit}
 

@@ -49,19 +49,23 @@ def to_table(report: Report) -> Table:
 
 def as_csv(report: Report) -> str:
     """Return a report as CSV (RFC 4180) with a header row."""
-    headings, rows = to_table(report)
-    return write_csv([headings, *rows])
+    table = _to_sheet(report)
+    return write_csv([table.headings, *table.rows])
 
 
 def as_xlsx(report: Report) -> bytes:
     """Return a report as a workbook: a sheet named after the date, and one that states the report's rules."""
     rules = Sheet("Rules", ["How this report was made"], [[note] for note in report.notes])
-    return write_xlsx([Sheet(str(report.day), *to_table(report)), rules], date_format="yyyy-mm-dd")
+    return write_xlsx([_to_sheet(report), rules], date_format="yyyy-mm-dd")
 
 
 def export_report(report: Report, file_format: Format) -> bytes:
     """Return a report as the bytes of a CSV (UTF-8) or XLSX file."""
     return as_xlsx(report) if file_format == "xlsx" else as_csv(report).encode()
+
+
+def _to_sheet(report: Report) -> Sheet:
+    return report.mark_basis(Sheet(str(report.day), *to_table(report)), "basis")
 
 
 def _add_total(rows: Sequence[_Row], total: _Row) -> list[_Row]:

@@ -34,7 +34,18 @@ async def count_figures(
     """Count a day's figures from current data."""
     requirements = await build_requirements(connection, vpd, settings, scope.day)
     individuals = await load_started(connection, vpd, scope.day, details=False)
-    members = await asyncio.to_thread(select_members, individuals, requirements, scope)
+    return await count_people(connection, vpd, individuals, requirements, scope)
+
+
+async def count_people(
+    connection: AsyncConnection,
+    vpd: str,
+    individuals: Sequence[Individual],
+    requirements: Requirements,
+    scope: ComplianceScope,
+) -> Figures:
+    """Count these people's figures, with the training that they had achieved by the scope's day."""
+    members = await asyncio.to_thread(select_members, individuals, requirements, scope, keep_all=scope.subject is None)
     expiries = await load_expiries(connection, vpd, [member.individual for member in members], scope.day)
     return await asyncio.to_thread(count_members, members, expiries, requirements, scope.day)
 

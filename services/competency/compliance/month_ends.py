@@ -1,7 +1,5 @@
-"""Month-end compliance figures, and the scheduled step that stores them. A row is written once and never changed."""
+"""Queries for month-end figures. A row is written once and never changed."""
 
-import calendar
-from collections.abc import Mapping
 from datetime import date, datetime
 from typing import Final, NamedTuple
 
@@ -9,71 +7,37 @@ import msgspec
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.competency.compliance.loading import count_figures
 from services.competency.compliance.reporting.figures import Figures
-from services.competency.compliance.reporting.scope import ComplianceScope
-from services.competency.versioning.requirements import load_settings
 from shared.common.clock import LONDON
-from shared.config import BridgeConfig
 from shared.config.compliance import ComplianceSettings
-from shared.db.unit_of_work import UnitOfWorkFactory
-from shared.errors import DecisionError
-from shared.platform.scheduler.schedule import Step
-from shared.platform.scheduler.tasks import ScheduledTask, StepRun
-
-STEP: Final = Step("month-end", "23:00", only_month_ends=True, late_minutes=60)
-"""Before midnight, because people whose last day is the month's last day become leavers then."""
-
-MAX_DAYS_LATE: Final = 7
-"""After this, today's staff differ too much from the month end's to be stored as its figures."""
-
-
-def create_month_end_task(work: UnitOfWorkFactory, config: BridgeConfig) -> ScheduledTask:
-    """Return the task. It waits while a trust's data is being loaded."""
-
-    def is_too_late(day: date) -> bool:
-        return (work.clock.today() - day).days > MAX_DAYS_LATE
-
-    async def is_ready(run: StepRun) -> bool:
-        async with work.reading() as connection:
-            return is_too_late(run.day) or not await is_loading(connection, run.vpd)
-
-    async def store_figures(run: StepRun) -> Mapping[str, int]:
-        if is_too_late(run.day) or run.day.day != calendar.monthrange(run.day.year, run.day.month)[1]:
-            return {"stored": 0}
-        async with work.engine.connect() as connection:
-            # One snapshot, so that a file which starts to load after the check is not partly counted.
-            await connection.execution_options(isolation_level="REPEATABLE READ")
-            if await is_loading(connection, run.vpd):
-                raise DecisionError("the trust's data is still being loaded. The month end is stored when it has been")
-            settings = await load_settings(connection, run.vpd, config, run.day)
-            figures = await count_figures(connection, run.vpd, settings, ComplianceScope(run.day))
-        if not figures.groups:
-            return {"stored": 0}
-        async with work.engine.begin() as connection:
-            now = work.clock.now()
-            is_new = await add_month_end(connection, run.vpd, run.day, now, figures, settings)
-        return {"stored": int(is_new)}
-
-    return ScheduledTask(lambda _: STEP, store_figures, is_ready)
 
 
 class MonthEnd(NamedTuple):
-    """A month's stored figures. ``stored_on`` is after ``day`` if the bridge could not store them on the day."""
+    """A month's stored figures and settings. ``stored_on`` is after ``day`` if the bridge was not running then."""
 
     day: date
     stored_on: date
     content: str
+    settings: str
 
     def decode(self) -> Figures:
         """Return the figures. A large trust's take megabytes, so a trend decodes one month at a time."""
         return _DECODER.decode(self.content)
 
+    def decode_settings(self) -> ComplianceSettings:
+        """Return the settings that the figures follow, without any that a later release has added."""
+        return ComplianceSettings.model_validate_json(self.settings, extra="ignore")
+
 
 async def load_month_ends(connection: AsyncConnection, vpd: str, first: date, last: date) -> list[MonthEnd]:
     """Return the month ends stored for the days from ``first`` to ``last``, oldest first."""
     rows = (await connection.execute(_SELECT, {"vpd": vpd, "first": first, "last": last})).all()
-    return [MonthEnd(day, at.astimezone(LONDON).date(), figures) for day, at, figures in rows]
+    return [MonthEnd(day, at.astimezone(LONDON).date(), *content) for day, at, *content in rows]
+
+
+async def list_stored_days(connection: AsyncConnection, vpd: str) -> list[date]:
+    """Return the last day of each stored month, oldest first."""
+    return list(await connection.scalars(_DAYS, {"vpd": vpd}))
 
 
 async def add_month_end(
@@ -84,6 +48,11 @@ async def add_month_end(
     return await connection.scalar(_INSERT, {"vpd": vpd, "day": day, "at": at} | content) is not None
 
 
+async def is_missing(connection: AsyncConnection, vpd: str, day: date) -> bool:
+    """Whether a month end has yet to be stored. One before the first full file never is: it may lack the leavers."""
+    return bool(await connection.scalar(_IS_MISSING, {"vpd": vpd, "day": day}))
+
+
 async def is_loading(connection: AsyncConnection, vpd: str) -> bool:
     """Whether a file is partly applied to the trust, or people are waiting to be derived again."""
     return bool(await connection.scalar(_IS_LOADING, {"vpd": vpd}))
@@ -92,8 +61,16 @@ async def is_loading(connection: AsyncConnection, vpd: str) -> bool:
 _DECODER: Final = msgspec.json.Decoder(Figures)
 
 _SELECT: Final = text("""
-SELECT day, stored_at, CAST(figures AS text) FROM competency.month_ends
+SELECT day, stored_at, CAST(figures AS text), CAST(settings AS text) FROM competency.month_ends
 WHERE vpd = :vpd AND day BETWEEN :first AND :last ORDER BY day
+""")
+
+_DAYS: Final = text("SELECT day FROM competency.month_ends WHERE vpd = :vpd ORDER BY day")
+
+_IS_MISSING: Final = text("""
+SELECT NOT EXISTS (SELECT FROM competency.month_ends WHERE vpd = :vpd AND day = :day)
+    AND coalesce(CAST(min(shows) AT TIME ZONE 'Europe/London' AS date) <= :day, true)
+FROM competency.comparisons WHERE vpd = :vpd
 """)
 
 _INSERT: Final = text("""

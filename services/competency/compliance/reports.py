@@ -52,12 +52,13 @@ async def compute_matrix(
     scope: ComplianceScope,
     by: MatrixGrouping,
     *,
+    levels: bool = False,
     today: date | None = None,
     cache: FigureCache | None = None,
 ) -> ComplianceMatrix:
     """Count each group's requirements by subject."""
     tables = await _load_figure_tables(connection, vpd, settings, scope, today, cache=cache)
-    return await asyncio.to_thread(tables.build_matrix, by)
+    return await asyncio.to_thread(tables.build_matrix, by, levels=levels)
 
 
 async def list_people(
@@ -84,6 +85,7 @@ async def compute_people_matrix(
     settings: ComplianceSettings,
     scope: ComplianceScope,
     *,
+    levels: bool = False,
     reveal: bool = False,
     offset: int = 0,
     limit: int = MAX_COMPLIANCE_ROWS,
@@ -93,7 +95,7 @@ async def compute_people_matrix(
     tables = await _load_people_tables(connection, vpd, settings, scope, today, reveal=reveal)
     page = slice(offset, offset + limit)
     expiries = await _load_expiries(connection, vpd, tables.members[page], scope.day)
-    return await asyncio.to_thread(tables.build_matrix, expiries, page)
+    return await asyncio.to_thread(tables.build_matrix, expiries, page, levels=levels)
 
 
 async def _load_expiries(connection: AsyncConnection, vpd: str, members: Sequence[Member], day: date) -> ExpiryTable:

@@ -18,9 +18,9 @@ from services.competency.compliance.organisations import OrganisationTree
 from services.competency.compliance.staff import EVERYONE, make_trait
 from services.competency.compliance.status import NEVER_EXPIRES
 from services.competency.compliance.subjects import Parts, SubjectCatalogue
-from services.competency.compliance.targets import Target
+from services.competency.compliance.targets import Target, make_level_key
 from services.competency.translation.catalogue import Definition
-from shared.config.compliance import ComplianceRule, ComplianceSettings
+from shared.config.compliance import ComplianceSettings
 
 _FALSE_FLAGS: Final = ("N", "NO")
 
@@ -76,6 +76,9 @@ class Requirement:
     target: Target
     subject: str
     subject_title: str
+    level: str
+    """The key of its subject and level, such as ``resuscitation:2``. It is the subject's key if that has no levels."""
+    level_title: str
     title: str
     options: tuple[Parts, ...]
     """The ways to meet it. Empty if ESR has defined nothing that does."""
@@ -126,10 +129,11 @@ class Requirements:
         is_esr_used = settings.esr_requirements != "ignored"
         self.from_esr = [requirement for requirement in required if is_esr_used and requirement.applies_on(day)]
         rules = () if settings.esr_requirements == "only" else settings.effective_rules
-        ruled = [(self.resolve_rule(rule), list_conditions(rule)) for rule in rules]
+        ruled = [(self.subjects.resolve_rule(rule), list_conditions(rule)) for rule in rules]
         simple = [TraitRequirement(trait, target) for target, lists in ruled if len(lists) == 1 for trait in lists[0]]
         self.needs = sorted({*self._list_esr_needs(), *simple})
         self.targets = sorted({need.target for need in self.needs} | {target for target, _ in ruled})
+        self._subjects_with_levels = {target.subject for target in self.targets if target.level}
         self.by_target = {target: self.build_requirement(target) for target in self.targets}
         self._implied = self._find_implied()
         # A set of targets is a bit mask, with a second set of bits for those by which ESR replaces the rules. People
@@ -165,12 +169,6 @@ class Requirements:
         """Whether ESR's requirements replace the trust's rules for a person with these traits."""
         return self.settings.esr_requirements == "only" or bool(self._combine_masks(traits) >> len(self.targets))
 
-    def resolve_rule(self, rule: ComplianceRule) -> Target:
-        """Return what a rule requires."""
-        if rule.subject:
-            return Target(rule.subject, rule.level.strip().casefold(), rule.topic.strip().casefold())
-        return self.subjects.resolve_competence(rule.competence_id, rule.competence)
-
     def resolve_esr_requirement(self, requirement: EsrRequirement) -> Target:
         """Return what an ESR requirement requires."""
         return self.subjects.resolve_competence(requirement.competence_id, requirement.competency_name)
@@ -178,10 +176,17 @@ class Requirements:
     def build_requirement(self, target: Target) -> Requirement:
         """Return the requirement for any target, whether or not somebody needs it."""
         options = self.subjects.list_options(target)
+        level, level_title = target.subject, Target(target.subject, target.level).describe(self.subjects.titles)
+        if target.level:
+            level = make_level_key(target.subject, target.level)
+        elif target.subject in self._subjects_with_levels:
+            level, level_title = make_level_key(target.subject, "any"), f"{level_title}, any level"
         return Requirement(
             target=target,
             subject=target.subject,
             subject_title=self.subjects.titles.get(target.subject, target.subject),
+            level=level,
+            level_title=level_title,
             title=target.describe(self.subjects.titles),
             options=options,
             competence_ids=frozenset(competence for parts in options for part in parts for competence in part),

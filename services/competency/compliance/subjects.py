@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 
 from services.competency.compliance.targets import Target, meets_target
 from services.competency.translation.catalogue import Definition
-from shared.config.compliance import RequirementSet, SubjectLevel
+from shared.config.compliance import ComplianceRule, RequirementSet, SubjectLevel
 from shared.formats.cstf import SUBJECT_TITLES, CoreSkill, parse_core_skill
 
 Parts = tuple[frozenset[str], ...]
@@ -57,6 +57,12 @@ class SubjectCatalogue:
         if definition:
             return frozenset({reference})
         return frozenset(item.competence_id for item in self._ordered if item.competence_name == reference)
+
+    def resolve_rule(self, rule: ComplianceRule) -> Target:
+        """Return what a rule requires."""
+        if rule.subject:
+            return Target(rule.subject, rule.level.strip().casefold(), rule.topic.strip().casefold())
+        return self.resolve_competence(rule.competence_id, rule.competence)
 
     def resolve_competence(self, competence_id: str, name: str) -> Target:
         """Return the target. A CSTF competence maps to its subject, level and topic, so any version meets it."""

@@ -32,6 +32,17 @@ class Target:
         return ", ".join(part for part in (subject_titles.get(self.subject, self.subject), level, self.topic) if part)
 
 
+def make_level_key(subject: str, level: str) -> str:
+    """Return the key by which reports name a level of a subject."""
+    return f"{subject}:{level}"
+
+
+def split_level_key(key: str) -> tuple[str, str]:
+    """Return the subject and level of a level's key. A subject with levels never has a colon in its own key."""
+    subject, _, level = key.partition(":")
+    return subject, level
+
+
 def meets_target(skill: CoreSkill, target: Target, *, higher_levels: bool) -> bool:
     """Whether a CSTF competence has the target's subject and topic and covers its level.
 

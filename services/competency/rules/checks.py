@@ -22,7 +22,10 @@ def measure_rules(requirements: Requirements, population: Population) -> list[Ru
     }
     effects = []
     for number, rule in enumerate(requirements.settings.effective_rules, start=1):
-        target, people = requirements.resolve_rule(rule), set.intersection(*map(population.find, list_conditions(rule)))
+        target, people = (
+            requirements.subjects.resolve_rule(rule),
+            set.intersection(*map(population.find, list_conditions(rule))),
+        )
         requirement = requirements.by_target.get(target) or requirements.build_requirement(target)
         covered = sum(requirement not in needed[index] for index in people - replaced)
         effect = RuleEffect(
@@ -85,7 +88,7 @@ def _check_audience(
 
 
 def _check_training(rule: ComplianceRule, requirements: Requirements) -> Iterator[tuple[RequirementCode, str]]:
-    target = requirements.resolve_rule(rule)
+    target = requirements.subjects.resolve_rule(rule)
     if not requirements.subjects.list_options(target):
         yield RequirementCode.QW05, "cannot be met by any competence that ESR has sent"
     groups = {parse_patient_group(item.skill.topic) for item in requirements.subjects.list_qualifications(target)}

@@ -4,6 +4,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import date
 
+from services.competency.compliance.reporting.figures import StarterCounts, StarterGroup
 from services.competency.compliance.requirements import Requirement
 from services.competency.compliance.staff import Individual
 from services.competency.compliance.status import NEVER_EXPIRES
@@ -117,6 +118,29 @@ def compute_figures(
         hours_saved=_sum_hours(needs) if has_durations else None,
         without_duration=sorted({need.requirement.title for need in needs if need.saved_minutes is None}),
         accounts=dict(Counter(start.find_account(accounts) for start in starts)),
+    )
+
+
+def count_groups(assessments: Iterable[Assessment]) -> list[StarterGroup]:
+    """Return the headline figures in a form that can be stored without people, and filtered afterwards."""
+    groups: dict[tuple[str, tuple[str, ...], str], list[Assessment]] = defaultdict(list)
+    for item in assessments:
+        person = item.start.person
+        groups[person.organisation_id, person.organisation_ids, person.staff_group].append(item)
+    return [StarterGroup(*key, _count_group(group)) for key, group in groups.items()]
+
+
+def _count_group(assessments: Sequence[Assessment]) -> StarterCounts:
+    figures = compute_figures(assessments, None, has_durations=False)
+    minutes = [need.saved_minutes for item in assessments for need in item.needs]
+    return StarterCounts(
+        figures.starters,
+        figures.with_requirements,
+        figures.fully_trained,
+        figures.records_transferred,
+        figures.repeated,
+        sum(filter(None, minutes)),
+        minutes.count(None),
     )
 
 

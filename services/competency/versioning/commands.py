@@ -12,7 +12,7 @@ from typing import Any, ClassVar, Final, Generic, TypeVar
 import msgspec
 from sqlalchemy import Row
 
-from services.competency.versioning.store import ActiveVersion, VersionStore
+from services.competency.versioning.store import SCHEDULED_FOR, ActiveVersion, VersionStore
 from shared.common.json_types import Json
 from shared.contracts.mappings import AppliedVersion, DiscardedDraft, Draft, Mappings, ScheduledVersion, UndoneVersion
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
@@ -156,7 +156,7 @@ class VersionCommands(ABC, Generic[Content]):
             if number == status.version:
                 return  # another replica already activated it
             await self._activate(uow, vpd, status.version, number)
-            await self._audit(uow, vpd, "begin", number, SYSTEM_ACTOR, f"scheduled for {status.next_on}")
+            await self._audit(uow, vpd, "begin", number, SYSTEM_ACTOR, f"{SCHEDULED_FOR}{status.next_on}")
 
     async def _lock_unchanged(self, uow: UnitOfWork, vpd: str, checksum: str | None) -> ActiveVersion:
         """Lock the trust's versions. Raises DecisionError if a checksum is given and they no longer have it."""

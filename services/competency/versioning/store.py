@@ -9,12 +9,16 @@ from sqlalchemy import Row, Table, func, insert, select, update
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency import schema
+from shared.common.clock import find_day_end
 from shared.common.credentials import describe_credential
 from shared.contracts.mappings import MappingAction
 from shared.db.bulk import build_bulk_insert
 
 BRIDGE_YAML: Final = 0
 """The version of a trust that has never applied one: what is in ``bridge.yaml``."""
+
+SCHEDULED_FOR: Final = "scheduled for "
+"""With an ISO date, the reason recorded when a scheduled version begins, which may be days after that date."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,6 +60,23 @@ class VersionStore:
         """Return a trust's active version without locking."""
         row = (await connection.execute(select(self._state).where(self._state.c.vpd == vpd))).first()
         return ActiveVersion(row.version, row.next_version, row.next_on) if row else ActiveVersion(BRIDGE_YAML)
+
+    async def find_past_version(self, connection: AsyncConnection, vpd: str, day: date) -> int:
+        """Return the version in force at the end of ``day``, which is the one that the first later change replaced."""
+        actions, versions = self._actions.c, self._versions.c
+        later = (
+            select(actions.action, actions.why, versions.version, versions.before, versions.state)
+            .join_from(
+                self._actions, self._versions, (actions.vpd == versions.vpd) & (actions.version == versions.version)
+            )
+            .where(actions.vpd == vpd, actions.at >= find_day_end(day), actions.action.in_(("apply", "begin", "undo")))
+        )
+        for row in await connection.execute(later.order_by(actions.id)):
+            if row.action == "undo" and row.state == "discarded":  # it was cancelled before it began
+                continue
+            began_late = row.action == "begin" and row.why.removeprefix(SCHEDULED_FOR) <= day.isoformat()
+            return int(row.version if row.action == "undo" or began_late else row.before)
+        return (await self.get_active(connection, vpd)).select_version(day)
 
     async def set_active(self, connection: AsyncConnection, vpd: str, active: ActiveVersion) -> None:
         """Set the active version. The caller must have locked the trust's row."""

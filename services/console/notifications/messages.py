@@ -66,9 +66,11 @@ class MessageWriter:
         )
 
     def write(self, notification: Notification, day: date, stats: Mapping[str, NightStats]) -> NotificationText:
-        """Compose an alert, resolution or summary message. ``day`` and ``stats`` are used only for summaries."""
+        """Compose any kind of notification. ``day`` and ``stats`` are used only for summaries."""
         if notification.kind == "summary":
             return self._write_summary(notification, day, stats)
+        if notification.month is not None:
+            return self._write_board_pack(*notification.month)
         if notification.kind == "over":
             return self._write_ending(notification.issues)
         return NotificationText(f"{self._heading}: needs attention", tuple(map(self._advise, notification.issues)))
@@ -76,6 +78,12 @@ class MessageWriter:
     @property
     def _heading(self) -> str:
         return f"ESR Bridge, {'all trusts' if self._vpd == HOSTING else self._name(self._vpd)}"
+
+    def _write_board_pack(self, vpd: str, day: date) -> NotificationText:
+        url = self._config.console.address
+        where = f"{url}/trusts/{vpd}/compliance/pack?day={day}" if url else "Open Compliance in the console."
+        line = f"{self._name(vpd)}: the compliance figures for {day:%B %Y} are stored, and will not change. {where}"
+        return NotificationText(f"{self._heading}: the board pack for {day:%B %Y} is ready", (line,))
 
     def _write_ending(self, issues: Sequence[Issue]) -> NotificationText:
         """Write the notification for ended issues. A resolved issue is known to be gone, but not why."""

@@ -3,6 +3,7 @@
 import asyncio
 import time
 from collections.abc import Collection, Sequence
+from contextlib import suppress
 from datetime import datetime
 from typing import TYPE_CHECKING, Final
 
@@ -19,7 +20,7 @@ from shared.common.clock import LONDON
 from shared.config import BridgeConfig
 from shared.contracts.issues import IssueCause
 from shared.db.unit_of_work import UnitOfWorkFactory
-from shared.network.service_client import ServiceClient
+from shared.network.service_client import ServiceClient, ServiceError
 from shared.platform.service.component import IssueReader
 
 if TYPE_CHECKING:
@@ -118,8 +119,16 @@ class Notifier:
             relevant = [issue for issue in worst_first if channel.vpd in (HOSTING, issue.issue.vpd)]
             alerted = await store.list_alerted(connection, channel)
             last_summary = await store.find_last_summary(connection, channel, today)
+            months = await self._list_new_months(connection, channel, unavailable)
             due = rules.plan_notifications(
-                channel.settings, relevant, alerted, unavailable, last_summary, now, one_shot=one_shot
+                channel.settings,
+                relevant,
+                alerted,
+                unavailable,
+                last_summary,
+                now,
+                one_shot=one_shot,
+                new_months=months,
             )
             if any(notice.kind == "summary" for notice in due.notifications):
                 vpds = {trust.vpd for trust in self._config.trusts if channel.vpd in (HOSTING, trust.vpd)}
@@ -128,6 +137,20 @@ class Notifier:
             await store.queue_notifications(
                 connection, channel, due, [writer.write(n, today, stats) for n in due.notifications], now
             )
+
+    async def _list_new_months(
+        self, connection: AsyncConnection, channel: Channel, unavailable: Sequence[str]
+    ) -> list[rules.StoredMonth]:
+        """Return each trust's last stored month, if the channel wants its board pack and has not been told of it."""
+        if not channel.settings.board_pack or "competency" in unavailable:
+            return []
+        from shared.contracts.board import LIST_MONTH_ENDS  # noqa: PLC0415 - most nights do not need it
+
+        announced, months = await store.list_announced(connection, channel), []
+        for vpd in (trust.vpd for trust in self._config.trusts if channel.vpd in (HOSTING, trust.vpd)):
+            with suppress(ServiceError):  # the next poll asks again
+                months += [(vpd, day) for day in (await self._client.call(LIST_MONTH_ENDS.at(vpd)))[-1:]]
+        return [month for month in months if month not in announced]
 
     async def _test_channel(self, channel: Channel) -> "ChannelTest":
         from shared.contracts.console import ChannelTest  # noqa: PLC0415 - a folder's night does not need it

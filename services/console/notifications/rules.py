@@ -13,7 +13,11 @@ from shared.common.clock import LONDON
 from shared.config.notifications import NotificationChannel
 from shared.contracts.issues import Issue, IssueCause
 
-NotificationKind = Literal["alert", "over", "summary"]
+NotificationKind = Literal["alert", "over", "summary", "board_pack"]
+
+
+StoredMonth = tuple[str, date]
+"""A trust, and the last day of a month whose compliance figures it has stored."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,6 +43,8 @@ class Notification:
     """Services that did not respond, so their issues are unknown."""
     day: date | None = None
     """The date that a summary covers."""
+    month: StoredMonth | None = None
+    """The month whose board pack is ready."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,6 +65,7 @@ def plan_notifications(
     now: datetime,
     *,
     one_shot: bool = False,
+    new_months: Iterable[StoredMonth] = (),
 ) -> DueNotifications:
     """Return the notifications that a channel is due now. ``alerted``: the causes it has had an alert for.
 
@@ -74,6 +81,7 @@ def plan_notifications(
             notifications.append(Notification("summary", [issue.issue for issue in issues.values()], unread, day))
     if channel.quiet is not None and channel.quiet.contains(time):
         return DueNotifications(notifications)
+    notifications += [Notification("board_pack", (), month=month) for month in new_months]
     new = [
         issue
         for cause, issue in issues.items()

@@ -9,13 +9,16 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.notifications.messages import NotificationText
 from services.console.notifications.recipients import HOSTING, Channel
-from services.console.notifications.rules import DueNotifications, TrackedIssue
+from services.console.notifications.rules import DueNotifications, StoredMonth, TrackedIssue
 from services.console.schema import ISSUES, NOTICES, NOTIFIED
 from shared.contracts.issues import Issue, IssueCause, IssueKind
 from shared.db import locks
 
 RETENTION: Final = timedelta(days=30)
 """How long finished notifications are kept."""
+
+_BOARD_PACK: Final = "board_pack"
+"""Recorded in place of a kind of issue, so that each month is announced once."""
 
 _WITHOUT_SERVED_TRUST: Final = (IssueKind.TRUST_REMOVED, IssueKind.SETTINGS, IssueKind.NOTIFICATIONS_FAILING)
 """Issue kinds that may not belong to a served trust. Such issues go only to the hosting team."""
@@ -65,6 +68,14 @@ async def list_alerted(connection: AsyncConnection, channel: Channel) -> set[Iss
     return {(vpd, IssueKind(what), code) for vpd, what, code in await connection.execute(query)}
 
 
+async def list_announced(connection: AsyncConnection, channel: Channel) -> set[StoredMonth]:
+    """Return the months whose board pack a channel has been told of."""
+    query = select(NOTIFIED.c.vpd, NOTIFIED.c.code).where(
+        NOTIFIED.c.place == channel.key, NOTIFIED.c.what == _BOARD_PACK
+    )
+    return {(vpd, date.fromisoformat(day)) for vpd, day in await connection.execute(query)}
+
+
 async def find_last_summary(connection: AsyncConnection, channel: Channel, today: date) -> date | None:
     """Return the date of a channel's latest summary on or before ``today``."""
     query = select(func.max(NOTICES.c.day)).where(
@@ -90,10 +101,10 @@ async def queue_notifications(
                 title=message.title, lines=list(message.lines), made_at=now, next_at=now,
             )
         )  # fmt: skip
-    for vpd, what, code in due.alerted:
-        await connection.execute(
-            insert(NOTIFIED).values(vpd=vpd, place=channel_key, what=what.value, code=code, at=now)
-        )
+    told = [(vpd, what.value, code) for vpd, what, code in due.alerted]
+    told += [(month[0], _BOARD_PACK, month[1].isoformat()) for item in due.notifications if (month := item.month)]
+    for vpd, subject, code in told:
+        await connection.execute(insert(NOTIFIED).values(vpd=vpd, place=channel_key, what=subject, code=code, at=now))
     for vpd, what, code in due.resolved:
         is_cause = (NOTIFIED.c.vpd == vpd) & (NOTIFIED.c.what == what.value) & (NOTIFIED.c.code == code)
         await connection.execute(delete(NOTIFIED).where(NOTIFIED.c.place == channel_key, is_cause))

@@ -13,7 +13,7 @@ from starlette.responses import HTMLResponse, Response
 from starlette.routing import Mount, Route, compile_path
 from starlette.staticfiles import StaticFiles
 
-from services.console.web.context import WEB_DIR, ConsoleContext, Page, PageRequest, endpoint, error_page
+from services.console.web.context import ConsoleContext, Page, PageRequest, endpoint, error_page
 from services.console.web.headers import SecurityHeaders
 from services.console.web.pages.accounts import lms, matches, reconciliation
 from services.console.web.pages.approvals import inbox, upcoming
@@ -30,6 +30,7 @@ from services.console.web.pages.people import duplicates, training
 from services.console.web.pages.privacy import erasure, subject_access
 from services.console.web.pages.requirements import versions as requirements
 from services.console.web.pages.starters import report as starters
+from services.console.web.templates import WEB_DIR
 from shared.common.transient_errors import get_error_code, get_sqlstate, is_transient
 from shared.errors import TransientError
 

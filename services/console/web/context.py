@@ -5,22 +5,22 @@ import secrets
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from http import HTTPStatus
-from pathlib import Path
 from typing import Any, Final
 from urllib.parse import parse_qsl, quote, urlencode, urlsplit
 
-from jinja2 import Environment, FileSystemLoader, StrictUndefined
+from jinja2 import Environment
 from starlette.requests import Request
 from starlette.responses import HTMLResponse, RedirectResponse, Response
 
 from services.console.attention import SettingsErrors, create_issue_check
 from services.console.issues.collection import AttentionReport, collect_issues
-from services.console.web import formatting, navigation, uploads
+from services.console.web import navigation, uploads
 from services.console.web.access.demo import DemoAccounts
 from services.console.web.access.local_link import SignInLinks
 from services.console.web.access.oidc import IdentityProvider
 from services.console.web.access.rights import Caller, OpenAccess
 from services.console.web.access.sessions import Session, SessionStore, hash_secret
+from services.console.web.templates import create_environment
 from shared.common.clock import Clock
 from shared.common.credentials import SIGN_IN, use_credential
 from shared.common.request_context import use_request
@@ -33,7 +33,6 @@ from shared.network.service_client import ServiceClient
 
 MAX_FORM_BYTES: Final = 64 * 1024
 MAX_FORM_FIELDS: Final = 1000
-WEB_DIR: Final = Path(__file__).parent
 
 LinkRights = Sequence[tuple[re.Pattern[str], Right | OpenAccess]]
 """The path and the right of each page that a link can lead to."""
@@ -69,16 +68,7 @@ class ConsoleContext:
     """Settings errors by trust; the key ``files`` holds those that belong to no trust."""
     person_ids: dict[str, dict[str, str]] = field(default_factory=dict)
     """A cache of each trust's person IDs, by the keyed hash that stands for them in URLs."""
-    templates: Environment = field(init=False)
-
-    def __post_init__(self) -> None:
-        """Load the templates. An undefined name in a template raises an error instead of rendering empty."""
-        loader = FileSystemLoader(WEB_DIR / "pages")
-        environment = Environment(loader=loader, autoescape=True, undefined=StrictUndefined, trim_blocks=True)
-        environment.lstrip_blocks = True
-        environment.filters |= formatting.FILTERS
-        environment.globals |= {"Right": Right}
-        object.__setattr__(self, "templates", environment)
+    templates: Environment = field(init=False, default_factory=create_environment)
 
     async def fetch_issues(self, trusts: Sequence[TrustConfig]) -> AttentionReport:
         """Query every service for the issues that currently need attention at these trusts."""

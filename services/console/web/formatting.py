@@ -9,7 +9,7 @@ from services.console.dead_letters.wording import describe_column, describe_kind
 from services.console.web.navigation import MENU
 from shared.accounting import WORDS
 from shared.codes import Code, CompletionCode, ConfirmationCode, LmsCode, MessageCode
-from shared.common.clock import LONDON
+from shared.common.clock import LONDON, format_day
 from shared.common.counts import format_count
 from shared.common.credentials import VIA_CONSOLE
 from shared.contracts.base import Attributed
@@ -39,8 +39,7 @@ def format_number(value: int | str) -> str:
 
 def format_date(value: str | date) -> str:
     """Format 2026-03-04 as 4 March 2026."""
-    parsed = date.fromisoformat(value) if isinstance(value, str) else value
-    return f"{parsed.day} {parsed:%B %Y}"
+    return format_day(date.fromisoformat(value) if isinstance(value, str) else value)
 
 
 def format_external_date(value: str) -> str:

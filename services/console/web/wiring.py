@@ -3,7 +3,6 @@
 from starlette.types import ASGIApp
 
 from services.console.attention import SettingsErrors
-from services.console.peers import create_peer_client
 from services.console.web.access.demo import DemoAccounts
 from services.console.web.access.guard import api_guard, load_api_clients
 from services.console.web.access.local_link import SignInLinks
@@ -18,6 +17,7 @@ from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.network.service_client import ServiceClient
 from shared.platform.service.authentication import Guard
 from shared.platform.service.component import Context
+from shared.platform.service.peers import create_peer_client
 
 
 def build_api_guard(context: Context) -> tuple[Guard, tuple[str, ...]]:

@@ -8,7 +8,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.api.holds import mask_change
 from services.outbound.holds.trust_holds import TrustHolds
-from services.outbound.model.drift import Difference, DifferenceCode, Run
+from services.outbound.model.drift import OUTSTANDING_STATES, Difference, DifferenceCode, Run
 from services.outbound.model.holds import HoldKind
 from services.outbound.modes.all_trusts import SyncScheduler
 from services.outbound.rules.repairs import UNDOABLE_CODES
@@ -23,6 +23,8 @@ from services.outbound.store import (
 )
 from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.store.reconciliation_report import describe_run
+from shared.common.clock import LONDON, find_day_end
+from shared.contracts import month_ends
 from shared.contracts import reconciliation as contract
 from shared.contracts.base import Counts
 from shared.db.engine import TrustReader
@@ -65,6 +67,18 @@ def make_reconciliation_router(
         await TrustHolds(work, get_trust(vpd)).show(HoldKind.REPAIRS)  # a decision by count refers to this list
         async with reader.trust(vpd) as connection:
             return await _describe_status(connection, vpd, work.clock.now())
+
+    @handle(router, month_ends.GET_VERIFICATION)
+    async def get_verification(vpd: Vpd, query: month_ends.DayQuery) -> month_ends.Verification:
+        """Show when, up to the end of a day, the LMS was last checked and last found to agree with ESR."""
+        async with reader.trust(vpd) as connection:
+            last_check, last_agreement = [
+                _describe_check(
+                    await run_store.get_last_complete(connection, vpd, find_day_end(query.day), agreed=agreed)
+                )
+                for agreed in (False, True)
+            ]
+        return month_ends.Verification(last_check=last_check, last_agreement=last_agreement)
 
     @handle(router, contract.START_RUN)
     async def start_run(vpd: Vpd, body: contract.RunOrder) -> contract.ReconciliationRun:
@@ -187,4 +201,15 @@ def _describe_entry(row: entry_store.EntryRow) -> contract.DifferenceEntry:
         advice="" if row.view == "accepted" else advice,
         can_repair=entry_store.can_repair(row),
         cursor=f"{row.person_id}/{row.id}",
+    )
+
+
+def _describe_check(run: Run | None) -> month_ends.LmsCheck | None:
+    if run is None or run.finished_at is None:
+        return None
+    return month_ends.LmsCheck(
+        day=run.finished_at.astimezone(LONDON).date(),
+        accounts=run.result.accounts or 0,
+        training_records=run.result.training or 0,
+        differences=sum(run.result.states.get(state, 0) for state in OUTSTANDING_STATES),
     )

@@ -296,6 +296,11 @@ refused: the LMS refused the repair. ignored: it refused for a reason that does 
 undoing: an operator has asked for the value that a repair overwrote.
 """
 
+OUTSTANDING_STATES: Final[tuple[DifferenceState, ...]] = (
+    "found", "held", "queued", "watched", "conflict", "returned", "refused", "undoing"
+)  # fmt: skip
+"""While a difference is in one of these, ESR and the LMS are not known to agree."""
+
 
 @dataclass(frozen=True, slots=True)
 class Difference:

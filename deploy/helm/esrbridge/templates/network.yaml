@@ -59,6 +59,39 @@ spec:
             matchLabels:
               {{- include "esrbridge.selector" (dict "root" $ "name" "console") | nindent 14 }}
       ports: [{port: 8000}]
+{{- $asked := dict "matchLabels" $bridge "matchExpressions" (list (dict "key" "app.kubernetes.io/component" "operator" "In" "values" (list "people" "outbound"))) }}
+---
+# competency asks people and outbound about a month's end.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ $.Release.Name }}-month-end
+  labels:
+    {{- include "esrbridge.labels" (dict "root" $ "name" "network") | nindent 4 }}
+spec:
+  podSelector:
+    matchLabels:
+      {{- include "esrbridge.selector" (dict "root" $ "name" "competency") | nindent 6 }}
+  policyTypes: [Egress]
+  egress:
+    - to: [{podSelector: {{ toJson $asked }}}]
+      ports: [{port: 8000}]
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ $.Release.Name }}-month-end-apis
+  labels:
+    {{- include "esrbridge.labels" (dict "root" $ "name" "network") | nindent 4 }}
+spec:
+  podSelector: {{ toJson $asked }}
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels:
+              {{- include "esrbridge.selector" (dict "root" $ "name" "competency") | nindent 14 }}
+      ports: [{port: 8000}]
 {{- if .proxies }}
 ---
 apiVersion: networking.k8s.io/v1

@@ -20,6 +20,9 @@ from services.competency.compliance.requirements import Requirement, Requirement
 from services.competency.compliance.rule_warnings import find_unresolved_esr_requirements
 from services.competency.compliance.staff import Individual
 from services.competency.compliance.status import STATUS_FILTERS, STATUSES, status_on
+from services.competency.compliance.targets import split_level_key
+from shared.common.counts import format_count
+from shared.common.json_types import Json
 
 
 class Counts(msgspec.Struct, frozen=True, array_like=True, gc=False):
@@ -37,6 +40,7 @@ class Counts(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """Absent, and counted."""
     left_out_absent: int = 0
     left_out_starters: int = 0
+    without_requirements: int = 0
 
     @property
     def valid(self) -> int:
@@ -60,6 +64,35 @@ class Group(msgspec.Struct, frozen=True, gc=False):
     staff_group: str
     total: Counts
     subjects: dict[str, Counts]
+    levels: dict[str, Counts] = {}
+    """The counts of those subjects that have levels, by level."""
+
+    def split_by_level(self) -> dict[str, Counts]:
+        """Return the counts of each level, and of each subject that has none."""
+        split = {split_level_key(key)[0] for key in self.levels}
+        return {key: counts for key, counts in self.subjects.items() if key not in split} | self.levels
+
+
+class StarterCounts(msgspec.Struct, frozen=True, array_like=True, gc=False):
+    """The figures of docs/compliance.md for some starters. Add new fields at the end, as in ``Counts``."""
+
+    starters: int = 0
+    with_requirements: int = 0
+    fully_trained: int = 0
+    records_transferred: int = 0
+    repeated: int = 0
+    minutes_saved: int = 0
+    without_duration: int = 0
+    """Requirements that transferred training met, but which add nothing to the minutes."""
+
+
+class StarterGroup(msgspec.Struct, frozen=True, gc=False):
+    """A month's starters who have the same organisations and staff group."""
+
+    organisation_id: str
+    organisation_ids: tuple[str, ...]
+    staff_group: str
+    counts: StarterCounts
 
 
 class ReportRules(msgspec.Struct, frozen=True):
@@ -80,6 +113,26 @@ class Figures(msgspec.Struct, frozen=True):
     groups: list[Group]
     organisations: list[Organisation]
     subject_titles: dict[str, str]
+    """Of subjects and their levels."""
+    has_levels: bool = False
+    """False in a month end of release 0.2 or earlier, which also lacks the people without requirements."""
+    estimated_people: int = 0
+    """In a month end, the people for whom ESR's records begin only after that day."""
+    starters: list[StarterGroup] | None = None
+    """Those who started in the month. None if they were not counted, like ``verification``."""
+    verification: Json | None = None
+    """A ``shared.contracts.month_ends.Verification``."""
+
+    def list_caveats(self, *, is_late: bool) -> list[str]:
+        """Return what a reader of a stored month end needs to know about it."""
+        caveats = []
+        if not self.has_levels:
+            caveats.append("This month was stored before the bridge counted levels, so it shows whole subjects.")
+            caveats += ["It was counted from the staff of the day on which it was stored."] * is_late
+        if self.estimated_people:
+            people = format_count(self.estimated_people, "person", "people")
+            caveats.append(f"For {people} in the trust, ESR's records begin after this day, so later ones were used.")
+        return caveats
 
 
 def extract_rules(requirements: Requirements) -> ReportRules:
@@ -114,12 +167,16 @@ def count_members(members: Sequence[Member], expiries: ExpiryTable, requirements
         by_needs[member.needs][key].append(person)
     status_index = cache(lambda until: STATUSES.index(status_on(day, until)))
     groups: list[Group] = []
+    for (main, assigned, staff_group, _), others in by_needs.pop((), {}).items():
+        groups.append(Group(main, assigned, staff_group, Counts(without_requirements=len(others)), {}))
     for needs, people in by_needs.items():
         dates = expiries.list_valid_until(needs, chain.from_iterable(people.values()))
         statuses = {need: bytes(map(status_index, column)) for need, column in zip(needs, dates, strict=True)}
         groups += _count_groups(people, statuses)
     organisations = list_organisations(requirements.organisations, members)
-    return Figures(extract_rules(requirements), groups, organisations, list_subject_titles(requirements))
+    return Figures(
+        extract_rules(requirements), groups, organisations, list_subject_titles(requirements), has_levels=True
+    )
 
 
 def select_groups(figures: Figures, tree: OrganisationTree, scope: ComplianceScope) -> list[Group]:
@@ -131,16 +188,23 @@ def select_groups(figures: Figures, tree: OrganisationTree, scope: ComplianceSco
     ]
     if (subject := scope.subject) is None:
         return groups
-    return [
-        msgspec.structs.replace(group, total=counts, subjects={subject: counts})
-        for group in groups
-        if (counts := group.subjects.get(subject))
-    ]
+    return [reduced for group in groups if (reduced := _reduce_to_subject(group, subject))]
+
+
+def _reduce_to_subject(group: Group, key: str) -> Group | None:
+    if counts := group.subjects.get(key):
+        levels = {level: item for level, item in group.levels.items() if split_level_key(level)[0] == key}
+    elif counts := group.levels.get(key):
+        levels = {key: counts}
+    else:
+        return None
+    return msgspec.structs.replace(group, total=counts, subjects={key: counts}, levels=levels)
 
 
 def list_subject_titles(requirements: Requirements) -> dict[str, str]:
-    """Return the title of each subject that anyone can need."""
-    return {need.subject: need.subject_title for need in requirements.by_target.values()}
+    """Return the title of each subject and level that anyone can need."""
+    needs = requirements.by_target.values()
+    return {need.subject: need.subject_title for need in needs} | {need.level: need.level_title for need in needs}
 
 
 def list_organisations(tree: OrganisationTree, members: Iterable[Member]) -> list[Organisation]:
@@ -153,14 +217,6 @@ def list_organisations(tree: OrganisationTree, members: Iterable[Member]) -> lis
     return [Organisation(key, name, *tree.ancestors(key)[1:2]) for key, name in names.items()]
 
 
-def _group_by_subject(needs: Iterable[Requirement]) -> dict[str, list[Requirement]]:
-    """Return a person's requirements by subject. Some need a subject at several levels."""
-    by_subject: dict[str, list[Requirement]] = {}
-    for need in needs:
-        by_subject.setdefault(need.subject, []).append(need)
-    return by_subject
-
-
 _GroupKey = tuple[str, tuple[str, ...], str, Exclusion | None]
 
 
@@ -169,9 +225,13 @@ def _count_groups(
 ) -> Iterator[Group]:
     """Count groups that have the same requirements. ``statuses`` has a byte for each person, in the groups' order."""
     total = _StatusColumns(list(statuses.values()))
-    subjects = {
-        subject: _StatusColumns([statuses[need] for need in needs])
-        for subject, needs in _group_by_subject(statuses).items()
+    subjects = _group_columns((need.subject, column) for need, column in statuses.items())
+    levels = _group_columns((need.level, column) for need, column in statuses.items() if need.level != need.subject)
+    # Most people need one level of a subject, which need not be counted a second time.
+    only_levels = {
+        key: subject
+        for key, columns in levels.items()
+        if subjects[subject := split_level_key(key)[0]].width == columns.width
     }
     end = 0
     for (main, assigned, staff_group, exclusion), group in people.items():
@@ -180,25 +240,39 @@ def _count_groups(
             counts = (
                 Counts(left_out_absent=len(group)) if exclusion == "absent" else Counts(left_out_starters=len(group))
             )
-            yield Group(main, assigned, staff_group, counts, dict.fromkeys(subjects, counts))
+            yield Group(
+                main, assigned, staff_group, counts, dict.fromkeys(subjects, counts), dict.fromkeys(levels, counts)
+            )
             continue
         absent = sum(person.is_absent for person in group)
         by_subject = {subject: columns.count(start, end, absent) for subject, columns in subjects.items()}
-        yield Group(main, assigned, staff_group, total.count(start, end, absent), by_subject)
+        by_level = {
+            key: by_subject[only_levels[key]] if key in only_levels else columns.count(start, end, absent)
+            for key, columns in levels.items()
+        }
+        yield Group(main, assigned, staff_group, total.count(start, end, absent), by_subject, by_level)
+
+
+def _group_columns(keyed: Iterable[tuple[str, bytes]]) -> dict[str, "_StatusColumns"]:
+    """Join the requirements that have the same key. Some people need a subject at several levels."""
+    columns: dict[str, list[bytes]] = defaultdict(list)
+    for key, column in keyed:
+        columns[key].append(column)
+    return {key: _StatusColumns(joined) for key, joined in columns.items()}
 
 
 class _StatusColumns:
     """People's statuses in some requirements, as indexes into ``STATUSES``, where a higher one is worse."""
 
     def __init__(self, columns: Sequence[bytes]) -> None:
-        self._width = len(columns)
-        self._worst = columns[0] if self._width == 1 else bytes(map(max, *columns))
-        self._by_person = bytearray(len(self._worst) * self._width)
+        self.width = len(columns)
+        self._worst = columns[0] if self.width == 1 else bytes(map(max, *columns))
+        self._by_person = bytearray(len(self._worst) * self.width)
         for offset, column in enumerate(columns):
-            self._by_person[offset :: self._width] = column
+            self._by_person[offset :: self.width] = column
 
     def count(self, start: int, end: int, absent: int) -> Counts:
         """Return the counts for a range of people."""
-        count = self._by_person[start * self._width : end * self._width].count
+        count = self._by_person[start * self.width : end * self.width].count
         lacking = len(self._worst[start:end].translate(None, _VALID))
         return Counts(count(0), count(1), count(2), count(3), count(4), count(5), end - start, lacking, absent)

@@ -9,6 +9,7 @@ import msgspec
 from services.competency.compliance.organisations import OrganisationTree
 from services.competency.compliance.reporting.figures import Counts, ReportRules
 from services.competency.compliance.reporting.scope import ComplianceScope
+from shared.common.clock import format_day
 from shared.common.counts import format_count
 from shared.contracts import compliance as contract
 
@@ -53,23 +54,29 @@ def describe_report(
         stored_on=stored_on,
         rules=contract.ReportRules(**msgspec.structs.asdict(rules), **people),
         notes=[
-            _describe_stored(scope.day, stored_on) if stored_on else _BASES[basis],
+            f"Month-end figures, stored on {format_day(stored_on)}. They do not change."
+            if stored_on
+            else _BASES[basis],
             *_describe_scope(scope, tree, subject_name),
+            *["Nobody needs this subject. Check its key."] * (scope.subject not in (None, *subject_titles)),
             *_describe_rules(rules, total),
         ],
         organisation_path=organisations,
         subject_name=subject_name,
+        covers=_name_people(scope, tree),
     )
 
 
-def _describe_stored(day: date, stored_on: date) -> str:
-    when = f"{stored_on.day} {stored_on:%B %Y}"
-    if stored_on <= day:
-        return f"Month-end figures, stored on {when}. They do not change."
-    return (
-        f"Month-end figures, stored {format_count((stored_on - day).days, 'day')} late, on {when}, from that day's "
-        "staff and rules: anyone who left in between is missing. They do not change."
-    )
+def _name_people(scope: ComplianceScope, tree: OrganisationTree) -> str:
+    """Return whose figures a report has, for its heading; empty for the whole trust's."""
+    parts = []
+    if scope.staff_group is not None:
+        parts.append(scope.staff_group or "People with no staff group")
+    if (key := scope.organisation) is not None:
+        parts.append((tree.name(key) or key or "People with no organisation") + " (itself)" * scope.direct)
+    if scope.within is not None and not (key and tree.is_within([key], scope.within)):
+        parts.append(", ".join(sorted(tree.name(key) or key for key in scope.within)) or "No organisation")
+    return " in ".join(parts)
 
 
 def _describe_scope(scope: ComplianceScope, tree: OrganisationTree, subject_name: str) -> Iterator[str]:
@@ -99,6 +106,8 @@ def _describe_rules(rules: ReportRules, total: Counts) -> Iterator[str]:
         yield f"Starters are left out for their first {grace}: {_count_people(total.left_out_starters)}."
     else:
         yield "Starters have no grace period."
+    if total.without_requirements:
+        yield f"People who need no training are left out: {_count_people(total.without_requirements)}."
     higher = " A higher level meets a lower one." if rules.higher_levels else ""
     yield f"Required training follows {_SOURCES[rules.esr_requirements]}.{higher}"
     if rules.unresolved_esr_requirements:

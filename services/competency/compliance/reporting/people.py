@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from datetime import date
 from functools import cache, cached_property
-from operator import itemgetter
+from operator import attrgetter, itemgetter
 
 from services.competency.compliance.organisations import OrganisationTree
 from services.competency.compliance.reporting.expiries import ExpiryTable
@@ -82,15 +82,16 @@ class PeopleTables:
         ]
         return CompliancePeople(**vars(self._description), status=status, total=len(matches), rows=rows)
 
-    def build_matrix(self, expiries: ExpiryTable, page: slice) -> PeopleMatrix:
+    def build_matrix(self, expiries: ExpiryTable, page: slice, *, levels: bool = False) -> PeopleMatrix:
         """Return a row for each person, with ``cells``: one for each of ``subjects``, None where it is not required."""
-        needed = {need.subject for needs in {member.needs for member in self.members} for need in needs}
+        get_column = attrgetter("level" if levels else "subject")
+        needed = {get_column(need) for needs in {member.needs for member in self.members} for need in needs}
         subjects = list_columns(needed, self._titles)
         rows, describe = [], cache(self._describe_status)
         for member, dates in _evaluate(self.members[page], expiries):
             # A subject is met only if all its levels are, so the one that was never met or ends first is written last.
             dated = sorted(zip(member.needs, dates, strict=True), key=lambda item: item[1] or date.min, reverse=True)
-            worst = {need.subject: describe(need, until) for need, until in dated}
+            worst = {get_column(need): describe(need, until) for need, until in dated}
             cells = [worst.get(subject.key) for subject in subjects]
             rows.append(PeopleMatrixRow(**self._describe_person(member.individual), cells=cells))
         return PeopleMatrix(**vars(self._description), subjects=subjects, total=len(self.members), rows=rows)

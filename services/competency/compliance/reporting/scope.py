@@ -24,11 +24,16 @@ class ComplianceScope:
     """The ID of the organisation of a person's main assignment, or of one above it."""
     staff_group: str | None = None
     subject: str | None = None
-    """A subject key or a competence name."""
+    """The key of a subject or of one of its levels, or a competence name."""
     direct: bool = False
     """Whether ``organisation`` excludes those beneath it."""
     within: Collection[str] | None = None
     """A manager's organisations. Any assignment in or beneath them is enough; an empty collection matches nobody."""
+
+    @property
+    def is_whole_trust(self) -> bool:
+        """Whether everyone is covered."""
+        return self.organisation is None and self.staff_group is None and self.within is None
 
     def includes(self, tree: OrganisationTree, main: str, assigned: Iterable[str], staff_group: str) -> bool:
         """Whether people with this main organisation, organisations of all assignments and staff group are covered."""
@@ -46,15 +51,15 @@ class Member(msgspec.Struct, frozen=True, gc=False):
 
     individual: Individual
     needs: tuple[Requirement, ...]
-    """Never empty."""
+    """Empty only with ``keep_all``."""
     exclusion: Exclusion | None
     """Why the person is left out; None if they count."""
 
 
 def select_members(
-    individuals: Iterable[Individual], requirements: Requirements, scope: ComplianceScope
+    individuals: Iterable[Individual], requirements: Requirements, scope: ComplianceScope, *, keep_all: bool = False
 ) -> list[Member]:
-    """Return the people in scope who need any training in scope."""
+    """Return the people in scope who need any training in scope, or with ``keep_all`` any or none."""
     members = []
     for individual in individuals:
         if not individual.traits or not scope.includes(
@@ -63,8 +68,8 @@ def select_members(
             continue
         needs = requirements.for_traits(individual.traits)
         if scope.subject is not None:
-            needs = tuple(need for need in needs if need.subject == scope.subject)
-        if needs:
+            needs = tuple(need for need in needs if scope.subject in (need.subject, need.level))
+        if needs or keep_all:
             members.append(Member(individual, needs, find_exclusion(individual, requirements.settings, scope.day)))
     return members
 

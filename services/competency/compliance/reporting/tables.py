@@ -84,33 +84,34 @@ class FigureTables:
         self._titles = figures.subject_titles
         self._tree = OrganisationTree(figures.organisations)
         self._groups = select_groups(figures, self._tree, scope)
-        self._total = add_counts(group.total for group in self._groups)
-        self._description = describe_report(
-            scope, figures.rules, self._total, self._tree, self._titles, basis=basis, stored_on=stored_on
+        self.total = add_counts(group.total for group in self._groups)
+        self.description = describe_report(
+            scope, figures.rules, self.total, self._tree, self._titles, basis=basis, stored_on=stored_on
         )
+        self.description.notes += figures.list_caveats(is_late=stored_on is not None and stored_on > scope.day)
 
     def build_statistics(self, by: ComplianceGrouping) -> ComplianceStatistics:
         """Return the counts for each group that needs any training, and in total."""
         rows: list[ComplianceRow] = []
-        if by == "subject":
-            by_subject = _add_by_subject(self._groups)
+        if by == "subject" or by == "level":  # noqa: PLR1714 - mypy narrows this form
+            by_subject = add_by_subject(self._groups, levels=by == "level")
             rows = [_to_row({"key": key, "name": self._titles[key]}, counts) for key, counts in by_subject.items()]
         elif by != "trust":
             rows = [_to_row(label, add_counts(group.total for group in groups)) for label, groups in self._split(by)]
-        total = _to_row({"key": "", "name": ""}, self._total)
-        return ComplianceStatistics(**vars(self._description), by=by, rows=_sort(rows), total=total)
+        total = _to_row({"key": "", "name": ""}, self.total)
+        return ComplianceStatistics(**vars(self.description), by=by, rows=_sort(rows), total=total)
 
-    def build_matrix(self, by: MatrixGrouping) -> ComplianceMatrix:
+    def build_matrix(self, by: MatrixGrouping, *, levels: bool = False) -> ComplianceMatrix:
         """Return the statistics with ``cells``: one for each of ``subjects``, None where it is not required."""
-        subjects = list_columns(_add_by_subject(self._groups), self._titles)
+        subjects = list_columns(add_by_subject(self._groups, levels=levels), self._titles)
 
         def to_matrix_row(label: _Label, groups: Sequence[Group]) -> MatrixRow:
-            by_subject = _add_by_subject(groups)
+            by_subject = add_by_subject(groups, levels=levels)
             cells = [_to_cell(by_subject.get(subject.key)) for subject in subjects]
             return MatrixRow(**_to_row(label, add_counts(group.total for group in groups)).to_json(), cells=cells)
 
         return ComplianceMatrix(
-            **vars(self._description),
+            **vars(self.description),
             by=by,
             subjects=subjects,
             rows=_sort(to_matrix_row(label, groups) for label, groups in self._split(by)),
@@ -151,10 +152,11 @@ def list_columns(subjects: Iterable[str], titles: Mapping[str, str]) -> list[Hea
     ]
 
 
-def _add_by_subject(groups: Iterable[Group]) -> dict[str, Counts]:
+def add_by_subject(groups: Iterable[Group], *, levels: bool) -> dict[str, Counts]:
+    """Return the counts of each subject that anyone needs, or of each of its levels."""
     parts: dict[str, list[Counts]] = defaultdict(list)
     for group in groups:
-        for subject, counts in group.subjects.items():
+        for subject, counts in (group.split_by_level() if levels else group.subjects).items():
             parts[subject].append(counts)
     return {subject: total for subject, counts in parts.items() if (total := add_counts(counts)).required}
 

@@ -21,7 +21,7 @@ DATES = st.dates(START, START + timedelta(days=35))
 def need(*options: tuple[str, ...]) -> Requirement:
     """Each option is a tuple of parts, and each letter of a part is a competence that meets it."""
     parts = tuple(tuple(frozenset(part) for part in option) for option in options)
-    return Requirement(Target("s"), "s", "S", "S", parts, frozenset("".join(map("".join, options))))
+    return Requirement(Target("s"), "s", "S", "s", "S", "S", parts, frozenset("".join(map("".join, options))))
 
 
 NEEDS = (need(("ab",)), need(("a", "c")), need(("b", "c"), ("d",)), need())

@@ -1,4 +1,4 @@
-"""The board report: compliance against a target and by month, lowest first."""
+"""The summary: compliance against a target and by month, lowest first."""
 
 import asyncio
 from collections.abc import Mapping, Sequence
@@ -11,9 +11,9 @@ from services.console.web.context import Page, PageRequest
 from services.console.web.page_helpers import (
     fetch_optional,
 )
-from services.console.web.pages.compliance import matrices, people
+from services.console.web.pages.compliance import matrices, pack, people
 from services.console.web.pages.compliance.exports import report_response
-from services.console.web.pages.compliance.plot import build_plot, quarterly_change
+from services.console.web.pages.compliance.plot import build_plot
 from services.console.web.pages.compliance.query import (
     GROUPINGS,
     ComplianceQuery,
@@ -21,15 +21,17 @@ from services.console.web.pages.compliance.query import (
     fetch_compliance,
     get_target,
     join_organisations,
-    name_row,
     parse_query,
 )
-from shared.contracts import compliance
+from shared.contracts import board, compliance
+from shared.contracts.pack_sheets import name_row
 from shared.contracts.rights import Right
 from shared.formats.spreadsheets import Sheet
 
 VISIBLE_BARS: Final = 15
 """The number of bars that fit on one printed sheet. The page says so if there are more, and links to all of them."""
+
+CHART_SIZE: Final = (720, 220)
 
 COLUMNS: Final = {
     "percent": "Valid, %", "required": "Required", "valid": "Valid", "due_30": "Expires within 30 days",
@@ -54,9 +56,9 @@ class Bar:
 async def show(context: PageRequest) -> Response:
     """Show compliance by subject, division, organisation or staff group."""
     query, problem = parse_query(context.query_param)
-    statistics, months = await asyncio.gather(
+    statistics, history = await asyncio.gather(
         fetch_compliance(context, compliance.GET_STATISTICS, by=query.by, **query.params),
-        _fetch_trend(context, query),
+        _fetch_history(context, query),
     )
     target = get_target(context, statistics)
     rows = _sort_lowest_first(statistics.rows)
@@ -71,9 +73,8 @@ async def show(context: PageRequest) -> Response:
         total=statistics.total,
         target=target,
         below=sum(row.percent < target for row in rows),
-        plot=build_plot(months, target),
-        months=months,
-        change=quarterly_change(months),
+        history=history,
+        plot=build_plot(history.series, target, *CHART_SIZE) if history else None,
         day=statistics.day,
         asked=query,
         by=GROUPINGS,
@@ -105,17 +106,21 @@ def _build_bar(row: compliance.ComplianceRow, query: ComplianceQuery) -> Bar:
     return Bar(row, shares, query.narrow_to(row))
 
 
-async def _fetch_trend(context: PageRequest, query: ComplianceQuery) -> list[compliance.ComplianceMonth]:
-    """Return the monthly trend, or an empty list if unavailable so that the page still renders."""
+async def _fetch_history(context: PageRequest, query: ComplianceQuery) -> board.ComplianceHistory | None:
+    """Return the stored and imported months, or None if unavailable so that the page still renders."""
     filters: dict[str, Any] = query.params | {"within": join_organisations(context.organisations)}
-    response = await fetch_optional(context, compliance.GET_TREND.at(context.vpd), **filters)
-    return response.months if response else []
+    return await fetch_optional(context, board.GET_HISTORY.at(context.vpd), **filters)
 
 
 _BASE_PATH: Final = "/trusts/{vpd}/compliance"
 PAGES: Final = {
     ("GET", _BASE_PATH): Page(show, Right.REPORTS),
     ("GET", f"{_BASE_PATH}/download"): Page(download, Right.REPORTS),
+    ("GET", f"{_BASE_PATH}/pack"): Page(pack.show, Right.REPORTS),
+    ("GET", f"{_BASE_PATH}/pack/download"): Page(pack.download, Right.REPORTS),
+    ("GET", f"{_BASE_PATH}/imports"): Page(pack.show_imports, Right.SETTINGS),
+    ("GET", f"{_BASE_PATH}/imports/download"): Page(pack.download_import, Right.SETTINGS),
+    ("POST", f"{_BASE_PATH}/imports/spreadsheet"): Page(pack.upload, Right.DRAFT),
     ("GET", f"{_BASE_PATH}/people"): Page(people.list_people, Right.REPORTS),
     ("POST", f"{_BASE_PATH}/people"): Page(people.reveal_names, Right.NAMES),
     ("GET", f"{_BASE_PATH}/people/download"): Page(people.download, Right.NAMED_LISTS),

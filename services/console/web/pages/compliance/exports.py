@@ -30,4 +30,5 @@ async def report_response(
     """Return a table as CSV, or as a workbook that also states the report's rules. A large one takes seconds."""
     rules = Sheet("Rules", ["How this report was made"], [[note] for note in report.notes])
     name = f"compliance-{context.vpd}-{kind}-{report.day}"
+    table = report.mark_basis(table, "Basis")
     return await asyncio.to_thread(table_response, name, "xlsx" if requested_format == "xlsx" else "csv", table, rules)

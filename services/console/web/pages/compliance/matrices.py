@@ -19,11 +19,11 @@ from services.console.web.pages.compliance.query import (
     describe_filters,
     fetch_compliance,
     get_target,
-    name_row,
     parse_query,
 )
 from shared.contracts import compliance
 from shared.contracts.choices import MAX_COMPLIANCE_ROWS
+from shared.contracts.pack_sheets import name_row
 from shared.formats.spreadsheets import Sheet
 
 GROUP_PAGE_SIZE: Final = 100
@@ -33,7 +33,7 @@ ROW_KINDS: Final = {by: GROUPINGS[by] for by in ("organisation", "division", "st
 async def show_groups(context: PageRequest) -> Response:
     """Show the share of valid training for each ward, division or staff group in each subject."""
     query, problem = _parse_group_query(context)
-    report = await fetch_compliance(context, compliance.GET_MATRIX, by=query.by, **query.params)
+    report = await fetch_compliance(context, compliance.GET_MATRIX, by=query.by, levels=query.levels, **query.params)
     return context.page(
         "compliance/matrix.html",
         422 if problem else 200,
@@ -54,7 +54,7 @@ async def download_groups(context: PageRequest) -> Response:
     query, problem = _parse_group_query(context)
     if problem:
         return await show_groups(context)
-    report = await fetch_compliance(context, compliance.GET_MATRIX, by=query.by, **query.params)
+    report = await fetch_compliance(context, compliance.GET_MATRIX, by=query.by, levels=query.levels, **query.params)
     subjects = (f"{subject.name}, %" for subject in report.subjects)
     headings = [ROW_KINDS[query.by], "People", "Absent people counted", "All subjects, %", *subjects]
     rows = [
@@ -70,7 +70,13 @@ async def show_people(context: PageRequest) -> Response:
     query, problem = parse_query(context.query_param)
     offset = (query.page - 1) * PAGE_SIZE
     report = await fetch_compliance(
-        context, compliance.GET_PEOPLE_MATRIX, reveal=True, offset=offset, limit=PAGE_SIZE, **query.params
+        context,
+        compliance.GET_PEOPLE_MATRIX,
+        reveal=True,
+        offset=offset,
+        limit=PAGE_SIZE,
+        levels=query.levels,
+        **query.params,
     )
     await audit_names(context, "matrix", query, report.total)
     return context.page(
@@ -92,7 +98,12 @@ async def download_people(context: PageRequest) -> Response:
     if problem:
         return await show_people(context)
     report = await fetch_compliance(
-        context, compliance.GET_PEOPLE_MATRIX, reveal=True, limit=MAX_COMPLIANCE_ROWS, **query.params
+        context,
+        compliance.GET_PEOPLE_MATRIX,
+        reveal=True,
+        limit=MAX_COMPLIANCE_ROWS,
+        levels=query.levels,
+        **query.params,
     )
     await audit_names(context, "matrix", query, report.total, is_download=True)
     subjects = (heading for subject in report.subjects for heading in (subject.name, f"{subject.name}, expires on"))

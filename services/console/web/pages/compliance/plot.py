@@ -1,102 +1,132 @@
-"""Computes the compliance trend chart: its points, scale and target line. No I/O."""
+"""Computes the geometry of an XmR chart. No I/O."""
 
-from collections.abc import Sequence
+import math
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from typing import Final
+from datetime import date
+from itertools import pairwise
+from typing import Final, NamedTuple
 
-from shared.contracts.compliance import ComplianceMonth
+from shared.contracts.board import ChartPoint, ChartSeries
+from shared.contracts.pack_sheets import describe_limits
 
-WIDTH: Final = 720
-HEIGHT: Final = 272
-LEFT: Final = 80
-RIGHT: Final = 16
-TOP: Final = 16
-BOTTOM: Final = 48
-GRID_STEP_PERCENT: Final = 10
-"""Percentage points between grid lines."""
-
-Point = tuple[float, float]
+LEFT: Final = 44
+RIGHT: Final = 12
+TOP: Final = 20
+BOTTOM: Final = 26
+_MAX_GRID_STEPS: Final = 6
+_MONTH_LABEL_WIDTH: Final = 64
 
 
-@dataclass(frozen=True, slots=True)
-class AxisLabel:
-    """An axis label and its position: a month below the chart, or a percentage beside it."""
+class Label(NamedTuple):
+    """A month below the chart or a percentage beside it, and its position."""
 
     at: float
     words: str
 
 
+class Line(NamedTuple):
+    """A level line over the months that share their limits."""
+
+    kind: str
+    start: float
+    end: float
+    y: float
+
+
+class Marker(NamedTuple):
+    """A point and its position."""
+
+    x: float
+    y: float
+    point: ChartPoint
+
+
 @dataclass(frozen=True, slots=True)
 class Plot:
-    """The chart's geometry, in SVG units."""
+    """A chart in SVG units. The plot area runs from ``left`` to ``right`` and from ``top`` to ``bottom``."""
 
-    past: str
-    """The points of the trend line up to today."""
-    ahead: str
-    """Points of the forecast from today; empty if there is none."""
-    today: Point
-    stored: Sequence[Point]
-    """The points that are stored month ends."""
-    target: float
-    """The y coordinate of the target line."""
-    months: Sequence[AxisLabel]
-    scale: Sequence[AxisLabel]
-    words: str
-    """The text alternative for screen readers."""
+    width: int
+    height: int
+    scale: Sequence[Label]
+    months: Sequence[Label]
+    lines: Sequence[Line]
+    paths: Sequence[str]
+    """The points of each stretch of months with the same requirements."""
+    changes: Sequence[float]
+    """Where the requirements changed."""
+    markers: Sequence[Marker]
+    figures: str
+    """The latest figure, and its mean and limits."""
+    left: int = LEFT
+    top: int = TOP
+
+    @property
+    def right(self) -> int:
+        """The end of the plot area."""
+        return self.width - RIGHT
+
+    @property
+    def bottom(self) -> int:
+        """The base of the plot area."""
+        return self.height - BOTTOM
 
 
-def build_plot(months: Sequence[ComplianceMonth], target: float) -> Plot | None:
-    """Return the chart for the monthly trend, or None if there are fewer than 2 past months."""
-    past = [month for month in months if not month.ahead]
-    if len(past) < 2:
+def build_plot(series: ChartSeries, target: float, width: int, height: int) -> Plot | None:
+    """Return a series' chart, or None if it has no points. A month without a figure leaves a gap on the axis."""
+    if not (points := series.points):
         return None
-    shares = [month.percent for month in months]
-    low = max(0, int(min(*shares, target) // GRID_STEP_PERCENT * GRID_STEP_PERCENT - GRID_STEP_PERCENT))
+    limits = [limit for point in points for limit in (point.lower, point.upper) if limit is not None]
+    ticks = _choose_ticks([target, *(point.percent for point in points), *limits])
+    first, count = _number_month(points[0].day), _number_month(points[-1].day) - _number_month(points[0].day) + 1
+    spacing = (width - LEFT - RIGHT) / count
 
-    def height(percent: float) -> float:
-        return round(TOP + (HEIGHT - TOP - BOTTOM) * (100 - percent) / (100 - low), 1)
+    def find_x(month: int) -> float:
+        return round(LEFT + spacing * (month - first + 0.5), 1)
 
-    spacing = (WIDTH - LEFT - RIGHT) / (len(months) - 1)
-    points = [(round(LEFT + spacing * index, 1), height(share)) for index, share in enumerate(shares)]
-    today_index = len(past) - 1
-    first, last = past[0], past[-1]
-    latest = "now" if last.basis in ("", "current") else f"in {_month_name(last)}"
-    description = f"Valid training by month: {first.percent}% in {_month_name(first)}, {last.percent}% {latest}"
-    if len(months) > len(past):
-        description += f", forecast {months[-1].percent}% in {_month_name(months[-1])} with no further training"
+    def find_y(percent: float) -> float:
+        return round(TOP + (height - TOP - BOTTOM) * (ticks[-1] - percent) / (ticks[-1] - ticks[0]), 1)
+
+    markers = [Marker(find_x(_number_month(point.day)), find_y(point.percent), point) for point in points]
+    starts = [index for index, point in enumerate(points) if point.starts_limits]
+    periods = [markers[start:end] for start, end in pairwise([0, *starts, len(markers)])]
+    step = next(step for step in (1, 2, 3, 6, 12, count) if step * spacing >= _MONTH_LABEL_WIDTH or step == count)
+    latest = points[-1]
+    imported = " (imported)" * (latest.basis == "imported")
     return Plot(
-        past=_polyline(points[: today_index + 1]),
-        ahead=_polyline(points[today_index:]) if len(points) > today_index + 1 else "",
-        today=points[today_index],
-        stored=[point for point, month in zip(points, months, strict=True) if month.basis == "stored"],
-        target=height(target),
-        months=[AxisLabel(at, _short_month_name(month)) for (at, _), month in zip(points, months, strict=True)],
-        scale=[
-            AxisLabel(height(percent), f"{percent}%")
-            for percent in range(100, low - 1, -GRID_STEP_PERCENT * (1 + (low < 50)))
+        width=width,
+        height=height,
+        scale=[Label(find_y(tick), f"{tick}%") for tick in ticks],
+        months=[Label(find_x(month), _name_month(month)) for month in range(first + count - 1, first - 1, -step)],
+        lines=[
+            *(line for period in periods for line in _list_limits(period, spacing / 2, find_y)),
+            Line("target", LEFT, width - RIGHT, find_y(target)),
         ],
-        words=f"{description}. The target is {target:g}%.",
+        paths=[" ".join(f"{marker.x:g},{marker.y:g}" for marker in period) for period in periods],
+        changes=[round(markers[start].x - spacing / 2, 1) for start in starts],
+        markers=markers,
+        figures=f"{latest.day:%B %Y}{imported}: {latest.percent:g}%. {describe_limits(latest)}".strip(),
     )
 
 
-def quarterly_change(months: Sequence[ComplianceMonth]) -> float:
-    """Return the change in percentage points over the last 3 months; 0 if unknown.
-
-    A stored month end is compared only with another, because a recalculated figure would make its headline change.
-    """
-    past = [month for month in months if not month.ahead][-4:]
-    if len(past) < 4 or (past[-1].stored_on and not past[0].stored_on):
-        return 0.0
-    return round(past[-1].percent - past[0].percent, 1)
+def _list_limits(period: Sequence[Marker], margin: float, find_y: Callable[[float], float]) -> list[Line]:
+    """Return a period's lines. A limit that no percentage can reach is not drawn."""
+    point, start, end = period[0].point, round(period[0].x - margin, 1), round(period[-1].x + margin, 1)
+    values = (("mean", point.mean if len(period) > 1 else None), ("limit", point.lower), ("limit", point.upper))
+    return [Line(kind, start, end, find_y(value)) for kind, value in values if value is not None and 0 <= value <= 100]
 
 
-def _polyline(points: Sequence[Point]) -> str:
-    return " ".join(f"{x:g},{y:g}" for x, y in points)
+def _choose_ticks(values: Sequence[float]) -> list[int]:
+    low, high = max(0, min(values) - 0.5), min(100, max(values) + 0.5)
+    step = next(
+        step for step in (1, 2, 5, 10, 20) if math.ceil(high / step) - math.floor(low / step) <= _MAX_GRID_STEPS
+    )
+    return list(range(math.floor(low / step) * step, math.ceil(high / step) * step + 1, step))
 
 
-def _month_name(month: ComplianceMonth) -> str:
-    return f"{month.day:%B %Y}"
+def _number_month(day: date) -> int:
+    return day.year * 12 + day.month - 1
 
 
-def _short_month_name(month: ComplianceMonth) -> str:
-    return f"{month.day:%b}"
+def _name_month(number: int) -> str:
+    return f"{date(number // 12, number % 12 + 1, 1):%b %y}"

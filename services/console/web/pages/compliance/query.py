@@ -14,12 +14,12 @@ from shared.contracts.choices import MAX_COMPLIANCE_ROWS
 from shared.contracts.compliance import ComplianceReport, ComplianceRow
 from shared.contracts.operation import Operation
 from shared.contracts.rights import Right
-from shared.formats.cstf import format_competence_name
 
 Report = TypeVar("Report", bound=ComplianceReport)
 
 GROUPINGS: Final = {
     "subject": "Subject",
+    "level": "Subject and level",
     "division": "Division",
     "organisation": "Organisation",
     "staff-group": "Staff group",
@@ -45,6 +45,7 @@ CHOICES: Final = {
 
 FILTER_PARAMS: Final = {
     "subject": "subject",
+    "level": "subject",
     "division": "organisation",
     "organisation": "organisation",
     "staff-group": "staff_group",
@@ -70,6 +71,8 @@ class ComplianceQuery:
     staff_group: str = ""
     direct: bool = False
     """Whether the organisations beneath ``organisation`` are left out."""
+    levels: bool = False
+    """Whether a matrix has a column for each level."""
     page: int = 1
 
     @property
@@ -82,6 +85,11 @@ class ComplianceQuery:
         """The filters carried from page to page."""
         filters = {name: getattr(self, name) for name in FILTER_PARAMS.values()}
         return {"day": self.day, **filters, "direct": "true" if self.direct else ""}
+
+    @property
+    def columns(self) -> dict[str, str]:
+        """The choice of a matrix's columns, for a URL."""
+        return {"levels": "true" if self.levels else ""}
 
     def narrow_to(self, row: ComplianceRow) -> dict[str, str]:
         """Return the filters that select the people of one row."""
@@ -134,6 +142,7 @@ def parse_query(get_value: Callable[[str], str]) -> tuple[ComplianceQuery, tuple
         organisation=get_value("organisation"),
         staff_group=get_value("staff_group"),
         direct=get_value("direct") == "true" and bool(get_value("organisation")),
+        levels=get_value("levels") == "true",
         page=max(1, parse_number(page, MAX_PAGE)),
     ), problem
 
@@ -147,11 +156,6 @@ def describe_filters(query: ComplianceQuery, report: ComplianceReport) -> list[t
         ("Staff group", query.staff_group),
     )
     return [(label, "none" if name == UNASSIGNED else name) for label, name in filters if name]
-
-
-def name_row(row: ComplianceRow) -> str:
-    """Return a row's label. A division's own row holds only the people who are not in one of its wards."""
-    return f"{row.name} (itself)" if row.direct else format_competence_name(row.name) or "None"
 
 
 def get_target(context: PageRequest, report: ComplianceReport) -> float:

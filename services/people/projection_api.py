@@ -1,4 +1,4 @@
-"""HTTP API for the starts that other services cannot see in a person's present state.
+"""HTTP API for what other services cannot see in a person's present state: other starts, and a past day's staff.
 
 Future-dated hires and non-staff are published only on their first day, and a leaver's post is no longer published.
 """
@@ -7,12 +7,14 @@ from collections.abc import Sequence
 from datetime import date
 from typing import Final
 
+import msgspec
 from fastapi import APIRouter
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people.projection import PersonProjector
 from shared.common.clock import Clock
+from shared.contracts import month_ends
 from shared.contracts import starters as contract
 from shared.db.engine import TrustReader
 from shared.events import Person
@@ -34,14 +36,43 @@ FROM starts s CROSS JOIN LATERAL (
 """)
 
 
-def add_starter_routes(router: APIRouter, reader: TrustReader, projector: PersonProjector, clock: Clock) -> APIRouter:
-    """Add the route."""
+_POST_FIELDS: Final = (
+    "person_id", "state", "kind", "hire_date", "organisation_id", "organisation_name", "position_id", "position_name",
+    "staff_group", "job_role", "assignment_category", "paused", "jobs", "other_posts",
+)  # fmt: skip
+_STAFF_PAGE_SIZE: Final = 500
+_STAFF_PAGE: Final = text("""
+SELECT person_id, COALESCE(person->>'same_as', '') AS same_as FROM people.people
+WHERE vpd = :vpd AND person_id > :after ORDER BY person_id LIMIT :limit
+""")
+
+
+def add_projection_routes(
+    router: APIRouter, reader: TrustReader, projector: PersonProjector, clock: Clock
+) -> APIRouter:
+    """Add the routes."""
 
     @handle(router, contract.LIST_OTHER_STARTS)
     async def list_other_starts(vpd: Vpd, query: contract.OtherStartsQuery) -> list[contract.OtherStart]:
         """List the starts in a period that are future-dated or whose employment has ended, as on the first day."""
         async with reader.trust(vpd) as connection:
             return await _list_starts(connection, projector, vpd, query, clock.today())
+
+    @handle(router, month_ends.LIST_STAFF)
+    async def list_staff(vpd: Vpd, query: month_ends.StaffQuery) -> month_ends.DayStaff:
+        """List the employees and non-staff of a day with their posts, by ESR's effective dates. It has no names."""
+        async with reader.trust(vpd) as connection:
+            params = {"vpd": vpd, "after": query.after, "limit": _STAFF_PAGE_SIZE}
+            rows = (await connection.execute(_STAFF_PAGE, params)).all()
+            projection = await projector.load(connection, vpd, (row.person_id for row in rows), query.day)
+        people, estimated, today = [], 0, clock.today()
+        for row in rows:
+            if found := projection.find_working(row.person_id, query.day, today):
+                person, is_estimated = found
+                people.append({name: getattr(person, name) for name in _POST_FIELDS} | {"same_as": row.same_as})
+                estimated += is_estimated
+        after = rows[-1].person_id if len(rows) == _STAFF_PAGE_SIZE else ""
+        return month_ends.DayStaff(people=msgspec.to_builtins(people), estimated=estimated, next=after)
 
     return router
 

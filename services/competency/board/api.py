@@ -1,0 +1,117 @@
+"""The API for boards: the history of stored and imported months, the monthly pack, and imports."""
+
+import asyncio
+from contextlib import suppress
+from datetime import date
+
+from fastapi import APIRouter
+from fastapi.responses import Response
+
+from services.competency.board import imports, month_count
+from services.competency.board.history import load_history
+from services.competency.board.pack import build_pack
+from services.competency.board.series import build_series
+from services.competency.compliance import month_ends
+from services.competency.compliance.api import to_scope
+from services.competency.compliance.loading import count_figures, load_requirements
+from services.competency.compliance.reporting.figures import Figures
+from services.competency.compliance.reporting.notes import choose_basis
+from services.competency.compliance.reporting.scope import ComplianceScope
+from services.competency.versioning.requirements import load_settings
+from shared.contracts import board as contract
+from shared.contracts.compliance import ComplianceFilter, Heading
+from shared.contracts.pack_sheets import build_sheets
+from shared.formats.spreadsheets import XLSX_MEDIA_TYPE, write_xlsx
+from shared.network.service_client import ServiceClient, ServiceError
+from shared.platform.service.component import Context
+from shared.platform.service.routing import Vpd, handle, require_trust
+
+
+def add_board_routes(router: APIRouter, context: Context, client: ServiceClient) -> None:
+    """Add the routes."""
+    reader, config, clock = context.reader, context.config, context.clock
+
+    @handle(router, contract.GET_HISTORY)
+    async def get_history(vpd: Vpd, query: ComplianceFilter) -> contract.ComplianceHistory:
+        """Show the stored and imported months up to a day as an XmR chart. It has no recalculated month."""
+        scope = to_scope(query, clock.today())
+        async with reader.trust(vpd) as connection:
+            history = await load_history(connection, vpd, scope, clock.today())
+            stored = await month_ends.load_month_ends(connection, vpd, scope.day, scope.day)
+            settings = (
+                stored[0].decode_settings() if stored else await load_settings(connection, vpd, config, scope.day)
+            )
+        series = build_series(
+            history.months, scope.subject or contract.OVERALL, "Valid training", settings.target_percent
+        )
+        return contract.ComplianceHistory(series=series, notes=history.notes)
+
+    @handle(router, contract.LIST_MONTH_ENDS)
+    async def list_month_ends(vpd: Vpd) -> list[date]:
+        """List the last day of each stored month, oldest first."""
+        async with reader.trust(vpd) as connection:
+            return await month_ends.list_stored_days(connection, vpd)
+
+    @handle(router, contract.GET_PACK, responses={200: {"content": {XLSX_MEDIA_TYPE: {}}}})
+    async def get_pack(vpd: Vpd, query: contract.PackQuery) -> contract.BoardPack | Response:
+        """Return the monthly pack for a board, as JSON or as a workbook."""
+        pack = await _load_pack(context, client, vpd, query)
+        if query.format == "json":
+            return pack
+        headers = {"Content-Disposition": f'attachment; filename="board-pack-{vpd}-{pack.day}.xlsx"'}
+        content = await asyncio.to_thread(lambda: write_xlsx(build_sheets(pack)))
+        return Response(content, media_type=XLSX_MEDIA_TYPE, headers=headers)
+
+    @handle(router, contract.LIST_IMPORTS)
+    async def list_imports(vpd: Vpd) -> contract.FigureImports:
+        """List the imports of earlier monthly figures, newest first. Each has all months; the newest is in use."""
+        async with reader.trust(vpd) as connection:
+            found = await imports.list_imports(connection, vpd)
+            requirements = await load_requirements(connection, vpd, config, clock.today())
+        keys = {key for item in found for month in item.months for key in month.percents}
+        columns = [Heading(key=key, name=name) for key, name in imports.name_columns(keys, requirements).items()]
+        return contract.FigureImports(imports=found, columns=columns)
+
+    @handle(router, contract.IMPORT_FIGURES)
+    async def import_figures(vpd: Vpd, body: contract.ImportRequest) -> contract.ImportResult:
+        """Import monthly figures from before the bridge. If any row has a problem, nothing is imported."""
+        require_trust(config, vpd)
+        async with context.work.engine.begin() as connection:
+            requirements = await load_requirements(connection, vpd, config, clock.today())
+            return await imports.add_import(connection, vpd, body, requirements, clock.now())
+
+
+async def _load_pack(
+    context: Context, client: ServiceClient, vpd: str, query: contract.PackQuery
+) -> contract.BoardPack:
+    today, trust = context.clock.today(), context.config.trust(vpd)
+    async with context.reader.trust(vpd) as connection:
+        day = query.day or max(await month_ends.list_stored_days(connection, vpd), default=today)
+        scope = to_scope(query, day)
+        stored = await month_ends.load_month_ends(connection, vpd, day, day)
+        history = await load_history(connection, vpd, scope, today)
+    figures = await (asyncio.to_thread(stored[0].decode) if stored else _count_so_far(context, client, vpd, day))
+    return await asyncio.to_thread(
+        build_pack,
+        (trust.name if trust else "") or f"Trust {vpd}",
+        figures,
+        scope,
+        "stored" if stored else choose_basis(day, today),
+        stored[0].stored_on if stored else None,
+        months=history.months,
+        starters=history.starters,
+        chart_notes=history.notes,
+    )
+
+
+async def _count_so_far(context: Context, client: ServiceClient, vpd: str, day: date) -> Figures:
+    """Count a day that is not stored. The pack says what it lacks if another service does not respond."""
+    month = None
+    with suppress(ServiceError):
+        month = await month_count.fetch_context(client, vpd, day) if day <= context.clock.today() else None
+    async with context.reader.trust(vpd) as connection:
+        requirements = await load_requirements(connection, vpd, context.config, day)
+        figures = await count_figures(connection, vpd, requirements.settings, ComplianceScope(day))
+        if month is None:
+            return figures
+        return await month_count.add_context(connection, vpd, context.config, figures, requirements, day, month)

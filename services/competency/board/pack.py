@@ -1,0 +1,86 @@
+"""Assembles the monthly pack from a day's figures and the months before it. No I/O."""
+
+from collections.abc import Mapping
+from datetime import date
+
+from services.competency.board.months import total_starters
+from services.competency.board.series import Month, build_series
+from services.competency.compliance.reporting.figures import Figures
+from services.competency.compliance.reporting.notes import Basis
+from services.competency.compliance.reporting.scope import ComplianceScope
+from services.competency.compliance.reporting.tables import FigureTables
+from services.competency.compliance.targets import split_level_key
+from shared.common.clock import format_day
+from shared.common.counts import format_count
+from shared.contracts.board import OVERALL, BoardPack, Headcount, StarterMonth
+from shared.contracts.month_ends import LmsCheck, Verification
+
+
+def build_pack(
+    trust_name: str,
+    figures: Figures,
+    scope: ComplianceScope,
+    basis: Basis,
+    stored_on: date | None,
+    *,
+    months: list[Month],
+    starters: list[StarterMonth],
+    chart_notes: list[str],
+) -> BoardPack:
+    """Return the pack. Figures that are not a stored month end are never added to the charts."""
+    tables, target = FigureTables(figures, scope, basis, stored_on), figures.rules.target_percent
+    by_level, total = tables.build_statistics("level"), tables.total
+    subjects = {row.key: row.name for row in tables.build_statistics("subject").rows}
+    titles = _list_charts(subjects, {row.key: row.name for row in by_level.rows})
+    if basis != "stored" and (so_far := total_starters(figures, scope, scope.day)):
+        starters = [*starters, so_far]
+    verification = Verification.model_validate(figures.verification) if figures.verification else None
+    return BoardPack(
+        **vars(tables.description),
+        trust_name=trust_name,
+        target_percent=target,
+        headcount=Headcount(
+            total=total.people + total.left_out_absent + total.left_out_starters + total.without_requirements,
+            counted=total.people,
+            absent=total.left_out_absent,
+            starters=total.left_out_starters,
+            without_requirements=total.without_requirements if figures.has_levels else None,
+        ),
+        total=by_level.total,
+        verification=verification,
+        verification_statement=_describe_verification(verification),
+        overall=build_series(months, OVERALL, "All subjects", target),
+        subjects=[build_series(months, key, name, target) for key, name in titles.items()],
+        chart_notes=chart_notes,
+        levels=by_level.rows,
+        divisions=tables.build_matrix("division", levels=True),
+        staff_groups=tables.build_matrix("staff-group", levels=True),
+        wards=sorted(tables.build_statistics("organisation").rows, key=lambda row: (row.percent, -row.required)),
+        starters=starters,
+    )
+
+
+def _list_charts(subjects: Mapping[str, str], levels: Mapping[str, str]) -> dict[str, str]:
+    """Return the title of each subject, followed by its levels if it has several."""
+    titles: dict[str, str] = {}
+    for subject, title in subjects.items():
+        own = {key: name for key, name in levels.items() if key not in subjects and split_level_key(key)[0] == subject}
+        titles |= {subject: title} | (own if len(own) > 1 else {})
+    return titles
+
+
+def _describe_verification(verification: Verification | None) -> str:
+    if verification is None:
+        return "It is not known when ESR and the LMS were last verified to agree."
+    check, agreement = verification.last_check, verification.last_agreement
+    if check is None:
+        return "ESR and the LMS had not been verified to agree: no check had read both accounts and training."
+    if not check.differences:
+        return f"ESR and the LMS were last verified to agree on {format_day(check.day)}, in {_describe_extent(check)}."
+    agreed = f"were last verified to agree on {format_day(agreement.day)}" if agreement else "had never fully agreed"
+    left = format_count(check.differences, "difference")
+    return f"ESR and the LMS {agreed}. The check on {format_day(check.day)} left {left} in {_describe_extent(check)}."
+
+
+def _describe_extent(check: LmsCheck) -> str:
+    return f"{format_count(check.accounts, 'account')} and {format_count(check.training_records, 'training record')}"

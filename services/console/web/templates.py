@@ -1,0 +1,21 @@
+"""Loads the pages' templates."""
+
+from pathlib import Path
+from typing import Final
+
+from jinja2 import Environment, FileSystemLoader, StrictUndefined
+
+from services.console.web import formatting
+from shared.contracts.rights import Right
+
+WEB_DIR: Final = Path(__file__).parent
+
+
+def create_environment() -> Environment:
+    """Return the templates. An undefined name in one raises an error instead of rendering empty."""
+    loader = FileSystemLoader(WEB_DIR / "pages")
+    environment = Environment(loader=loader, autoescape=True, undefined=StrictUndefined, trim_blocks=True)
+    environment.lstrip_blocks = True
+    environment.filters |= formatting.FILTERS
+    environment.globals |= {"Right": Right}
+    return environment

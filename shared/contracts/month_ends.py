@@ -1,0 +1,51 @@
+"""HTTP contract for what ``competency`` asks ``people`` and ``outbound`` about a month's last day."""
+
+from datetime import date
+from typing import Final
+
+from pydantic import Field
+
+from shared.common.json_types import Json
+from shared.contracts.base import TRUST, Cursor, RequestModel, ResponseModel
+from shared.contracts.operation import Operation
+from shared.contracts.starters import PeriodDay
+
+
+class DayQuery(RequestModel):
+    """A day in the UK."""
+
+    day: PeriodDay
+
+
+class StaffQuery(DayQuery):
+    """A day, and the page to return."""
+
+    after: Cursor = ""
+
+
+class DayStaff(ResponseModel):
+    """A page of those who worked for the trust on a day. ``next`` is empty on the last page."""
+
+    people: list[Json] = Field(description="The posts of the events' `Person`, without names or contact details.")
+    estimated: int = Field(description="How many of them have later details, because ESR sent none for that day.")
+    next: str
+
+
+class LmsCheck(ResponseModel):
+    """A reconciliation that read both accounts and training. ``differences`` were left when it finished."""
+
+    day: date
+    accounts: int
+    training_records: int
+    differences: int
+
+
+class Verification(ResponseModel):
+    """The last complete check of the LMS up to a day, and the last that left no difference."""
+
+    last_check: LmsCheck | None
+    last_agreement: LmsCheck | None
+
+
+LIST_STAFF: Final = Operation("people", "GET", f"{TRUST}/staff", StaffQuery, DayStaff, slow=True)
+GET_VERIFICATION: Final = Operation("outbound", "GET", f"{TRUST}/reconciliation/verification", DayQuery, Verification)
