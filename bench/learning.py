@@ -40,6 +40,9 @@ RESULTS: Final = Path(__file__).parent / "results" / "learning.json"
 GOAL_PEOPLE: Final = 20_000
 LOOKUP_GOAL_MS: Final = 300
 REPORT_GOAL_MS: Final = 1000
+PACK_GOAL_MS: Final = 5000
+MONTH_END: Final = date(2026, 3, 31)
+EARLIER_MONTHS: Final = 24
 LOOKUPS: Final = 60
 REPORTS: Final = 20
 """Requests for each report: the fewest whose 95th percentile is not simply the slowest."""
@@ -70,6 +73,23 @@ async def time_page(name: str, goal: int | None, expected: str, requests: Sequen
         if response.status_code != 200 or expected not in response.text:
             raise SystemExit(f"{name}: status {response.status_code}, and the page should contain {expected!r}")
     return Timing(name, goal, durations[0], round(statistics.median(durations[1:]), 1), percentile(durations[1:]))
+
+
+async def store_months(bridge: Bridge, clock: FixedClock) -> None:
+    """Store a month end, and copy it to the two years before it, so that every chart is full."""
+    clock.set(datetime.fromisoformat(f"{MONTH_END}T23:00"))
+    scheduler = bridge.components["competency"].nights
+    async with bridge.database.begin() as connection:
+        await connection.exec_driver_sql("DELETE FROM competency.month_ends")
+    started = time.perf_counter()
+    if scheduler is None or not (await scheduler.run_manually(VPD, "month-end", MONTH_END, "bench", "time it")).result:
+        raise SystemExit("the month end was not stored")
+    print(f"stored a month end in {time.perf_counter() - started:.1f} s", flush=True)
+    async with bridge.database.begin() as connection:
+        await connection.exec_driver_sql(f"""
+            INSERT INTO competency.month_ends SELECT vpd, day - n * interval '1 month', stored_at, figures, settings
+            FROM competency.month_ends, generate_series(1, {EARLIER_MONTHS}) AS n
+        """)
 
 
 async def time_pages(bridge: Bridge, clock: FixedClock, only: str) -> list[Timing]:
@@ -113,7 +133,18 @@ async def time_pages(bridge: Bridge, clock: FixedClock, only: str) -> list[Timin
             ),
             ("person matrix", REPORT_GOAL_MS, found, get(matrix_pages)),
         ]
-        return [await time_page(*page) for page in pages if page[1] is None or only in page[0]]
+        timings = [await time_page(*page) for page in pages if page[1] is None or only in page[0]]
+        pack, chart = "/compliance/pack", "Chart of Fire safety"
+        with_months = [
+            ("board pack", PACK_GOAL_MS, chart, get([pack] * (REPORTS + 1))),
+            ("board pack as a workbook", PACK_GOAL_MS, "xl/worksheets", get([f"{pack}/download"] * (REPORTS + 1))),
+            ("board pack, month so far", PACK_GOAL_MS, chart, get([f"{pack}?day=2026-03-30"] * (REPORTS + 1))),
+            ("board summary", PACK_GOAL_MS, "Chart of Valid training", get(["/compliance"] * (REPORTS + 1))),
+        ]
+        if chosen := [page for page in with_months if only in page[0]]:
+            await store_months(bridge, clock)
+            timings += [await time_page(*page) for page in chosen]
+        return timings
 
 
 async def seed(folder: Path, people: int) -> None:

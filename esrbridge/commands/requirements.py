@@ -8,6 +8,7 @@ import typer
 from esrbridge.commands.mappings import Checksum
 from esrbridge.commands.options import (
     JsonOption,
+    Now,
     TargetArgument,
     Trust,
     Why,
@@ -62,6 +63,7 @@ def import_(
     why: Why,
     checksum: Checksum = None,
     trust: Trust = "",
+    now: Now = None,
     json_: JsonOption = False,
 ) -> None:
     """Replace the draft with the content of a file."""
@@ -73,7 +75,7 @@ def import_(
             content = requirements_from_yaml(read_text(file)).to_json()
         except NotTextError:
             raise ConfigurationError(f"{file} is not a text file. Save it as UTF-8") from None
-    destination = create_target(target, trust)
+    destination = create_target(target, trust, now)
     saved = run_async(
         destination.act(contract.SAVE_DRAFT, who=destination.who, why=why, content=content, checksum=checksum)
     )

@@ -23,7 +23,7 @@ from shared.contracts.command import Argument, Command, Table
 from shared.contracts.compliance import Heading as Column
 from shared.errors import DecisionError
 from shared.formats.parsing.dates import parse_datetime
-from shared.formats.parsing.headings import Heading, Headings, column_letters
+from shared.formats.parsing.headings import Heading, Headings, column_letters, fold_heading
 from shared.formats.parsing.rows import Row, UnreadableFileError
 from shared.formats.parsing.tables import CsvFormat, open_table
 from shared.formats.spreadsheets import Sheet
@@ -34,6 +34,7 @@ CHANGED: Final = "Requirements changed"
 _HEADINGS: Final = Headings(
     (Heading(MONTH, aliases=("Date", "Period", "Month end"), is_date=True), Heading(CHANGED, needed=False))
 )
+_IGNORED: Final = frozenset({"target", "note", "notes", "comment", "comments", "remarks"})
 _PERCENT: Final = re.compile(r"([0-9]+(?:[.,][0-9]+)?)\s*(%?)")
 _NO_FIGURE: Final = frozenset({"", "-", "\N{EN DASH}", "n/a", "na"})
 _MONTH_FORMS: Final = (
@@ -80,11 +81,13 @@ def read_rows(content: bytes) -> list[ImportRow]:
     headings = {
         index: " ".join(heading.replace("\0", "").split())[:_MAX_HEADING_CHARACTERS]
         for index, heading in table.unknown_columns.items()
-        if any(_read_cell(row, index) for row in rows)
+        if fold_heading(heading) not in _IGNORED and any(_read_cell(row, index) for row in rows)
     }
     for index, heading in headings.items():
         if not heading or list(headings.values()).count(heading) > 1:
             errors.append(f"column {column_letters(index + 1)} needs a heading of its own")
+        elif not any(_PERCENT.fullmatch(_read_cell(row, index)) for row in rows):
+            errors.append(f"the column {heading!r} has no percentage. Each column must be one subject's figures")
     scales = {index: _find_scale([_read_cell(row, index) for row in rows]) for index in headings}
     parsed = []
     for row in [] if errors else rows:

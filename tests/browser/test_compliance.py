@@ -10,7 +10,7 @@ from shared.formats.parsing.workbooks import read_sheets
 from tests.browser.conftest import RunningConsole
 from tests.browser.page_checks import open_console_page, sign_in
 from tests.browser.test_journeys import press, tab_to, type_in
-from tests.service.console.web.test_compliance import FIGURES, MONTHS, NAME, ROW, people_list
+from tests.service.console.web.test_compliance import FIGURES, HISTORY, NAME, ROW, people_list
 
 PAGE = "/trusts/991/compliance"
 SUBJECTS = ("Fire safety", "Resuscitation", "Infection prevention and control", "Moving and handling")
@@ -33,11 +33,7 @@ def stub_compliance(console: RunningConsole) -> None:
     for row, percent in zip(rows, (100.0, 0.0, 90.0, 100.0), strict=True):
         row["percent"] = percent
     console.site.responses["competency/compliance"] = FIGURES | {"rows": rows}
-    console.site.responses["competency/compliance/trend"] = {
-        "day": "2026-03-04",
-        "target_percent": 85,
-        "months": MONTHS,
-    }
+    console.site.responses["competency/compliance/history"] = HISTORY
     console.site.responses["competency/compliance/people"] = people_list(120) | {"rows": people_list(50)["rows"]}
     console.site.responses["competency/compliance/people?reveal=true"] = people_list(50, name=NAME) | {"total": 120}
 
@@ -51,7 +47,7 @@ def test_drill_down_from_chart_to_names_by_keyboard(
         page = checker.page
         page.goto(PAGE)
         expect(page.get_by_role("img", name="90.0% valid").first).to_be_visible()
-        expect(page.get_by_role("img", name="Valid training by month")).to_be_visible()
+        expect(page.get_by_role("img", name="Chart of Valid training by month")).to_be_visible()
         checker.check("compliance")
         type_in(page, "#day", "soon")
         page.keyboard.press("Enter")

@@ -10,6 +10,7 @@ from playwright.sync_api import Browser, expect
 
 from tests.browser.demonstration import running_demo, sign_in_to_demo
 from tests.browser.page_checks import open_page
+from tests.support.board_pack import find_missing_numbers
 from tests.support.waiting import TIMEOUT_SECONDS, eventually_sync
 
 URL_VARIABLE_PART = re.compile(r"(?<=/)[^/?]*\d[^/?]*|(?<==)[^&]*")
@@ -103,3 +104,38 @@ def test_next_months_induction_list_takes_two_clicks(
         assert name in download.value.path().read_text(encoding="utf-8-sig")
         doctor.get_by_role("link").click()
         expect(page.get_by_role("heading", level=1)).to_contain_text(name.rpartition(" ")[2])
+
+
+def test_a_managers_pack_is_their_own_and_a_learning_manager_imports_months(browser, axe, demonstration, tmp_path):
+    url, password = demonstration
+    with open_page(browser, axe, url) as checker:
+        page = checker.page
+        sign_in_to_demo(page, "manager", password)
+        page.goto("/trusts/999/compliance/pack")
+        expect(page.locator(".app-pack__owner")).to_have_text("999 Medicine, Example Hospital")
+        expect(page.get_by_text("will store its first month-end figures on 31 March 2026")).to_be_visible()
+        assert page.locator(".app-chart").count() == 0
+        assert b"Surgery" not in page.request.get("/trusts/999/compliance/pack/download?format=html").body()
+
+        page.context.clear_cookies()
+        sign_in_to_demo(page, "everything", password)
+        page.goto("/trusts/999/compliance/pack")
+        checker.check("board-pack")
+        expect(page.get_by_text("Source: invented for this demonstration").first).to_be_visible()
+        workbook = page.request.get("/trusts/999/compliance/pack/download?format=xlsx").body()
+        missing, count = find_missing_numbers(page.locator(".app-pack").inner_html(), workbook)
+        assert (missing, count > 100) == (set(), True)
+        page.set_viewport_size({"width": 688, "height": 1009})  # A4 inside the margins
+        page.emulate_media(media="print")
+        assert page.locator(".app-pack__head--page").first.bounding_box()["y"] < 1009
+        assert page.evaluate("document.documentElement.scrollWidth") <= 688
+        page.emulate_media(media="screen")
+
+        page.get_by_role("link", name="Import earlier months").click()
+        for content in ("Month,Overall\nJan 24,870\n", "Month,Overall\nJan 24,87\n"):
+            (tmp_path / "earlier.csv").write_text(content)
+            page.get_by_label("Spreadsheet").set_input_files(tmp_path / "earlier.csv")
+            page.locator("#why").fill("One more month")
+            page.get_by_role("button", name="Import").click()
+            expect(page.get_by_text("row 2: 'Overall' must" if "870" in content else "25 months").first).to_be_visible()
+            checker.check("import-months")

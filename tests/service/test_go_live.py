@@ -97,3 +97,13 @@ async def test_an_operator_goes_live_with_their_token_and_the_settings_still_cou
         [entry] = (await anna.get("/v1/trusts/991/audit", params={"action": "plan: roll back"})).json()["entries"]
 
     assert (entry["who"], entry["credential"], entry["outcome"]) == ("anna", "token:anna", "refused")
+
+
+async def test_the_month_end_step_reaches_people_and_outbound_over_http(services):
+    started, _, _ = services
+    await eventually(
+        lambda: started["competency"].client.post("/v1/trusts/991/nights/month-end/2026-01-31", json=REASON),
+        lambda response: response.is_success and response.json()["result"] == {"stored": 0},
+    )
+    pack = (await started["competency"].client.get("/v1/trusts/991/compliance/pack")).json()
+    assert pack["verification"] == {"last_check": None, "last_agreement": None}

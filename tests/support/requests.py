@@ -25,7 +25,9 @@ SAMPLES = {
     "last": "2026-03-31",
     "last_file": "CS_991_CST_CMP_20260303_00000001.DAT",
     "people": {},
-    "rows": [{"old_person_id": "1", "new_person_id": "2"}],
+    "old_person_id": "1",
+    "new_person_id": "2",
+    "percents": {"Overall": 85},
     "decisions": [{"person_id": "1", "decision": "new"}],
 }
 

@@ -118,7 +118,9 @@ class ComplianceRig:
 
     async def build(self, compute: Any, *arguments: Any, day: date = DAY, **filters: Any) -> Any:
         """Return the result of a function like those of ``reports``, at the clock's date."""
-        options = {name: filters.pop(name) for name in ("reveal", "offset", "limit", "cache") if name in filters}
+        options = {
+            name: filters.pop(name) for name in ("reveal", "offset", "limit", "cache", "levels") if name in filters
+        }
         async with self.reader.trust(VPD) as connection:
             scope, today = ComplianceScope(day, **filters), self.work.clock.today()
             return await compute(connection, VPD, self.settings, scope, *arguments, today=today, **options)

@@ -37,6 +37,7 @@ class NotifierRig:
     own_issues: list = field(default_factory=list)
     files: dict = field(default_factory=dict)
     sent: dict = field(default_factory=dict)
+    month_ends: dict = field(default_factory=dict)
 
     def configure(self, *notify, name="Example Hospital", others=({"vpd": "992"},), **console):
         """Set the channels of trust 991, the other trusts, and the ``console`` section."""
@@ -78,6 +79,10 @@ class NotifierRig:
         @app.get("/v1/trusts/{vpd}/completions/nights")
         async def list_sent(vpd: str, since: str):
             return [fill(NightTotals, day) for day in self.sent.get(vpd, []) if day["day"] >= since]
+
+        @app.get("/v1/trusts/{vpd}/compliance/month-ends")
+        async def list_month_ends(vpd: str):
+            return self.month_ends.get(vpd, [])
 
         return app
 

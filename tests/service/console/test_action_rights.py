@@ -127,12 +127,14 @@ async def test_without_the_setting_the_shared_token_decides_as_before(tmp_path):
         assert {entry["credential"] for entry in await site.list_audit_entries()} == {"shared-token"}
 
 
+FIGURES = "Month,Overall\nMarch 2025,85\n"
 _LETTER, _RUN = "dead-letters/1", "dead-letter-runs/1"
 FORMS = {
     "accounts.DECIDE_MATCHES": ("guards/questions", {"decision-1": "new"}),
     "accounts.RETRY_LMS": ("lms", {}),
     "approvals.APPROVE_HOLD": ("guards/holds/repairs", {"decision": "approve", "checksum": "1"}),
     "approvals.REJECT_HOLD": ("guards/holds/repairs", {"decision": "reject", "checksum": "1"}),
+    "board.IMPORT_FIGURES": ("compliance/imports/spreadsheet", {}),
     "console.ACKNOWLEDGE_ISSUE": ("acknowledge/file-late", {}),
     "console.UNACKNOWLEDGE_ISSUE": ("acknowledge/file-late", {"undo": "yes"}),
     "console.START_FULL_RESYNC": ("retelling", {}),
@@ -201,7 +203,7 @@ async def test_a_page_needs_the_same_right_and_leaves_the_same_entry(site):
     browsers = {role: await site.sign_in(role) for role in TRUST_WIDE_ROLES}
     for name, (path, form) in (FORMS | FORMS_ABOUT_A_PERSON).items():
         operation, before = OFFERED[name], await site.list_audit_entries()
-        files = {"file": ("a-file.csv", b"x")} if operation.has_raw_body else None
+        files = {"file": ("a-file.csv", FIGURES.encode())} if operation.has_raw_body or "spreadsheet" in path else None
         allowed = next(role for role in ("operator", *TRUST_WIDE_ROLES) if operation.right in ROLES[role])
         for role, (browser, csrf) in browsers.items():
             if role == allowed or operation.right not in ROLES[role]:
@@ -225,6 +227,7 @@ EXTRA_ARGUMENTS = {
 INPUT_FILES = {
     "mappings import": ("in.yaml", "mappings: [{competence_id: '1', certification: '1'}]"),
     "requirements import": ("in.yaml", "rules: []"),
+    "reports import": ("in.csv", FIGURES),
     "accounts decide": ("in.csv", "Person ID,LMS ID,Decision\n1,,new\n"),
     "accounts merger import": ("in.csv", "Old person ID,New person ID\n1,2\n"),
 }

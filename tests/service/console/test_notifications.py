@@ -279,3 +279,21 @@ async def test_acknowledged_issue_is_not_reported_as_resolved(rig, mailbox):
         ending.get_content().strip()
         == "Acknowledged by an operator, not resolved: No files have arrived from ESR for several days."
     )
+
+
+async def test_a_channel_that_asks_gets_each_months_link_once(rig, mailbox):
+    channel = {"summary": "", "quiet": {"from": "20:00", "until": "07:00"}}
+    rig.configure(channel | {"mail": [GOOD], "board_pack": True}, channel | {"mail": [BAD]}, mail=mailbox.settings)
+    rig.month_ends = {"991": ["2026-01-31", "2026-02-28"], "992": ["2026-02-28"]}
+    await rig.advance()
+    await rig.advance(days=27, hours=14)
+    rig.month_ends["991"].append("2026-03-31")
+    await rig.advance(minutes=1)
+    assert len(mailbox.mails) == 1
+    await rig.advance(hours=9)
+    await rig.advance(days=60)  # the messages themselves have been pruned
+    assert mailbox.subjects(GOOD) == [
+        f"ESR Bridge, Example Hospital: the board pack for {month} 2026 is ready" for month in ("February", "March")
+    ]
+    assert mailbox.subjects(BAD) == []
+    assert "https://bridge.example/trusts/991/compliance/pack?day=2026-03-31" in mailbox.mails[1][1].get_content()

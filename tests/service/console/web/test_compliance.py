@@ -5,27 +5,24 @@ import io
 import re
 from collections.abc import AsyncIterator, Mapping
 from dataclasses import replace
+from datetime import date
 from typing import Any
 from xml.etree import ElementTree as ET
 
 import httpx2
 import pytest
 from fastapi import APIRouter, FastAPI
-from hypothesis import given
-from hypothesis import strategies as st
 from openpyxl import load_workbook
 from sqlalchemy import text
 
 from esrbridge.embedded import as_role
+from services.competency.board.series import Month, MonthFigure, build_series
 from services.competency.compliance.api import add_compliance_routes
 from services.console.web.app import create_pages_app
-from services.console.web.pages.compliance.plot import HEIGHT, WIDTH, build_plot, quarterly_change
 from services.console.web.pages.compliance.query import UNASSIGNED, ComplianceQuery
-from shared.contracts.compliance import ComplianceMonth
 from shared.db.engine import TrustReader, make_engine
 from shared.network.service_client import ServiceClient
 from tests.service.console.web.rig import ADDRESS, ConsoleRig, open_console_rig
-from tests.support.responses import build_model
 
 PAGE = "/trusts/991/compliance"
 PEOPLE = f"{PAGE}/people"
@@ -48,9 +45,10 @@ PERSON_ROW = {
 }  # fmt: skip
 NAME = "Zzyzx-Placeholder"
 MONTHS = [
-    {"day": f"{day}-04", "required": 10, "valid": 6, "percent": percent, "ahead": percent == 40.0}
-    for day, percent in (("2025-12", 60.0), ("2026-01", 62.5), ("2026-02", 65.0), ("2026-03", 70.0), ("2026-04", 40.0))
+    Month(date(2026, 1, 31), "imported", {"": MonthFigure(62.5)}),
+    Month(date(2026, 2, 28), "stored", {"": MonthFigure(65.0, 13, 20)}),
 ]
+HISTORY = {"series": build_series(MONTHS, "", "Valid training", 85).to_json(), "notes": ["Source: <the papers>."]}
 
 
 def people_list(count: int, **overrides: object) -> dict[str, Any]:
@@ -125,37 +123,36 @@ async def test_page_shows_target_worst_groups_first_and_monthly_trend(site: Cons
     rows = [ROW | COUNTS | {"name": f"Ward {n}", "key": str(n), "percent": 80.0 + n} for n in range(20)]
     site.responses["competency/compliance"] = FIGURES | {"rows": rows[::-1]}
     body = await get_text(site, f"{PAGE}?by=organisation")
-    assert ('<svg class="app-plot"' in body, "5 of 20 organisations are below target" in body) == (False, True)
+    assert ('<svg class="app-chart"' in body, "5 of 20 organisations are below target" in body) == (False, True)
     assert body.index("Ward 0<") < body.index("Ward 1<") < body.index("Showing the 15 lowest of 20 organisations.")
     whole = await get_text(site, f"{PAGE}?by=organisation&show=all")
     assert (body.count('class="app-bar"'), whole.count('class="app-bar"'), "lowest of" in whole) == (15, 20, False)
-    site.responses["competency/compliance/trend"] = {"day": "2026-03-04", "target_percent": 85, "months": MONTHS}
+    site.responses["competency/compliance/history"] = HISTORY
     body = await get_text(site, PAGE)
-    summary = (
-        "Valid training by month: 60.0% in December 2025, 70.0% now, forecast 40.0% in April 2026 with no further "
-        "training. The target is 85%."
-    )
-    assert (summary in body, "10.0 percentage points higher than 3 months ago" in body) == (True, True)
+    assert (body.count('<svg class="app-chart"'), "Source: &lt;the papers&gt;." in body) == (1, True)
+    assert "February 2026: 65%. Mean 63.8%, limits 57.1% to 70.4%." in body
 
 
-@given(
-    st.lists(st.floats(0, 100).map(lambda share: round(share, 1)), min_size=1, max_size=61),
-    st.integers(0, 3),
-    st.floats(0, 100),
-)
-def test_trend_line_stays_inside_the_plot(shares: list[float], ahead: int, target: float) -> None:
-    months = [
-        {"day": f"{2000 + n // 12}-{n % 12 + 1:02}-01", "percent": share, "ahead": n >= len(shares) - ahead}
-        for n, share in enumerate(shares)
-    ]
-    plot = build_plot(build_model(list[ComplianceMonth], months), target)
-    if plot is None:
-        assert len(shares) - ahead < 2
-        return
-    points = [tuple(map(float, point.split(","))) for point in f"{plot.past} {plot.ahead}".split()]
-    assert len(points) == len(shares) + bool(plot.ahead)
-    assert all(0 <= x <= WIDTH and 0 <= y <= HEIGHT for x, y in [*points, plot.today, (0, plot.target)])
-    assert all(0 <= mark.at <= HEIGHT for mark in plot.scale)
+async def test_heading_and_downloads_say_whose_figures_they_are_and_that_they_are_recalculated(
+    site: ConsoleRig,
+) -> None:
+    marks = {"covers": "<Medicine>", "basis": "recalculated", "notes": ["Recalculated from today's staff."]}
+    matrix = {"subjects": [], "rows": [ROW | COUNTS | {"cells": []}], "total": TOTAL | COUNTS | {"cells": []}}
+    reports = {
+        "": FIGURES,
+        "/matrix": FIGURES | matrix,
+        "/people": people_list(1),
+        "/people-matrix": people_list(1, cells=[]) | {"subjects": []},
+    }
+    for path, report in reports.items():
+        site.responses[f"competency/compliance{path}{'?reveal=true' * ('people' in path)}"] = report | marks
+        body = await get_text(site, f"{PAGE}{path}")
+        assert ("&lt;Medicine&gt;, " in body.partition("<h1>")[2].partition("</h1>")[0], "Recalculated" in body) == (
+            True,
+            True,
+        )
+        rows = csv.DictReader(io.StringIO(await get_text(site, f"{PAGE}{path}/download")))
+        assert {row["Basis"] for row in rows} == {"recalculated"}
 
 
 async def test_statistics_download_as_excel_or_csv_without_personal_data(site: ConsoleRig) -> None:
@@ -275,17 +272,8 @@ async def test_pages_work_against_the_real_service(
             form_data = {"csrf": csrf, "status": "lacking", "why": "of a test", "as": "csv"}
             download = await browser.post(PEOPLE, data=form_data)
             assert len(list(csv.DictReader(io.StringIO(download.text)))) == 11
-            assert "Monthly trend" in figures.text
             assert "Mockford" in download.text
     await engine.dispose()
-
-
-def test_stored_month_end_is_compared_only_with_another_stored_one():
-    def change(*stored):
-        months = [MONTHS[n] | ({"stored_on": MONTHS[n]["day"]} if n in stored else {}) for n in range(4)]
-        return quarterly_change([ComplianceMonth.model_validate(month) for month in months])
-
-    assert (change(), change(0), change(0, 3), change(3)) == (10, 10, 10, 0)
 
 
 async def test_help_desk_cannot_list_the_whole_trust(site):

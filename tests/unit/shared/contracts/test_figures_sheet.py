@@ -1,0 +1,83 @@
+"""Reading a trust's spreadsheet of earlier monthly figures."""
+
+import io
+from datetime import date
+
+import pytest
+from openpyxl import Workbook
+
+from shared.contracts.board import ImportedMonth
+from shared.contracts.compliance import Heading
+from shared.contracts.figures_sheet import build_sheet, read_rows
+from shared.errors import DecisionError
+from shared.formats.spreadsheets import write_xlsx
+
+
+def read(content):
+    rows = read_rows(content.encode() if isinstance(content, str) else content)
+    return [(f"{row.month:%Y-%m}", row.percents, row.requirements_changed) for row in rows]
+
+
+@pytest.mark.parametrize(
+    "month", ["March 2025", "Mar-25", "mar 25", "Mar. '25", "03/2025", "2025-03", "31/03/2025", "2025-03-01", "45747"]
+)
+def test_a_month_can_be_written_in_many_ways(month):
+    assert read(f"Month,Overall,Target %,Notes\n{month},87.5,85,Busy\n") == [("2025-03", {"Overall": 87.5}, False)]
+
+
+@pytest.mark.parametrize(
+    ("cells", "percents"),
+    [
+        (("87,5", "90 %", "0"), [87.5, 90, 0]),
+        (("0.875", "1", "0"), [87.5, 100, 0]),
+        (("0.5%", "87", "100"), [0.5, 87, 100]),
+        (("n/a", "-", "88"), [88]),
+    ],
+)
+def test_percentages_and_fractions(cells, percents):
+    rows = read("Month;Overall\n" + "".join(f"2025-0{index};{cell}\n" for index, cell in enumerate(cells, start=1)))
+    assert [row[1]["Overall"] for row in rows] == percents
+
+
+def test_a_workbook_with_a_title_and_cells_formatted_as_percentages():
+    book, content = Workbook(), io.BytesIO()
+    for row in (["Board figures"], [], ["Month", "Overall", "Fire safety", "Requirements changed"]):
+        book.active.append(row)
+    book.active.append([date(2025, 3, 1), 0.873, 91, "Yes"])
+    book.active.append([date(2025, 4, 1)])
+    book.active["B4"].number_format = "0.0%"
+    book.save(content)
+    assert read(content.getvalue()) == [("2025-03", {"Overall": 87.3, "Fire safety": 91}, True)]
+
+
+@pytest.mark.parametrize(
+    ("content", "words"),
+    [
+        ("Month,Overall\nMar 25,87\nSpring,88\n", "row 3: 'Month' must be a month"),
+        ("Month,Overall\nMar 1925,87\n", "row 2: 'Month' must be a month from 2000 on"),
+        ("Month,Overall\nMar 25,870\nApr 25,-1\n", "row 2: 'Overall' must be a percentage.*; row 3: "),
+        ("Month,Overall\nMar 25,87\nApr 25,0.88\nMay 25,89\n", "imported: row 3: 'Overall' mixes fractions"),
+        ("Month,Overall\nMar 25,87,5\n", "row 2: it has 3 cells"),
+        ("Month,Overall,Overall\nMar 25,87,88\n", "column B needs a heading of its own"),
+        ("Month,Overall,\nMar 25,87,88\n", "column C needs a heading of its own"),
+        ("Month,Overall,Requirements changed\nMar 25,87,perhaps\n", "must be 'yes' or empty"),
+        ("Month,Overall,Requirements changed\nMar 25,,yes\n", "row 2: it has no figures"),
+        ("Month,Subject,Percent\nMar 25,Fire safety,87\n", "the column 'Subject' has no percentage"),
+        ("Month,Overall\nMar 25,\n", "the file has no figures"),
+        ("When,Overall\nMar 25,87\n", "required headings .'Month'"),
+    ],
+)
+def test_a_bad_file_is_refused_with_its_rows(content, words):
+    with pytest.raises(DecisionError, match=words):
+        read(content)
+
+
+def test_a_download_reads_back_as_it_was():
+    months = [
+        ImportedMonth(day=date(2025, 3, 31), source="s", requirements_changed=True, percents={"": 87.25, "new": 0.5}),
+        ImportedMonth(day=date(2025, 4, 30), source="s", requirements_changed=False, percents={"new": 1.0}),
+    ]
+    assert read(write_xlsx([build_sheet(months, [Heading(key="new", name="=New")])])) == [
+        ("2025-03", {"Overall": 87.25, "=New": 0.5}, True),
+        ("2025-04", {"=New": 1.0}, False),
+    ]
