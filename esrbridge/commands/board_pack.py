@@ -29,6 +29,12 @@ def write_pack(target: "Target", filters: Mapping[str, Any], form: str, output: 
                 "For a PDF, print the HTML file from a browser"
             )
     pack = run_async(target.run_reads(lambda session: session.call(GET_PACK, **filters)))
+    with exit_on_error():
+        if pack.covers and not pack.headcount.total:
+            raise ConfigurationError(
+                "nobody matches --organisation and --staff-group. To list their values, use --by organisation "
+                "--format csv or --by staff-group"
+            )
     if output is None:
         print_json(pack.to_json())
         return

@@ -95,7 +95,12 @@ def _build_statistics_table(report: dict[str, Any], encoding: str) -> Table:
     for row in [*report["rows"], {**report["total"], "name": "total"}]:
         counts = (row["required"], *(row[column] for column in _COUNT_COLUMNS), row["people"], row["lacking_people"])
         name = _name_row(row)
-        table.add_row(name, draw_bar(row, encoding), f"{row['percent']:.1f} %", *(f"{count:,}" for count in counts))
+        table.add_row(
+            name,
+            draw_bar(row, encoding),
+            f"{row['percent']:.1f} %" if row["required"] else "-",
+            *(f"{count:,}" for count in counts),
+        )
     return table
 
 

@@ -94,9 +94,8 @@ def build(context: Context) -> Component:
     should_wait = unread.UnreadFiles(work, (collector.has_unread, scanner.has_unread)).should_wait
     reporter = unread.FilesReadReporter(work, trusts, should_wait)
     # An embedded run postpones the check itself, and must not wait for a stuck file.
-    calendar_monitor = CalendarMonitor(
-        work, trusts, lambda: scanner.ingested_count, None if context.embedded else should_wait
-    )
+    has_unread = None if context.embedded else should_wait
+    calendar_monitor = CalendarMonitor(work, trusts, lambda: scanner.ingested_count, has_unread)
     purgers = ArchivePurger(work, trusts, archive), InboxPurger(work, trusts, context.files)
     scheduler = Scheduler(work, trusts, scheduled_tasks.build_tasks(calendar_monitor, *purgers), METADATA)
 
@@ -154,13 +153,17 @@ def build(context: Context) -> Component:
         feed_resets=tuple(poller.make_due for poller in pollers),
         attention=attention.find_issues,
         figures=metrics.read_metrics,
-        build_router=partial(_build_router, context, sources, requests, archive),
+        build_router=partial(_build_router, context, sources, requests, archive, has_unread),
         sender_routes=SENDER_ROUTES,
     )
 
 
 def _build_router(
-    context: Context, sources: Mapping[tuple[str, str], FileSource], requests: FullFileRequester, archive: Archive
+    context: Context,
+    sources: Mapping[tuple[str, str], FileSource],
+    requests: FullFileRequester,
+    archive: Archive,
+    has_unread: unread.UnreadCheck | None,
 ) -> APIRouter:
     from services.ingest.api import make_router
     from services.ingest.arrival.feed_days_api import make_feed_days_router
@@ -180,7 +183,7 @@ def _build_router(
     add_erasure_route(router, context.reader, PERSONAL_DATA, partial(erasure.inspect, context.config))
     return join_routers(
         add_export_route(router, NAME, context.reader, PERSONAL_DATA),
-        make_feed_days_router(context),
+        make_feed_days_router(context, has_unread),
         make_connections_router(context.config, partial(check_connections, context.files)),
     )
 

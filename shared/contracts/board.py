@@ -35,6 +35,7 @@ OVERALL_HEADINGS: Final = ("Overall", "Overall compliance", "All subjects", "All
 EARLIEST_MONTH: Final = date(2000, 1, 1)
 MAX_IMPORTED_MONTHS: Final = 600
 MAX_IMPORTED_COLUMNS: Final = 200
+MAX_SOURCE_CHARACTERS: Final = 200
 _MAX_ERRORS_SHOWN: Final = 10
 
 Variation = Literal["unknown", "common_cause", "improvement", "concern"]
@@ -116,6 +117,7 @@ class BoardPack(ComplianceReport):
     target_percent: float
     headcount: Headcount
     total: ComplianceRow
+    caveats: list[str] = Field(description="Those of the notes that limit how far the figures can be relied on.")
     verification: Verification | None
     verification_statement: str
     overall: ChartSeries
@@ -137,15 +139,18 @@ class ImportRow(RequestModel):
         Field(min_length=1, max_length=MAX_IMPORTED_COLUMNS)
     )
     requirements_changed: bool = False
+    source: str = Field(
+        default="", max_length=MAX_SOURCE_CHARACTERS, pattern=STORABLE, description="Overrides the request's."
+    )
 
 
 class ImportRequest(StrictReason):
     """Monthly figures for the whole trust."""
 
     rows: list[ImportRow] = Field(max_length=MAX_IMPORTED_MONTHS)
-    source: Annotated[str, StringConstraints(strip_whitespace=True, min_length=1, max_length=200, pattern=STORABLE)] = (
-        Field(default="the trust's earlier reports", description="Where the figures come from. Reports show it.")
-    )
+    source: Annotated[
+        str, StringConstraints(strip_whitespace=True, min_length=1, max_length=MAX_SOURCE_CHARACTERS, pattern=STORABLE)
+    ] = Field(default="the trust's earlier reports", description="Where the figures come from. Reports show it.")
     replace: bool = Field(
         default=False, description="Use only these figures, instead of adding to those imported before."
     )

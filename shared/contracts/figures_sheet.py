@@ -13,6 +13,7 @@ from shared.contracts.board import (
     LIST_IMPORTS,
     MAX_IMPORTED_COLUMNS,
     MAX_IMPORTED_MONTHS,
+    MAX_SOURCE_CHARACTERS,
     OVERALL,
     OVERALL_HEADINGS,
     ImportedMonth,
@@ -30,9 +31,14 @@ from shared.formats.spreadsheets import Sheet
 
 MONTH: Final = "Month"
 CHANGED: Final = "Requirements changed"
+SOURCE: Final = "Source"
 
 _HEADINGS: Final = Headings(
-    (Heading(MONTH, aliases=("Date", "Period", "Month end"), is_date=True), Heading(CHANGED, needed=False))
+    (
+        Heading(MONTH, aliases=("Date", "Period", "Month end"), is_date=True),
+        Heading(CHANGED, needed=False),
+        Heading(SOURCE, needed=False),
+    )
 )
 _IGNORED: Final = frozenset({"target", "note", "notes", "comment", "comments", "remarks"})
 _PERCENT: Final = re.compile(r"([0-9]+(?:[.,][0-9]+)?)\s*(%?)")
@@ -54,10 +60,11 @@ def build_sheet(months: Sequence[ImportedMonth], columns: Sequence[Column]) -> S
             month.day,
             *(_write_percent(month.percents.get(key)) for key in keys),
             "yes" if month.requirements_changed else None,
+            month.source,
         ]
         for month in months
     ]
-    headings = [MONTH, OVERALL_HEADINGS[0], *(column.name for column in columns), CHANGED]
+    headings = [MONTH, OVERALL_HEADINGS[0], *(column.name for column in columns), CHANGED, SOURCE]
     return Sheet("Monthly figures", headings, rows, {CHANGED: ["yes"]})
 
 
@@ -111,11 +118,14 @@ def _parse_row(row: Row, columns: Mapping[str, int], percents: dict[str, float])
     word = _read_cell(row, columns[CHANGED]).casefold() if CHANGED in columns else ""
     if word not in ("yes", "y", "no", "n", ""):
         raise DecisionError(f"'{CHANGED}' must be 'yes' or empty")
+    source = _read_cell(row, columns[SOURCE]).replace("\0", "")[:MAX_SOURCE_CHARACTERS] if SOURCE in columns else ""
     is_changed = word.startswith("y")
     if is_changed and not percents:
         raise DecisionError(f"it has no figures. Put 'yes' under '{CHANGED}' in the next month that has")
     return (
-        [ImportRow(line=row.line, month=month, percents=percents, requirements_changed=is_changed)] if percents else []
+        [ImportRow(line=row.line, month=month, percents=percents, requirements_changed=is_changed, source=source)]
+        if percents
+        else []
     )
 
 

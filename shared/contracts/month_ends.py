@@ -1,4 +1,4 @@
-"""HTTP contract for what ``competency`` asks ``people`` and ``outbound`` about a month's last day."""
+"""HTTP contract for what ``competency`` asks the other services about a month's last day."""
 
 from datetime import date
 from typing import Final
@@ -6,7 +6,7 @@ from typing import Final
 from pydantic import Field
 
 from shared.common.json_types import Json
-from shared.contracts.base import TRUST, Cursor, RequestModel, ResponseModel
+from shared.contracts.base import TRUST, Cursor, NoParameters, RequestModel, ResponseModel
 from shared.contracts.operation import Operation
 from shared.contracts.starters import PeriodDay
 
@@ -31,6 +31,14 @@ class DayStaff(ResponseModel):
     next: str
 
 
+class FeedProgress(ResponseModel):
+    """Whether files have yet to be applied, and the dates in the names of ESR's first and last applied file."""
+
+    is_waiting: bool
+    first_file_on: date | None
+    last_file_on: date | None
+
+
 class LmsCheck(ResponseModel):
     """A reconciliation that read both accounts and training. ``differences`` were left when it finished."""
 
@@ -47,5 +55,6 @@ class Verification(ResponseModel):
     last_agreement: LmsCheck | None
 
 
+GET_FEED_PROGRESS: Final = Operation("ingest", "GET", f"{TRUST}/feed-progress", NoParameters, FeedProgress)
 LIST_STAFF: Final = Operation("people", "GET", f"{TRUST}/staff", StaffQuery, DayStaff, slow=True)
 GET_VERIFICATION: Final = Operation("outbound", "GET", f"{TRUST}/reconciliation/verification", DayQuery, Verification)

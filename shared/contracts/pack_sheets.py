@@ -96,7 +96,11 @@ def list_highlights(pack: BoardPack) -> list[str]:
     lines.append(f"Wards and teams below the target: {below:,} of {len(pack.wards):,}.")
     lines.append(f"Expiring within 90 days: {format_count(total.valid - total.compliant, 'requirement')}.")
     for month in (month for month in pack.starters if month.day == pack.day):
-        hours = f" Transferred training saved about {month.hours_saved:,} hours." if month.hours_saved else ""
+        hours = (
+            f" Transferred training saved about {month.hours_saved:,g} hour{'s' * (month.hours_saved != 1)}."
+            if month.hours_saved
+            else ""
+        )
         lines.append(f"Starters: {month.starters:,}, of whom {month.fully_trained:,} fully trained on day one.{hours}")
     return lines
 
@@ -122,7 +126,17 @@ def tabulate_subjects(pack: BoardPack) -> Sheet:
     for row in (*pack.levels, pack.total):
         # A subject with one level has one chart.
         series = charts.get(row.key, charts.get(row.key.partition(":")[0], pack.overall))
-        rows.append([_name_level(row), row.required, row.valid, row.expired, row.never, row.percent, *_judge(series)])
+        rows.append(
+            [
+                _name_level(row),
+                row.required,
+                row.valid,
+                row.expired,
+                row.never,
+                row.percent,
+                *_judge(series, pack.target_percent),
+            ]
+        )
     headings = ["Subject and level", "Required", "Valid", "Expired", "Never met", "Valid, %", "Variation", "Target"]
     return Sheet("Subjects", headings, rows)
 
@@ -170,7 +184,7 @@ def tabulate_starters(pack: BoardPack) -> Sheet:
     """Return each month's starters, newest first."""
     rows = [
         [
-            f"{month.day:%B %Y}" if pack.basis == "stored" or month.day < pack.day else f"{month.day:%B %Y} so far",
+            f"{month.day:%B %Y}" if pack.basis == "stored" or month.day < pack.day else f"1 to {name_period(pack)}",
             month.starters,
             month.with_requirements,
             month.fully_trained,
@@ -184,7 +198,7 @@ def tabulate_starters(pack: BoardPack) -> Sheet:
     ]
     headings = [
         "Month", "Starters", "With required training", "Fully trained on day one", "Fully trained, %",
-        "Records transferred", "Repeated although valid", "Hours saved", "Met, but with no duration",
+        "Records transferred", "Repeated although valid", "Hours saved", "Transferred, duration not set",
     ]  # fmt: skip
     return Sheet("Starters", headings, rows)
 
@@ -227,7 +241,7 @@ def _tabulate_counts(pack: BoardPack) -> Sheet:
 
 
 def _tabulate_charts(pack: BoardPack) -> Sheet:
-    rows = [[name, *_judge(series), series.statement] for name, series in _list_series(pack)]
+    rows = [[name, *_judge(series, pack.target_percent), series.statement] for name, series in _list_series(pack)]
     return Sheet("Charts", ["Chart", "Variation", "Target", "Statement"], rows)
 
 
@@ -259,9 +273,12 @@ def _list_series(pack: BoardPack) -> Iterator[tuple[str, ChartSeries]]:
     return ((format_competence_name(series.name), series) for series in (pack.overall, *pack.subjects))
 
 
-def _judge(series: ChartSeries) -> list[str]:
+def _judge(series: ChartSeries, target: float) -> list[str]:
+    assurance = ASSURANCES[series.assurance]
+    if series.points and series.assurance == ("missed" if series.points[-1].percent >= target else "met"):
+        assurance = f"{series.assurance.capitalize()} until the latest month"
     caution = " (provisional)" * (series.is_provisional and series.assurance != "unknown")
-    return [VARIATIONS[series.variation], ASSURANCES[series.assurance] + caution]
+    return [VARIATIONS[series.variation], assurance + caution]
 
 
 def _join_names(names: Sequence[str]) -> str:

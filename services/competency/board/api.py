@@ -13,7 +13,7 @@ from services.competency.board.pack import build_pack
 from services.competency.board.series import build_series
 from services.competency.compliance import month_ends
 from services.competency.compliance.api import to_scope
-from services.competency.compliance.loading import count_figures, load_requirements
+from services.competency.compliance.loading import count_people, load_requirements, load_started
 from services.competency.compliance.reporting.figures import Figures
 from services.competency.compliance.reporting.notes import choose_basis
 from services.competency.compliance.reporting.scope import ComplianceScope
@@ -111,7 +111,8 @@ async def _count_so_far(context: Context, client: ServiceClient, vpd: str, day: 
         month = await month_count.fetch_context(client, vpd, day) if day <= context.clock.today() else None
     async with context.reader.trust(vpd) as connection:
         requirements = await load_requirements(connection, vpd, context.config, day)
-        figures = await count_figures(connection, vpd, requirements.settings, ComplianceScope(day))
+        staff = await load_started(connection, vpd, day, details=False)
+        figures = await count_people(connection, vpd, staff, requirements, ComplianceScope(day))
         if month is None:
             return figures
-        return await month_count.add_context(connection, vpd, context.config, figures, requirements, day, month)
+        return await month_count.add_context(connection, vpd, context.config, figures, requirements, day, month, staff)

@@ -46,7 +46,7 @@ async def load_history(connection: AsyncConnection, vpd: str, scope: ComplianceS
         notes.append(f"The bridge will store its {which} month-end figures on {format_day(find_month_end(today))}.")
     if imported and scope.is_whole_trust:
         months |= {month.day: _convert(month) for month in imported}
-        sources = "; ".join(dict.fromkeys(month.source.rstrip(".") for month in imported))
+        sources = "; ".join(dict.fromkeys(part.rstrip(".") for month in imported for part in month.source.split("; ")))
         notes.append(f"Imported months were not counted by the bridge, and may follow other rules. Source: {sources}.")
     elif imported:
         notes.append("Imported months are for the whole trust, so they are not shown here.")

@@ -16,6 +16,7 @@ from services.competency.schema import FIGURE_IMPORTS
 from services.competency.versioning.store import REQUIREMENTS
 from shared.common.clock import LONDON, find_month_end
 from shared.contracts.board import (
+    MAX_SOURCE_CHARACTERS,
     OVERALL,
     OVERALL_HEADINGS,
     FigureImport,
@@ -67,7 +68,10 @@ async def add_import(
                     "imported figures"
                 )
             percents, is_changed = old.percents | percents, is_changed or old.requirements_changed
-        source = old.source if old else request.source
+        source = row.source or request.source
+        if old:
+            is_named = percents == old.percents or source in old.source
+            source = old.source if is_named else f"{old.source}; {source}"[:MAX_SOURCE_CHARACTERS]
         months[day] = ImportedMonth(day=day, source=source, requirements_changed=is_changed, percents=percents)
     if errors:
         raise refuse_import(errors)

@@ -20,7 +20,7 @@ from services.competency.starters.loading import count_starters
 from services.competency.versioning.requirements import load_past_settings
 from shared.config import BridgeConfig
 from shared.config.compliance import ComplianceSettings
-from shared.contracts.month_ends import GET_VERIFICATION, LIST_STAFF, Verification
+from shared.contracts.month_ends import GET_FEED_PROGRESS, GET_VERIFICATION, LIST_STAFF, FeedProgress, Verification
 from shared.contracts.starters import LIST_OTHER_STARTS, OtherStart
 from shared.events import Person
 from shared.network.service_client import ServiceClient
@@ -36,6 +36,7 @@ class PastStaff(NamedTuple):
 class MonthContext(NamedTuple):
     """What the other services know about a month, up to a day."""
 
+    feed: FeedProgress
     other_starts: Sequence[OtherStart]
     verification: Verification
 
@@ -57,10 +58,11 @@ async def fetch_staff(client: ServiceClient, vpd: str, day: date) -> PastStaff:
 async def fetch_context(client: ServiceClient, vpd: str, day: date) -> MonthContext:
     """Return the context of the month up to ``day``. Raises ServiceError."""
     return MonthContext(
+        await client.call(GET_FEED_PROGRESS.at(vpd)),  # first, so that the others have all that it reports
         *await asyncio.gather(
             client.call(LIST_OTHER_STARTS.at(vpd), first=day.replace(day=1), last=day),
             client.call(GET_VERIFICATION.at(vpd), day=day),
-        )
+        ),
     )
 
 
@@ -72,7 +74,7 @@ async def count_month_end(
     requirements = await build_requirements(connection, vpd, settings, day)
     figures = await count_people(connection, vpd, staff.individuals, requirements, ComplianceScope(day))
     figures = msgspec.structs.replace(figures, estimated_people=staff.estimated)
-    return await add_context(connection, vpd, config, figures, requirements, day, context), settings
+    return await add_context(connection, vpd, config, figures, requirements, day, context, staff.individuals), settings
 
 
 async def add_context(
@@ -83,7 +85,14 @@ async def add_context(
     requirements: Requirements,
     day: date,
     context: MonthContext,
+    individuals: Sequence[Individual],
 ) -> Figures:
     """Return a day's figures with the month's starters so far, and the last check of the LMS."""
-    starters = await count_starters(connection, vpd, config, requirements, day, context.other_starts)
-    return msgspec.structs.replace(figures, starters=starters, verification=context.verification.to_json())
+    starters = await count_starters(connection, vpd, config, requirements, day, individuals, context.other_starts)
+    last_file_on = context.feed.last_file_on
+    return msgspec.structs.replace(
+        figures,
+        starters=starters,
+        verification=context.verification.to_json(),
+        silent_since=last_file_on if last_file_on and last_file_on < day else None,
+    )

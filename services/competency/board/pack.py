@@ -47,6 +47,7 @@ def build_pack(
             without_requirements=total.without_requirements if figures.has_levels else None,
         ),
         total=by_level.total,
+        caveats=tables.caveats,
         verification=verification,
         verification_statement=_describe_verification(verification),
         overall=build_series(months, OVERALL, "All subjects", target),

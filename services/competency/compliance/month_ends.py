@@ -48,11 +48,6 @@ async def add_month_end(
     return await connection.scalar(_INSERT, {"vpd": vpd, "day": day, "at": at} | content) is not None
 
 
-async def is_missing(connection: AsyncConnection, vpd: str, day: date) -> bool:
-    """Whether a month end has yet to be stored. One before the first full file never is: it may lack the leavers."""
-    return bool(await connection.scalar(_IS_MISSING, {"vpd": vpd, "day": day}))
-
-
 async def is_loading(connection: AsyncConnection, vpd: str) -> bool:
     """Whether a file is partly applied to the trust, or people are waiting to be derived again."""
     return bool(await connection.scalar(_IS_LOADING, {"vpd": vpd}))
@@ -66,12 +61,6 @@ WHERE vpd = :vpd AND day BETWEEN :first AND :last ORDER BY day
 """)
 
 _DAYS: Final = text("SELECT day FROM competency.month_ends WHERE vpd = :vpd ORDER BY day")
-
-_IS_MISSING: Final = text("""
-SELECT NOT EXISTS (SELECT FROM competency.month_ends WHERE vpd = :vpd AND day = :day)
-    AND coalesce(CAST(min(shows) AT TIME ZONE 'Europe/London' AS date) <= :day, true)
-FROM competency.comparisons WHERE vpd = :vpd
-""")
 
 _INSERT: Final = text("""
 INSERT INTO competency.month_ends (vpd, day, stored_at, figures, settings)

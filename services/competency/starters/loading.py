@@ -13,6 +13,7 @@ from services.competency.compliance import loading
 from services.competency.compliance.holdings import Holding, compute_holdings
 from services.competency.compliance.reporting.figures import StarterGroup
 from services.competency.compliance.requirements import Requirements
+from services.competency.compliance.staff import Individual
 from services.competency.domain import Decision, PersonState, decide
 from services.competency.starters import views
 from services.competency.starters.assessment import Assessment, StarterAssessor
@@ -49,10 +50,11 @@ async def count_starters(
     config: BridgeConfig,
     requirements: Requirements,
     day: date,
+    staff: Sequence[Individual],
     others: Sequence[contract.OtherStart],
 ) -> list[StarterGroup]:
-    """Count those who have started in a month up to ``day``, as things stood on that day."""
-    starts, _ = await load_starts(connection, vpd, others, day.replace(day=1), day, day)
+    """Count those who have started in a month up to ``day``, with the posts that ``staff`` had on that day."""
+    starts, _ = select_starts(staff, others, day.replace(day=1), day, day)
     started = [start for start in starts if not start.is_expected]
     return views.count_groups(await assess_starts(connection, vpd, config, requirements, started, day))
 

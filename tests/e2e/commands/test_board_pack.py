@@ -42,6 +42,7 @@ CHANGES = [
     work_in(ON_LEAVE, effective_start="2026-04-01", system_assignment_status="SUSP_ASSIGN")[1],
     *hire(SHORT_STAY, "2026-03-16"), leave(SHORT_STAY, "2026-03-31", "2026-04-01", hire_date="2026-03-16"),
     training(SHORT_STAY, FIRE, "2025-12-01"), *hire(APRIL_HIRE, "2026-04-01"),
+    work_in(APRIL_HIRE, effective_start="2026-05-01")[1],
 ]  # fmt: skip
 
 
@@ -70,8 +71,10 @@ def folder(tmp_path_factory):
         run_cli("requirements", "import", path, path / "rules.yaml", "--why", "a test", *march)
         run_cli("requirements", "apply", path, "--from", "1/4/2026", "--why", "a test", *march)
         run_cli("reports", "import", path, path / "earlier.csv", "--why", "a test", "--source", "=Old <papers>", *march)
-        day = date(2026, 5, 12)
-        story.put(path, VPD, feed.name(VPD, day, 2), feed.feed(VPD, day, 2, CHANGES, since=FIRST_DAY))
+        second, third = date(2026, 3, 20), date(2026, 4, 20)
+        story.put(path, VPD, feed.name(VPD, third, 3), feed.feed(VPD, third, 3, CHANGES, since=second))
+        run_cli("once", path, "--now", "11/05/2026 06:00", code=1)  # the file is held, so the months wait
+        story.put(path, VPD, feed.name(VPD, second, 2), feed.feed(VPD, second, 2, work_in(STAYER), since=FIRST_DAY))
         run_cli("once", path, *NOW, code=None)
         yield path
 
@@ -95,6 +98,11 @@ def test_each_missed_month_is_stored_with_that_days_staff_posts_and_requirements
         (1, 0, 0),
     ]
     assert "were last verified to agree on 2 March 2026" in march["verification_statement"]
+    assert (march["caveats"], april["caveats"]) == (
+        [],
+        ["ESR's last file was dated 20 April 2026, so later changes are missing."],
+    )
+    assert [row["starters"] for row in read_pack(folder, "--organisation", "12")["starters"]] == [1, 1]
     assert read_pack(folder, "--day", "28/02/2026")["basis"] == "recalculated"
 
 
@@ -144,6 +152,7 @@ def test_each_row_of_a_recalculated_download_says_so(folder, report):
     [
         ((), "--pack needs --output"),
         (("--output", "pack.pdf"), "print the HTML file"),
+        (("--json", "--organisation", "99"), "nobody matches"),
         (("--json", "--by", "division"), "cannot be combined"),
     ],
 )

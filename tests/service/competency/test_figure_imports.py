@@ -75,7 +75,7 @@ async def test_an_import_adds_and_only_a_replacement_changes_and_nothing_is_lost
     async with rig.reader.trust(VPD) as connection:
         assert [(month.day, month.source) for month in await imports.load_months(connection, VPD)] == [
             (date(2025, 12, 31), "the trust's earlier reports"),
-            (date(2026, 1, 31), "papers"),
+            (date(2026, 1, 31), "papers; the trust's earlier reports"),
         ]
     assert await import_text(rig, "Month,Overall\nJan 26,81\n", replace=True) == (0, 1, 1)
     assert await import_text(rig, "Month,Overall\n", replace=True) == (0, 0, 1)

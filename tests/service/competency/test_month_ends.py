@@ -58,6 +58,8 @@ def create_scheduler(rig: ComplianceRig, status: int = 200) -> Scheduler:
             index = int(request.url.params["after"] or 0)
             after = str(index + 1) if index + 1 < len(staff) else ""
             body = {"people": [msgspec.to_builtins(staff[index])], "estimated": int(index == 0), "next": after}
+        elif request.url.path.endswith("/feed-progress"):
+            body = {"is_waiting": False, "first_file_on": "2026-03-03", "last_file_on": "2026-03-31"}
         else:
             body = [] if request.url.path.endswith("/starters") else {"last_check": None, "last_agreement": None}
         return httpx2.Response(status, json=body)

@@ -126,4 +126,7 @@ def test_only_the_console_and_the_month_end_may_call_other_services():
         for called in SERVICES
         if allows(caller, "egress", "to", called) and allows(called, "ingress", "from", caller)
     }
-    assert calls == {*(("console", name) for name in SERVICES), ("competency", "people"), ("competency", "outbound")}
+    assert calls == {
+        *(("console", name) for name in SERVICES),
+        *(("competency", name) for name in ("ingest", "people", "outbound")),
+    }

@@ -59,9 +59,9 @@ spec:
             matchLabels:
               {{- include "esrbridge.selector" (dict "root" $ "name" "console") | nindent 14 }}
       ports: [{port: 8000}]
-{{- $asked := dict "matchLabels" $bridge "matchExpressions" (list (dict "key" "app.kubernetes.io/component" "operator" "In" "values" (list "people" "outbound"))) }}
+{{- $asked := dict "matchLabels" $bridge "matchExpressions" (list (dict "key" "app.kubernetes.io/component" "operator" "In" "values" (list "ingest" "people" "outbound"))) }}
 ---
-# competency asks people and outbound about a month's end.
+# competency asks ingest, people and outbound about a month's end.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -21,6 +21,7 @@ from services.competency.compliance.rule_warnings import find_unresolved_esr_req
 from services.competency.compliance.staff import Individual
 from services.competency.compliance.status import STATUS_FILTERS, STATUSES, status_on
 from services.competency.compliance.targets import split_level_key
+from shared.common.clock import format_day
 from shared.common.counts import format_count
 from shared.common.json_types import Json
 
@@ -118,6 +119,8 @@ class Figures(msgspec.Struct, frozen=True):
     """False in a month end of release 0.2 or earlier, which also lacks the people without requirements."""
     estimated_people: int = 0
     """In a month end, the people for whom ESR's records begin only after that day."""
+    silent_since: date | None = None
+    """The date of ESR's last file, if that is before the day."""
     starters: list[StarterGroup] | None = None
     """Those who started in the month. None if they were not counted, like ``verification``."""
     verification: Json | None = None
@@ -129,6 +132,8 @@ class Figures(msgspec.Struct, frozen=True):
         if not self.has_levels:
             caveats.append("This month was stored before the bridge counted levels, so it shows whole subjects.")
             caveats += ["It was counted from the staff of the day on which it was stored."] * is_late
+        if self.silent_since:
+            caveats.append(f"ESR's last file was dated {format_day(self.silent_since)}, so later changes are missing.")
         if self.estimated_people:
             people = format_count(self.estimated_people, "person", "people")
             caveats.append(f"For {people} in the trust, ESR's records begin after this day, so later ones were used.")

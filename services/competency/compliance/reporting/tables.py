@@ -88,7 +88,8 @@ class FigureTables:
         self.description = describe_report(
             scope, figures.rules, self.total, self._tree, self._titles, basis=basis, stored_on=stored_on
         )
-        self.description.notes += figures.list_caveats(is_late=stored_on is not None and stored_on > scope.day)
+        self.caveats = figures.list_caveats(is_late=stored_on is not None and stored_on > scope.day)
+        self.description.notes += self.caveats
 
     def build_statistics(self, by: ComplianceGrouping) -> ComplianceStatistics:
         """Return the counts for each group that needs any training, and in total."""

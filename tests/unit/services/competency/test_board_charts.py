@@ -67,7 +67,7 @@ def test_the_statement_covers_variation_and_assurance(values, target, variation,
     series = chart(values, target)
     assert (series.variation, series.assurance) == (variation, assurance)
     assert words in series.statement
-    assert ("provisional" in series.statement) == (1 < len(values) < 13)
+    assert series.statement.startswith("Provisional") == (1 < len(values) < 13)
 
 
 @pytest.mark.parametrize(("key", "is_new"), [("", True), ("fire_safety:2", True), ("resuscitation", False)])

@@ -77,7 +77,9 @@ def test_a_download_reads_back_as_it_was():
         ImportedMonth(day=date(2025, 3, 31), source="s", requirements_changed=True, percents={"": 87.25, "new": 0.5}),
         ImportedMonth(day=date(2025, 4, 30), source="s", requirements_changed=False, percents={"new": 1.0}),
     ]
-    assert read(write_xlsx([build_sheet(months, [Heading(key="new", name="=New")])])) == [
+    content = write_xlsx([build_sheet(months, [Heading(key="new", name="=New")])])
+    assert [row.source for row in read_rows(content)] == ["s", "s"]
+    assert read(content) == [
         ("2025-03", {"Overall": 87.25, "=New": 0.5}, True),
         ("2025-04", {"=New": 1.0}, False),
     ]
