@@ -87,10 +87,11 @@ def describe_left_out(pack: BoardPack) -> str:
 def list_highlights(pack: BoardPack) -> list[str]:
     """Return what the later pages say, in a few sentences."""
     total, below = pack.total, sum(row.percent < pack.target_percent for row in pack.wards)
+    lowest_first = sorted(pack.levels, key=lambda row: row.percent)
     names = {
         "Concern": [series.name for series in pack.subjects if series.variation == "concern"],
         "Improvement": [series.name for series in pack.subjects if series.variation == "improvement"],
-        "Below the target": [row.name for row in pack.levels if row.percent < pack.target_percent],
+        "Below the target": [row.name for row in lowest_first if row.percent < pack.target_percent],
     }
     lines = [f"{label}: {_join_names(found)}." for label, found in names.items() if found]
     lines.append(f"Wards and teams below the target: {below:,} of {len(pack.wards):,}.")
