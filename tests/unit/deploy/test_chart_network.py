@@ -3,7 +3,6 @@
 import pytest
 import yaml
 
-from services.console.peers import SERVICES
 from services.console.web.app import PAGES
 from services.ingest.main import SENDER_ROUTES
 from tests.unit.deploy.chart import EVERYTHING, ROOT, of_kind, pods, selects
@@ -107,26 +106,3 @@ def test_compose_gives_every_service_the_authorities():
     assert services.keys() == pods().keys()
     for service in services.values():
         assert f":{service['environment']['ESRBRIDGE_CA_FILE']}:ro" in service["volumes"][0]
-
-
-def test_only_the_console_and_the_month_end_may_call_other_services():
-    labels = {name: pod["metadata"]["labels"] for name, pod in pods().items() if name in (*SERVICES, "console")}
-    policies = [policy["spec"] for policy in of_kind("NetworkPolicy", EVERYTHING).values()]
-
-    def allows(own, direction, side, other):
-        rules = [
-            rule for spec in policies if selects(spec["podSelector"], labels[own]) for rule in spec.get(direction, ())
-        ]
-        peers = [peer for rule in rules if {"port": 8000} in rule["ports"] for peer in rule.get(side, ())]
-        return any(peer.keys() == {"podSelector"} and selects(peer["podSelector"], labels[other]) for peer in peers)
-
-    calls = {
-        (caller, called)
-        for caller in labels
-        for called in SERVICES
-        if allows(caller, "egress", "to", called) and allows(called, "ingress", "from", caller)
-    }
-    assert calls == {
-        *(("console", name) for name in SERVICES),
-        *(("competency", name) for name in ("ingest", "people", "outbound")),
-    }

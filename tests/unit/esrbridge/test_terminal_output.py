@@ -48,6 +48,7 @@ CALLERS = [
 
 ARGUMENTS = {
     "acknowledge": ["dead-letters"],
+    "reports import": ["months.csv"],
     "accounts decide": ["decisions.csv"],
     "accounts merger import": ["numbers.csv"],
     "mappings import": ["empty.yaml"],
@@ -95,6 +96,7 @@ def build_example(kind, *, is_empty=False):
 def run(monkeypatch, tmp_path):
     """Run a command with its required parameters, against example responses."""
     monkeypatch.chdir(tmp_path)
+    (tmp_path / "months.csv").write_text("Month,Overall\nMarch 2025,85\n")
     (tmp_path / "decisions.csv").write_text("Person ID,LMS ID,Decision\n1,,new\n")
     (tmp_path / "numbers.csv").write_text("Old employee number,New employee number\n1,2\n")
     (tmp_path / "empty.yaml").write_text("{}")

@@ -62,6 +62,8 @@ HEALTHY_RESPONSES: dict[str, Any] = {
     "people/people": [],
     "people/duplicates": [],
     **{f"competency/compliance{path}": {"rules": {}} for path in ("", "/people", "/matrix", "/people-matrix")},
+    "competency/compliance/pack": {"rules": {}, "notes": ["Based on today's staff and training."]},
+    "competency/compliance/imports": {},
     "confirmations/completions/refused": [],
     "outbound/guards": [],
     "outbound/approvals": {"holds": []},
