@@ -118,7 +118,7 @@ class Cluster:
             )
 
     def _try_start(self, programs: Path, port: int | None) -> bool:
-        """Try to start the server, returning False if a session of the previous server is still running a query."""
+        """Try to start the server, returning False if the previous server or one of its sessions was still running."""
         self.log.unlink(missing_ok=True)
         options = " ".join(f"-c {name}={value}" for name, value in SETTINGS.items())
         try:
@@ -127,7 +127,11 @@ class Cluster:
                 f"--log={self.log.name}", f"--options=-p {port or free_ports(1)[0]} -c {self._marker} {options}",
             )  # fmt: skip
         except BackendUnavailableError:
-            if "pre-existing shared memory block" in last_lines(self.log):
+            log = last_lines(self.log)
+            if 'lock file "postmaster.pid" already exists' in log:  # a run was killed while its server was starting
+                self.stop()
+                return False
+            if "pre-existing shared memory block" in log:
                 return False
             raise
         return True

@@ -20,6 +20,7 @@ from testcontainers.core.config import ConnectionMode
 
 from esrbridge.local import LocalRabbitMQ, postgres, rabbitmq
 from esrbridge.local.apt import install_rabbitmq
+from esrbridge.local.cluster import Cluster
 from esrbridge.local.docker import ContainerError, choose_interface, container, is_docker_available
 from esrbridge.local.processes import command_line, free_ports, read_pid, terminate_process, wait_until
 from esrbridge.local.rabbitmq import find_server
@@ -454,3 +455,14 @@ def test_a_port_is_not_given_out_twice_while_its_server_starts(monkeypatch: pyte
 def test_waiting_ends_at_the_deadline() -> None:
     assert wait_until(lambda: True, 0)
     assert not wait_until(lambda: False, 0.01, interval=0.001)
+
+
+def test_a_server_that_appears_after_the_check_for_orphans_is_replaced(tmp_path):
+    cluster = Cluster(tmp_path.resolve())
+    try:
+        cluster.start()
+        orphan = read_pid(cluster.data / "postmaster.pid")
+        cluster.start()
+        assert read_pid(cluster.data / "postmaster.pid") not in (None, orphan)
+    finally:
+        cluster.stop()
