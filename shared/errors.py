@@ -218,6 +218,12 @@ class TopologyError(BridgeError):
     code = "TOPOLOGY"
 
 
+class VirtualHostTakenError(TopologyError):
+    """The RabbitMQ virtual host belongs to an installation with another database (docs/postgresql.md)."""
+
+    code = "VIRTUAL_HOST_TAKEN"
+
+
 class RecordError(BridgeError):
     """One record can never succeed as it is. It is dead-lettered with this code and message; the rest continue."""
 

@@ -34,7 +34,11 @@ def render_queues() -> str:
     blocks = [
         "[asyncapi.json](asyncapi.json) describes the messages.",
         "## Exchanges",
-        "All are durable. Each service also declares an unused `<service>.mark`, to detect that the broker lost data.",
+        render_prose(
+            "All are durable. Each service also declares an unused `<service>.mark`, to detect that the broker lost "
+            f"data, and `{topology.INSTALLATION}`, which "
+            "[reserves the virtual host](postgresql.md#one-virtual-host-for-each-installation)."
+        ),
         render_table(("Exchange", "Type", "Routing key", "Messages"), exchanges),
         "## Queues",
         render_prose(

@@ -9,16 +9,19 @@ from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
 from typing import Final
 
+import structlog
 from aio_pika.exceptions import ChannelNotFoundEntity, ChannelPreconditionFailed
+from aiormq.exceptions import ChannelAccessRefused
+from pamqp.common import FieldTable
 
-from shared.errors import BrokerUnavailableError, TopologyError, UnroutableError
+from shared.errors import BrokerUnavailableError, TopologyError, UnroutableError, VirtualHostTakenError
 from shared.messaging import rabbit_link
 from shared.messaging.message import Message
 from shared.messaging.rabbit_legacy_queues import LegacyQueueMigrator
 from shared.messaging.rabbit_link import ConnectionPool, LinkChannel, broker_operation
 from shared.messaging.rabbit_publisher import Publisher
 from shared.messaging.rabbit_subscription import RabbitSubscription
-from shared.messaging.topology import DEAD, DEAD_LENGTH, DELIVERY_LIMIT, NO_DELIVERY_LIMIT, Topology
+from shared.messaging.topology import DEAD, DEAD_LENGTH, DELIVERY_LIMIT, INSTALLATION, NO_DELIVERY_LIMIT, Topology
 
 __all__ = ["DEAD", "DEAD_LENGTH", "DELIVERY_LIMIT", "RabbitBroker", "RabbitSubscription"]
 
@@ -28,6 +31,14 @@ LANES: Final = 2
 RabbitMQ routes each channel in one process, so concurrent publishers get a second one. A publisher that waits for each
 confirm always uses the first, which keeps its messages in order.
 """
+
+VIRTUAL_HOST_TAKEN: Final = (
+    "the RabbitMQ virtual host belongs to an installation with another database. Check ESRBRIDGE_DATABASE_URL, or give "
+    "this installation its own virtual host in ESRBRIDGE_BROKER_URL. If this database replaces the other, stop the "
+    "other's services, then delete the virtual host and create it again. See docs/postgresql.md"
+)
+
+log = structlog.get_logger(__name__)
 
 
 class RabbitBroker:
@@ -45,10 +56,13 @@ class RabbitBroker:
         self._declaring = asyncio.Lock()
         self._needs_redeclare = False
         """Whether the broker may have lost the exchanges and queues."""
+        self._installation = ""
         self.declared = 0
 
     async def start(self) -> None:
         """Connect and declare all exchanges and queues. Redeclaring with the same arguments has no effect."""
+        if self._installation:
+            await self.claim(self._installation)
         async with self._links.channel() as channel:
             with broker_operation("declaring queues"):
                 try:
@@ -60,6 +74,29 @@ class RabbitBroker:
                         "declares. Delete it when it is empty, or remove the policy that changes it"
                     ) from error
         self.declared += 1
+
+    async def claim(self, installation: str) -> None:
+        """Reserve the virtual host, now and after every loss of the broker. Raises VirtualHostTakenError.
+
+        The ID is stored as an exchange's alternate exchange, because RabbitMQ compares that argument on every
+        declaration. Of two installations that start together, exactly one therefore succeeds.
+        """
+        self._installation = installation
+        arguments: FieldTable = {"alternate-exchange": f"{INSTALLATION}.{installation}"}
+        async with self._links.channel() as channel:
+            with broker_operation("claiming the virtual host"):
+                try:
+                    async with asyncio.timeout(rabbit_link.TIMEOUT_SECONDS):
+                        await channel.declare_exchange(
+                            INSTALLATION, "fanout", durable=True, internal=True, arguments=arguments
+                        )
+                except ChannelPreconditionFailed as error:
+                    raise VirtualHostTakenError(VIRTUAL_HOST_TAKEN) from error
+                except ChannelAccessRefused:  # permissions written for an earlier release must keep working
+                    log.warning(
+                        "virtual host not protected from a second installation",
+                        error=f"give the broker's user all permissions on names that start with {INSTALLATION}",
+                    )
 
     async def stop(self) -> None:
         """Close both connections."""
@@ -120,7 +157,7 @@ class RabbitBroker:
                 async with asyncio.timeout(rabbit_link.TIMEOUT_SECONDS):
                     try:
                         await channel.get_exchange(mark, ensure=True)
-                    except ChannelNotFoundEntity:
+                    except (ChannelNotFoundEntity, ChannelAccessRefused):  # a user may see only its own marker
                         return False
                     return True
 

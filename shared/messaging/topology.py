@@ -18,6 +18,9 @@ AUDIT: Final = "bridge.audit"
 
 EXCHANGES: Final = (RECORDS, LMS, EVENTS, OUTCOMES, DEAD, BUNDLES, AUDIT)
 
+INSTALLATION: Final = "bridge.installation"
+"""An unused exchange that records which installation the virtual host belongs to."""
+
 DIRECT: Final = frozenset((RECORDS, LMS))
 """Exchanges that match whole routing keys; the others are topic exchanges.
 

@@ -15,7 +15,8 @@ from yarl import URL
 from esrbridge.local import rabbitmq
 from esrbridge.local.docker import is_docker_available
 from esrbridge.local.rabbitmq import find_server
-from shared.messaging.topology import QUEUES
+from shared.db.releases import SERVICES
+from shared.messaging.topology import INSTALLATION, QUEUES
 from tests.support.prerequisites import report_missing
 from tests.support.waiting import TIMEOUT_SECONDS, run_in_thread
 
@@ -54,7 +55,7 @@ def disposable_broker(tmp_path):
 
 @pytest.fixture
 def rabbitmq_url(module_vhost):
-    """The URL of the module's virtual host, without the messages that earlier tests left in the bridge's queues."""
+    """The URL of the module's virtual host, without the messages and the claim that earlier tests left."""
     run_in_thread(_purge_queues(module_vhost))
     return module_vhost
 
@@ -107,6 +108,8 @@ async def _try_connection(url):
 async def _purge_queues(url):
     async with await aio_pika.connect(url) as connection:
         channel = await (await connection.channel()).get_underlay_channel()
+        for exchange in (INSTALLATION, *(f"{service}.mark" for service in SERVICES)):
+            await channel.exchange_delete(exchange)
         with suppress(ChannelNotFoundEntity):  # no service has declared them
             for queue in QUEUES:
                 await channel.queue_purge(queue.name)

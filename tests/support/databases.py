@@ -62,7 +62,7 @@ def passwords():
 @pytest.fixture(scope="session")
 def migrated_template(postgres_url, passwords):
     """The name of the template database. It cannot be copied while anything is connected to it."""
-    with _copied_database(postgres_url, "template1") as url:
+    with copied_database(postgres_url, "template1") as url:
         run_in_thread(migrate_at(url, passwords, take_over=True))  # a killed run may have left its databases
         yield make_url(url).database
 
@@ -70,21 +70,21 @@ def migrated_template(postgres_url, passwords):
 @pytest.fixture
 def database(postgres_url, migrated_template):
     """A migrated, empty database for this test alone."""
-    with _copied_database(postgres_url, migrated_template) as url:
+    with copied_database(postgres_url, migrated_template) as url:
         yield url
 
 
 @pytest.fixture
 def empty_database(postgres_url):
     """A database before any migration."""
-    with _copied_database(postgres_url, "template1") as url:
+    with copied_database(postgres_url, "template1") as url:
         yield url
 
 
 @pytest.fixture(scope="module")
 def shared_database(postgres_url, migrated_template):
     """Not emptied between tests: for module-scoped fixtures, and property tests that empty it for each example."""
-    with _copied_database(postgres_url, migrated_template) as url:
+    with copied_database(postgres_url, migrated_template) as url:
         yield url
 
 
@@ -96,7 +96,7 @@ def module_database(shared_database):
 
 
 @contextmanager
-def _copied_database(server_url, template):
+def copied_database(server_url, template):
     name = f"esrbridge_test_{secrets.token_hex(6)}"
     execute_sql(server_url, f"CREATE DATABASE {name} TEMPLATE {template} STRATEGY FILE_COPY")
     try:

@@ -18,9 +18,16 @@ from shared.common.structured_logging import configure_logging
 from shared.common.transient_errors import classify_error, get_error_code, get_sqlstate, is_transient
 from shared.config import BridgeConfig
 from shared.db.engine import TrustReader, make_engine
+from shared.db.releases import SERVICES
 from shared.db.unit_of_work import UnitOfWorkFactory
-from shared.errors import ConfigurationError, DatabaseRefusedError, StorageUnavailableError, TransientError
-from shared.messaging.rabbitmq import RabbitBroker
+from shared.errors import (
+    ConfigurationError,
+    DatabaseRefusedError,
+    StorageUnavailableError,
+    TransientError,
+    VirtualHostTakenError,
+)
+from shared.messaging.rabbitmq import VIRTUAL_HOST_TAKEN, RabbitBroker
 from shared.messaging.tracing.tracer import TRACER
 from shared.network.tls import describe_failure, find_verification_error
 from shared.platform.service.component import Build, Component, Context
@@ -28,8 +35,9 @@ from shared.platform.service.loops import ServiceLoops
 from shared.platform.service.ports import PublicPortMiddleware, bind_ports, create_public_filter
 from shared.platform.service.reloader import ServiceReloader
 from shared.platform.service.web import WakeTasksMiddleware, create_http_app
-from shared.settings.config_source import FileConfigSource, StaticConfigSource
+from shared.settings.config_source import ConfigSource, FileConfigSource, StaticConfigSource
 from shared.settings.environment import Settings, load_settings
+from shared.settings.installation import get_installation_id
 from shared.settings.startup_check import require_usable_config
 
 STARTUP_TIMEOUT_SECONDS: Final = 120
@@ -106,10 +114,14 @@ def make_app(name: str, build: Build, settings: Settings, config: BridgeConfig |
     async def lifespan(_: FastAPI) -> AsyncIterator[None]:
         try:
             await _wait_for_backends(context)
-            await follower.load()
+            if config is None:  # a fixed configuration is not stored, so it identifies no installation
+                await _load_settings_and_claim_broker(context, broker, follower)
             async with reloader.running():
                 log.info("started", port=settings.port)
                 yield
+        except VirtualHostTakenError as error:
+            log.error("startup failed", code=error.code, error=error.sentence)  # noqa: TRY400 - keeps the advice
+            raise
         finally:
             await broker.stop()
             await engine.dispose()
@@ -158,6 +170,19 @@ async def _wait_for_backends(context: Context) -> None:
             await asyncio.sleep(1)
         else:
             return
+
+
+async def _load_settings_and_claim_broker(context: Context, broker: RabbitBroker, source: ConfigSource) -> None:
+    """Load the settings, and raise VirtualHostTakenError if another installation uses the broker."""
+    # Earlier releases make no claim, but they leave markers, and only after they have stored their settings.
+    is_used = any([await broker.knows(f"{service}.mark") for service in SERVICES])
+    async with context.work.reading() as connection:
+        if is_used and not await get_installation_id(connection):
+            raise VirtualHostTakenError(VIRTUAL_HOST_TAKEN)
+    await source.load()
+    async with context.work.reading() as connection:
+        installation = await get_installation_id(connection)
+    await broker.claim(installation)
 
 
 def _root_cause(error: BaseException) -> str:
