@@ -13,6 +13,8 @@ import typer
 from typer.core import TyperCommand, TyperGroup
 from typer.main import get_command, get_group
 
+from shared.common.upgrade import RELEASE
+
 if TYPE_CHECKING:
     from shared.contracts.command import Command
 
@@ -219,9 +221,7 @@ app = typer.Typer(
 
 def _print_version(is_requested: bool) -> None:
     if is_requested:
-        from importlib.metadata import version  # noqa: PLC0415 - slow to import
-
-        typer.echo(f"esrbridge {version('esrbridge')}")
+        typer.echo(f"esrbridge {RELEASE}")
         raise typer.Exit
 
 

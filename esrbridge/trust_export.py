@@ -7,7 +7,6 @@ import os
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import datetime
-from importlib.metadata import version
 from pathlib import Path
 from typing import Any
 from uuid import uuid4
@@ -21,6 +20,7 @@ from esrbridge.folder_lock import lock_folder
 from esrbridge.local.postgres import postgres
 from services.console.audit_store import insert_entry
 from shared.common.atomic_files import create_private_file
+from shared.common.upgrade import RELEASE
 from shared.db.engine import make_engine
 from shared.db.export_trust import list_trust_tables, stream_rows
 from shared.errors import ConfigurationError
@@ -53,7 +53,7 @@ async def export_trust(url: str, archive: Path | None, vpd: str, file: Path, why
             manifest = {
                 "vpd": vpd,
                 "exported_at": now.isoformat(),
-                "version": version("esrbridge"),
+                "version": RELEASE,
                 "rows": rows,
                 "raw_files": await asyncio.to_thread(_write_raw_files, archive / vpd, bundle) if archive else None,
             }

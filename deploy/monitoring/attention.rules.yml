@@ -322,6 +322,17 @@ groups:
           summary: "Trust {{ $labels.vpd }}: the trust's settings are not valid, so its previous settings are still active ({{ $value }} in total)"
           description: "Run `esrbridge check` and fix the errors it lists."
           runbook_url: docs/runbook.md#settingsfaulty
+      - alert: UpgradeUnfinished
+        expr: >-
+          max by (vpd, code) (esrbridge_attention{what="upgrade-unfinished"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: a service has run an earlier release than the others for half an hour, so new features are waiting ({{ $value }} in total; {{ $labels.code }})"
+          description: "Replace or stop the named service's remaining processes, or go back with all the services."
+          runbook_url: docs/runbook.md#upgradeunfinished
       - alert: NotificationsFailing
         expr: >-
           max by (vpd, code) (esrbridge_attention{what="notifications-failing"}

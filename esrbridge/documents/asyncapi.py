@@ -1,11 +1,11 @@
 """Generates the AsyncAPI 3 document from the broker topology and message definitions."""
 
-from importlib.metadata import version
 from typing import Any, Final
 
 import msgspec
 
 from shared import events
+from shared.common.upgrade import RELEASE
 from shared.contracts.outcomes import Outcomes
 from shared.messaging.audit import AuditEntry
 from shared.messaging.topology import AUDIT, BUNDLES, DEAD, EVENTS, LMS, OUTCOMES, RECORDS, Topology
@@ -61,7 +61,7 @@ def asyncapi() -> dict[str, Any]:
     }
     return {
         "asyncapi": "3.0.0",
-        "info": {"title": "ESR Bridge", "version": version("esrbridge"), "description": "The messages on the broker."},
+        "info": {"title": "ESR Bridge", "version": RELEASE, "description": "The messages on the broker."},
         "defaultContentType": "application/json",
         "channels": {
             **{name: _exchange(topology, name, messages) for name in topology.exchanges},

@@ -46,13 +46,15 @@ def create_issue_check(get_errors: SettingsErrors, unserved: Callable[[], Sequen
 def list_unserved_issues(context: Context) -> list[Issue]:
     """Return issues that do not belong to a served trust.
 
-    These are removed trusts, new trusts with invalid settings, and settings errors outside any trust.
+    These are removed trusts, new trusts with invalid settings, other settings errors and a stalled upgrade.
     """
     errors = context.faults()
     by_trust = {vpd: texts for vpd, texts in errors.items() if vpd.isdecimal()}
     attributed = {error for texts in by_trust.values() for error in texts}
     unattributed = {error for texts in errors.values() for error in texts} - attributed
+    upgrade = context.config.upgrade
     issues = [
+        *(Issue("", IssueKind.UPGRADE_UNFINISHED, 1, name) for name in sorted(upgrade.older) if upgrade.is_overdue),
         *(Issue(vpd, IssueKind.TRUST_REMOVED, 1, since=at, latest=at) for vpd, at in context.removals().items()),
         *(Issue(vpd, IssueKind.SETTINGS, len(texts)) for vpd, texts in by_trust.items()),
         Issue("", IssueKind.SETTINGS, len(unattributed)),

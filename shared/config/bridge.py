@@ -16,6 +16,7 @@ from pydantic import (
 )
 
 from shared.common.config_types.connections import Connection
+from shared.common.upgrade import NO_UPGRADE, Upgrade
 from shared.config.accounts import AccountPolicy
 from shared.config.agreements import Agreement, Purpose, Role
 from shared.config.agreements import Vpd as Vpd  # noqa: PLC0414
@@ -266,6 +267,11 @@ class BridgeConfig(_Section):
                 and agreement.build_counterpart(vpd) in other.agreements
             }
         )
+
+    @property
+    def upgrade(self) -> Upgrade:
+        """Which services still run an earlier release. Settings that come straight from the files know of none."""
+        return NO_UPGRADE
 
     @property
     def known(self) -> tuple[TrustConfig, ...]:

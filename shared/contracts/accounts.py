@@ -299,6 +299,7 @@ DECIDE_MATCH: Final = Operation(
     MatchResult,
     Audit("matches: {decision}", people=("person_id",)),
     right=Right.MATCH,
+    since="0.3.0",
 )
 DECIDE_MATCHES: Final = Operation(
     "outbound",
@@ -308,6 +309,7 @@ DECIDE_MATCHES: Final = Operation(
     list[MatchResult],
     Audit("matches: decide", "matches"),
     right=Right.MATCH,
+    since="0.3.0",
 )
 LIST_UNMATCHED_ACCOUNTS: Final = Operation(
     "outbound",

@@ -106,7 +106,7 @@ class AdmittedErasures(ResponseModel):
 
 _HOLDS: Final = f"{TRUST}/approvals"
 
-LIST_HOLDS: Final = Operation("outbound", "GET", _HOLDS, NoParameters, Holds, slow=True, right=Right.SEE)
+LIST_HOLDS: Final = Operation("outbound", "GET", _HOLDS, NoParameters, Holds, slow=True, right=Right.SEE, since="0.3.0")
 GET_HOLD: Final = Operation(
     "outbound",
     "GET",
@@ -117,6 +117,7 @@ GET_HOLD: Final = Operation(
     slow=True,
     right=Right.SEE,
     reveal_right=Right.REVEAL,
+    since="0.3.0",
 )
 APPROVE_HOLD: Final = Operation(
     "outbound",
@@ -126,6 +127,7 @@ APPROVE_HOLD: Final = Operation(
     DecidedHold,
     Audit("approvals: approve", "{hold}"),
     right=Right.RELEASE,
+    since="0.3.0",
 )
 REJECT_HOLD: Final = Operation(
     "outbound",
@@ -135,5 +137,8 @@ REJECT_HOLD: Final = Operation(
     DecidedHold,
     Audit("approvals: reject", "{hold}"),
     right=Right.RELEASE,
+    since="0.3.0",
 )
-ADMIT_ERASURES: Final = Operation("outbound", "POST", f"{TRUST}/retention/admission", DueErasures, AdmittedErasures)
+ADMIT_ERASURES: Final = Operation(
+    "outbound", "POST", f"{TRUST}/retention/admission", DueErasures, AdmittedErasures, since="0.3.0"
+)

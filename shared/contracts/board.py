@@ -201,14 +201,23 @@ def refuse_import(errors: Sequence[str]) -> DecisionError:
 _PATH: Final = f"{TRUST}/compliance"
 
 GET_HISTORY: Final = Operation(
-    "competency", "GET", f"{_PATH}/history", ComplianceFilter, ComplianceHistory, slow=True, right=Right.REPORTS
+    "competency",
+    "GET",
+    f"{_PATH}/history",
+    ComplianceFilter,
+    ComplianceHistory,
+    slow=True,
+    right=Right.REPORTS,
+    since="0.3.0",
 )
 LIST_MONTH_ENDS: Final = Operation(
-    "competency", "GET", f"{_PATH}/month-ends", NoParameters, list[date], right=Right.REPORTS
+    "competency", "GET", f"{_PATH}/month-ends", NoParameters, list[date], right=Right.REPORTS, since="0.3.0"
 )
-GET_PACK: Final = Operation("competency", "GET", f"{_PATH}/pack", PackQuery, BoardPack, slow=True, right=Right.REPORTS)
+GET_PACK: Final = Operation(
+    "competency", "GET", f"{_PATH}/pack", PackQuery, BoardPack, slow=True, right=Right.REPORTS, since="0.3.0"
+)
 LIST_IMPORTS: Final = Operation(
-    "competency", "GET", f"{_PATH}/imports", NoParameters, FigureImports, right=Right.SETTINGS
+    "competency", "GET", f"{_PATH}/imports", NoParameters, FigureImports, right=Right.SETTINGS, since="0.3.0"
 )
 IMPORT_FIGURES: Final = Operation(
     "competency",
@@ -218,4 +227,5 @@ IMPORT_FIGURES: Final = Operation(
     ImportResult,
     Audit("compliance: import figures", "earlier months"),
     right=Right.DRAFT,
+    since="0.3.0",
 )

@@ -81,6 +81,8 @@ class Declaration:
     """None if the status report itself shows the details."""
     escalation: Alert | None = None
     """A second alert, for an issue that has lasted too long."""
+    since: str = ""
+    """The release that added it. A console of an earlier one is not told of it."""
 
 
 class IssueKind(StrEnum):
@@ -397,6 +399,7 @@ class IssueKind(StrEnum):
     )
     CHANGES_OVERDUE = Declaration(
         "changes-overdue",
+        since="0.3.0",
         meaning="work on the LMS has been pending for more than a day",
         advice="Check why the LMS is not taking the changes. It may be busy, slow or not collecting its files.",
         page="lms",
@@ -633,6 +636,21 @@ class IssueKind(StrEnum):
         what it lists.
         """,
     )
+    UPGRADE_UNFINISHED = Declaration(
+        "upgrade-unfinished",
+        since="0.3.0",
+        meaning="a service has run an earlier release than the others for half an hour, so new features are waiting",
+        advice="Replace or stop the named service's remaining processes, or go back with all the services.",
+        section="settings",
+        alert=Alert("UpgradeUnfinished", after="5m", by_code=True),
+        topic=Topic.INSTALLATION,
+        runbook="""
+        An [upgrade](upgrading.md#while-two-releases-run) has stopped halfway. Find out why the named service was not
+        replaced, with `kubectl get pods` or `docker compose ps`. If no earlier process is left, a lost machine's
+        database sessions are still open. In `pg_stat_activity`, their `application_name` does not end in the new
+        version; end them with `pg_terminate_backend`.
+        """,
+    )
     NOTIFICATIONS_FAILING = Declaration(
         "notifications-failing",
         meaning="notifications are not reaching a recipient",
@@ -705,6 +723,7 @@ class IssueKind(StrEnum):
     )
     SUBJECTS_DIFFER = Declaration(
         "subjects-differ",
+        since="0.3.0",
         meaning="a mapping in bridge.yaml joins different subjects, so untrained people may count as trained",
         advice="Correct the mapping, or acknowledge this issue if it is intended.",
         page="mappings",
@@ -922,6 +941,7 @@ class IssueKind(StrEnum):
     )
     ERASURES_HELD = Declaration(
         "erasures-held",
+        since="0.3.0",
         meaning="unusually many people are past their retention period, so their erasure needs approval",
         advice="Check their leaving dates and the periods. Then approve or reject the erasures.",
         page="guards",
@@ -937,6 +957,7 @@ class IssueKind(StrEnum):
     )
     ERASURE_RECORD = Declaration(
         "erasure-record",
+        since="0.3.0",
         meaning="the record of erasures could not be applied, so erased people may be stored again",
         advice="Follow the runbook's advice for the code.",
         command=Command("people retention"),
@@ -957,6 +978,7 @@ class IssueKind(StrEnum):
     )
     LMS_UNHEALTHY = Declaration(
         "lms-unhealthy",
+        since="0.3.0",
         meaning="the plugin reports a problem in the LMS",
         advice="Run `esrbridge doctor`, and follow its advice.",
         command=Command("doctor"),
@@ -970,6 +992,7 @@ class IssueKind(StrEnum):
     )
     CERTIFICATION_MISSING = Declaration(
         "certification-missing",
+        since="0.3.0",
         meaning="a mapping names a certification or course that the LMS does not have",
         advice="Correct its ID number in the LMS, or the mapping.",
         command=Command("mappings check"),
@@ -982,6 +1005,7 @@ class IssueKind(StrEnum):
     )
     CANNOT_SIGN_IN = Declaration(
         "cannot-sign-in",
+        since="0.3.0",
         meaning="an account has no working e-mail address, so no password can be sent to its owner",
         advice="Add an address in ESR, or set a password in the LMS and acknowledge this issue.",
         command=Command("accounts waiting", "--warnings"),

@@ -316,6 +316,7 @@ SAVE_DRAFT: Final = Operation(
     SavedDraft,
     Audit("mappings: draft", "draft"),
     right=Right.DRAFT,
+    since="0.3.0",
 )
 DISCARD_DRAFT: Final = Operation(
     "competency",
@@ -325,6 +326,7 @@ DISCARD_DRAFT: Final = Operation(
     DiscardedDraft,
     Audit("mappings: discard", "draft"),
     right=Right.DRAFT,
+    since="0.3.0",
 )
 APPLY_DRAFT: Final = Operation(
     "competency",
@@ -335,6 +337,7 @@ APPLY_DRAFT: Final = Operation(
     Audit("mappings: apply", "draft"),
     202,
     right=Right.APPLY,
+    since="0.3.0",
 )
 UNDO_VERSION: Final = Operation(
     "competency",
@@ -345,6 +348,7 @@ UNDO_VERSION: Final = Operation(
     Audit("mappings: undo", "mappings"),
     202,
     right=Right.APPLY,
+    since="0.3.0",
 )
 
 HISTORY_TEXT: Final = Table(

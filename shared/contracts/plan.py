@@ -227,7 +227,7 @@ ROLL_BACK_STAGE: Final = Operation(
     right=Right.RELEASE,
 )
 LIST_ORGANISATIONS: Final = Operation(
-    "outbound", "GET", f"{TRUST}/plan/organisations", NoParameters, list[Organisation], right=Right.SEE
+    "outbound", "GET", f"{TRUST}/plan/organisations", NoParameters, list[Organisation], right=Right.SEE, since="0.3.0"
 )
 GO_LIVE: Final = Operation(
     "outbound",
@@ -237,6 +237,8 @@ GO_LIVE: Final = Operation(
     PlanStatus,
     Audit("plan: go live", "mode"),
     right=Right.RELEASE,
+    since="0.3.0",
+    involves_all=True,
 )
 RETURN_TO_PLAN: Final = Operation(
     "outbound",
@@ -246,6 +248,8 @@ RETURN_TO_PLAN: Final = Operation(
     PlanStatus,
     Audit("plan: return to plan mode", "mode"),
     right=Right.RELEASE,
+    since="0.3.0",
+    involves_all=True,
 )
 
 _PROGRESS: Final = (

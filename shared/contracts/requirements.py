@@ -181,6 +181,7 @@ SAVE_DRAFT: Final = Operation(
     SavedRequirements,
     Audit("requirements: draft", "draft"),
     right=Right.DRAFT,
+    since="0.3.0",
 )
 DISCARD_DRAFT: Final = Operation(
     "competency",
@@ -190,6 +191,7 @@ DISCARD_DRAFT: Final = Operation(
     DiscardedDraft,
     Audit("requirements: discard", "draft"),
     right=Right.DRAFT,
+    since="0.3.0",
 )
 APPLY_DRAFT: Final = Operation(
     "competency",
@@ -199,6 +201,7 @@ APPLY_DRAFT: Final = Operation(
     AppliedVersion,
     Audit("requirements: apply", "draft"),
     right=Right.APPLY,
+    since="0.3.0",
 )
 UNDO_VERSION: Final = Operation(
     "competency",
@@ -208,6 +211,7 @@ UNDO_VERSION: Final = Operation(
     UndoneVersion,
     Audit("requirements: undo", "requirements"),
     right=Right.APPLY,
+    since="0.3.0",
 )
 
 

@@ -3,6 +3,9 @@
 The first process to see a file change stores it in the database, to become active a few seconds later. All processes
 poll more often than that, so they switch together even if their files lag. Consumers also check before each batch, so a
 message sent under a newer configuration is never handled under an older one.
+
+The same check shows whether processes of an earlier release are running. That is part of the configuration, as
+``BridgeConfig.upgrade``.
 """
 
 import asyncio
@@ -20,6 +23,7 @@ from shared.config.loading import read_settings
 from shared.errors import ConfigurationError
 from shared.settings import live_trusts, store
 from shared.settings.parts import Parts, build_config, split_config
+from shared.settings.running_releases import UpgradeTracker
 from shared.settings.syncing import ConfigSynchroniser
 from shared.settings.watching import FileSignatures, read_signatures, secret_files
 
@@ -92,6 +96,8 @@ class FileConfigSource:
         self._autocommit_engine = engine.execution_options(isolation_level="AUTOCOMMIT")  # one round trip
         self._poll_seconds = poll_seconds
         self._synchroniser = ConfigSynchroniser(engine, poll_seconds)
+        self._tracker = UpgradeTracker(2 * poll_seconds)
+        self._parts_in_files: Parts | None = None
         self._revision = 0
         self._files: frozenset[Path] = frozenset((path,))
         self._loaded_signatures: FileSignatures = {}
@@ -102,9 +108,10 @@ class FileConfigSource:
 
     async def load(self) -> None:
         """Store the files' configuration, and load the active one."""
-        await self._synchroniser.store_parts(await asyncio.to_thread(self._read_files))
+        await self._load_snapshot()
+        await self._store_files()
         snapshot = await self._load_snapshot()
-        if not snapshot.revision:
+        if not snapshot.revision and not self._tracker.upgrade.is_unfinished:
             raise ConfigurationError("; ".join(fault for faults in snapshot.faults.values() for fault in faults))
         await self._activate(snapshot.revision)
 
@@ -121,7 +128,7 @@ class FileConfigSource:
         while True:
             try:
                 snapshot = await self._poll()
-                if snapshot.revision != self._revision:
+                if snapshot.revision != self._revision or self._tracker.upgrade != self.config.upgrade:
                     await self._activate(snapshot.revision)
                     return
                 if await self._have_secrets_changed():
@@ -143,11 +150,15 @@ class FileConfigSource:
         """Store file changes that have become stable, and return the configuration's state."""
         signatures = await asyncio.to_thread(read_signatures, self._files)
         if signatures == self._polled_signatures != self._loaded_signatures:
-            await self._synchroniser.store_parts(await asyncio.to_thread(self._read_files))
+            await self._store_files()
         self._polled_signatures = signatures
         snapshot = await self._load_snapshot()
         await self._synchroniser.renew(snapshot)
         return snapshot
+
+    async def _store_files(self) -> None:
+        self._parts_in_files = await asyncio.to_thread(self._read_files)
+        await self._synchroniser.store_parts(self._parts_in_files)
 
     async def _sleep(self, seconds: float) -> None:
         try:
@@ -171,18 +182,25 @@ class FileConfigSource:
         async with self._autocommit_engine.connect() as connection:
             snapshot = await store.load_snapshot(connection)
         self.faults, self.removals = snapshot.faults, snapshot.removals
+        self._tracker.observe(snapshot.session_names, has_stored_settings=bool(snapshot.revision))
+        self._synchroniser.pause(is_paused=self._tracker.upgrade.is_unfinished)
         return snapshot
 
     async def _activate(self, revision: int) -> None:
         async with self._engine.begin() as connection:
             present, removed = await store.load_parts(connection, revision)
-            config = await live_trusts.apply_to(connection, build_config(present, removed, self._path.parent))
+            if not revision and self._parts_in_files:  # 0.1 stores nothing, and reads the same files
+                present = {part.name: part.said for part in self._parts_in_files.parts if part.said is not None}
+            config = build_config(present, removed, self._path.parent).during(self._tracker.upgrade)
+            config = await live_trusts.apply_to(connection, config)
             self.relay_key = await store.get_relay_key(connection)
         self._secret_files = secret_files(config)
         self._secret_signatures = await asyncio.to_thread(read_signatures, self._secret_files)
         # Set last: until then, ``is_current`` reports the previous configuration as outdated.
         self.config, self._revision = config, revision
         log.info("configuration loaded", version=revision, count=len(self.config.trusts))
+        for service in sorted(config.upgrade.older):
+            log.info("upgrade unfinished, an earlier release is running", kind=service)
 
     async def _have_secrets_changed(self) -> bool:
         signatures = await asyncio.to_thread(read_signatures, self._secret_files)

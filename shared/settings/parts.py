@@ -4,9 +4,10 @@ import re
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Final
+from typing import Final, Self
 
 from shared.common.json_types import Json
+from shared.common.upgrade import NO_UPGRADE, Upgrade
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.console import ConsoleSettings
 from shared.config.loading import LoadedSettings, TrustSection
@@ -51,6 +52,18 @@ class ActiveConfig(BridgeConfig):
     """The active configuration, plus the last one of each removed trust, whose records may still be in flight."""
 
     former: tuple[TrustConfig, ...] = ()
+    _upgrade: Upgrade | None = None
+
+    @property
+    def upgrade(self) -> Upgrade:
+        """The state of the upgrade when this configuration was loaded. A change loads it again."""
+        return self._upgrade or NO_UPGRADE
+
+    def during(self, upgrade: Upgrade) -> Self:
+        """Return the same settings with the state of an upgrade."""
+        config = self.model_copy()
+        config._upgrade = upgrade  # noqa: SLF001 - a copy of this object
+        return config
 
     @property
     def known(self) -> tuple[TrustConfig, ...]:

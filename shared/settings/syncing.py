@@ -40,6 +40,14 @@ class ConfigSynchroniser:
         """The newest revision at the last comparison, or None if the files did not fully match it."""
         self._renewed_at: float | None = None
         self._trust_leases_at = 0.0
+        self._is_paused = False
+        self._has_resumed = False
+
+    def pause(self, *, is_paused: bool) -> None:
+        """Stop or resume storing changes. Processes of an earlier release then store those that they can read."""
+        if self._is_paused and not is_paused:
+            self._has_resumed = True
+        self._is_paused = is_paused
 
     async def store_parts(self, parts: Parts) -> None:
         """Store the configuration from the files. Called at start-up and whenever the files change."""
@@ -50,9 +58,10 @@ class ConfigSynchroniser:
 
     async def renew(self, snapshot: store.ConfigSnapshot) -> None:
         """Renew the leases if due. Merge again only if the stored configuration differs from the files."""
-        if self._parts is None or time.monotonic() < (self._renewed_at or 0) + self._lease_seconds / RENEWALS_PER_LEASE:
+        is_due = time.monotonic() >= (self._renewed_at or 0) + self._lease_seconds / RENEWALS_PER_LEASE
+        if self._parts is None or not (is_due or self._has_resumed):
             return
-        if snapshot.revision != self._agreed_revision or snapshot.faults != self._faults:
+        if self._has_resumed or snapshot.revision != self._agreed_revision or snapshot.faults != self._faults:
             await self._merge(self._parts)
             return
         async with self._engine.connect() as connection:
@@ -65,7 +74,7 @@ class ConfigSynchroniser:
             stored = await store.lock_parts(connection)
             values = merging.list_values(parts, stored)
             differences = merging.find_differences(values, stored)
-            changes = await self._choose_changes(connection, differences, stored)
+            changes = {} if self._is_paused else await self._choose_changes(connection, differences, stored)
             if changes:
                 await store.add_revisions(connection, changes, LEAD_POLLS * self._poll_seconds if stored else 0.0)
                 stored = await store.lock_parts(connection)
@@ -80,10 +89,13 @@ class ConfigSynchroniser:
         if changes:
             log.info("configuration stored", count=len(changes))
         if overruled and parts is not self._parts:
-            log.warning("configuration files are older than those of running services", count=len(overruled))
+            if self._is_paused:
+                log.info("configuration changes wait for the earlier release", count=len(overruled))
+            else:
+                log.warning("configuration files are older than those of running services", count=len(overruled))
         newest = max((part.revision for part in stored.values()), default=0)
         self._parts, self._faults, self._leases = parts, faults, leases
-        self._agreed_revision = None if overruled else newest
+        self._agreed_revision, self._has_resumed = None if overruled else newest, False
         self._record_renewal()
 
     async def _choose_changes(

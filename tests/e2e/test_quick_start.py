@@ -9,11 +9,11 @@ import subprocess
 import sys
 import sysconfig
 import venv
-from importlib.metadata import version
 from pathlib import Path
 
 from esrbridge.local.processes import free_ports
 from sandbox.totara.site import SandboxTotara
+from shared.common.upgrade import RELEASE
 from tests.support.manual import read_commands
 from tests.support.waiting import wait_for_port
 
@@ -53,7 +53,7 @@ def test_the_commands_lead_from_an_empty_folder_through_every_stage(tmp_path):
     [wheel] = folder.glob("*.whl")
     install_wheel(wheel, environment)
     assert run("python -c 'import services; print(services.__file__)'").startswith(str(environment))
-    assert run("esrbridge --version") == f"esrbridge {version('esrbridge')}\n"
+    assert run("esrbridge --version") == f"esrbridge {RELEASE}\n"
     # Only the port differs from the page, because another program may have 8200.
     totara = totara.replace("8200", str(port))
     printed = run(f"{init} --sample-port {port}")

@@ -21,6 +21,8 @@ def create_month_end_task(work: UnitOfWorkFactory, config: BridgeConfig, client:
     async def is_ready(run: StepRun) -> bool:
         from shared.contracts.month_ends import GET_FEED_PROGRESS  # noqa: PLC0415 - other nights need no API models
 
+        if config.upgrade.find_lacking(GET_FEED_PROGRESS.since):
+            return False
         async with work.reading() as connection:
             if await is_loading(connection, run.vpd):
                 return False

@@ -5,6 +5,7 @@ from datetime import datetime
 
 from fastapi import APIRouter, HTTPException
 
+from shared.common.upgrade import Upgrade
 from shared.config import TrustConfig
 from shared.contracts import common
 from shared.contracts.issues import Issue, IssueKind
@@ -22,11 +23,18 @@ async def collect_service_issues(component: Component, trusts: Sequence[TrustCon
     return [issue for issue in (*issues, *steps) if issue.number]
 
 
-def make_attention_router(component: Component, trusts: Callable[[], Sequence[TrustConfig]]) -> APIRouter:
+def make_attention_router(
+    component: Component, trusts: Callable[[], Sequence[TrustConfig]], upgrade: Upgrade
+) -> APIRouter:
     """Return the issue routes. ``trusts`` returns the trusts currently served."""
     router = APIRouter(tags=["attention"])
 
     async def collect_issues(selected: Sequence[TrustConfig]) -> list[common.Issue]:
+        issues = await collect_service_issues(component, selected, component.work.clock.now())
+        # A console takes a service for unavailable if it reports a kind that the console does not know.
+        issues = [issue for issue in issues if not upgrade.find_lacking(issue.what.declaration.since, "console")]
+        if upgrade.is_overdue and upgrade.find_lacking(IssueKind.UPGRADE_UNFINISHED.declaration.since, "console"):
+            issues += [Issue(trust.vpd, IssueKind.STEP_LATE, 1, "upgrade") for trust in selected]
         return [
             common.Issue(
                 vpd=issue.vpd,
@@ -36,7 +44,7 @@ def make_attention_router(component: Component, trusts: Callable[[], Sequence[Tr
                 since=issue.since,
                 latest=issue.latest,
             )
-            for issue in await collect_service_issues(component, selected, component.work.clock.now())
+            for issue in issues
         ]
 
     @handle(router, common.LIST_ALL_ISSUES)

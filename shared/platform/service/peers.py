@@ -8,6 +8,7 @@ def create_peer_client(context: Context) -> ServiceClient:
     """Create a client that calls the services in-process if they are embedded, or over HTTP otherwise."""
     if context.peers is not None:
         return ServiceClient(context.peers, relay_key=context.relay_key)
-    return ServiceClient.over_http(
-        context.config.console.services.model_dump(), context.api_token, relay_key=context.relay_key
-    )
+    urls = context.config.console.services.model_dump()
+    client = ServiceClient.over_http(urls, context.api_token, relay_key=context.relay_key)
+    client.upgrade = context.config.upgrade
+    return client

@@ -10,11 +10,13 @@ from typing import Final
 import structlog
 
 from shared.common.transient_errors import get_error_code, is_transient
+from shared.common.upgrade import Upgrade
 from shared.errors import ConfigurationError
-from shared.platform.service.component import Build, Component, Context
+from shared.platform.service.component import BackgroundTask, Build, Component, Context
 from shared.platform.service.loops import ServiceLoops
 from shared.platform.service.metrics_collector import create_metrics_task
 from shared.settings.config_source import ConfigSource
+from shared.settings.running_releases import record_release
 
 RETRY_DELAY_SECONDS: Final = 0.2
 """The delay before checking the settings again after a database error."""
@@ -42,6 +44,7 @@ class ServiceReloader:
         self._interval_seconds = interval_seconds
         self._install_routes = install_routes
         self._loops: ServiceLoops | None = None
+        record_release(context.work.engine)
 
     @asynccontextmanager
     async def running(self) -> AsyncIterator[None]:
@@ -85,6 +88,8 @@ class ServiceReloader:
         config = self._follower.config
         component = self._build(replace(self._context, config=config, relay_key=self._follower.relay_key))
         metrics_task = create_metrics_task(component, self._context.broker, config.trusts)
+        if config.upgrade.must_stand_by(component.name):
+            component = _stand_by(component, config.upgrade)
         component = replace(component, jobs=(*component.jobs, metrics_task))
         known = None if self._follower.is_static else frozenset(trust.vpd for trust in config.known)
         self._loops = ServiceLoops(component, self._interval_seconds, self._wait_for_current_settings, known)
@@ -102,3 +107,13 @@ class ServiceReloader:
                     raise
                 log.warning("configuration check failed, retrying", code=get_error_code(error))
             await asyncio.sleep(RETRY_DELAY_SECONDS)
+
+
+def _stand_by(component: Component, upgrade: Upgrade) -> Component:
+    """Return the service with only its routes, and a task that says in the readiness check what it waits for."""
+
+    async def do_nothing() -> int:
+        return 0
+
+    task = BackgroundTask("upgrade", do_nothing, lambda: dict.fromkeys(upgrade.older, "EARLIER_RELEASE"), seldom=True)
+    return replace(component, consumers=(), jobs=(task,))

@@ -11,6 +11,7 @@ import yaml
 
 from esrbridge.settings.passwords import service_passwords
 from services.console.limits import DeadLetterLimits
+from shared.common.upgrade import RELEASE
 from shared.config import load_config
 from shared.db.engine import make_engine
 from shared.db.releases import SERVICES
@@ -149,6 +150,7 @@ def test_the_chart_carries_every_alert_and_dashboard_of_the_project(tmp_path):
 
 def test_chart_version_matches_the_project_version():
     project = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]["version"]
+    assert project == RELEASE
     chart = yaml.safe_load((CHART / "Chart.yaml").read_text("utf-8"))
     assert chart["appVersion"] == project
     assert chart["version"] == re.sub(r"\.dev.*", "-dev", project)
