@@ -16,6 +16,7 @@ from services.ingest.arrival.inbox_purge import InboxPurger
 from services.ingest.arrival.inbox_scanner import InboxScanner
 from services.ingest.checking.admission import AdmissionController, build_policy
 from services.ingest.esr.files import EsrFileSource
+from services.ingest.fair_share import FileSlots
 from services.ingest.handlers import QUEUE, FileAccountant
 from services.ingest.lms.files import LmsFileSource
 from services.ingest.lms.readers import FeedPoller
@@ -77,14 +78,17 @@ def build(context: Context) -> Component:
         )
         sources[trust.vpd, "trust"] = NonStaffFileSource(work.clock)
     pollers = [FeedPoller(work, trusts, archive.path, feed) for feed in list_feeds()]
-    scanner = InboxScanner(work, sources, context.files, archive, context.settle_seconds)
+    slots = FileSlots()
+    scanner = InboxScanner(work, sources, context.files, archive, context.settle_seconds, slots)
     collector = FileCollector(work, context.config, context.files, context.settle_seconds, scanner.would_overwrite)
     recovery = ArchiveRecovery(work, sources, context.files, archive)
     reingester = reingest.ArchiveReingester(work, [trust.vpd for trust in trusts], context.files, archive)
     requests = FullFileRequester(work, profiles, context.files)
     policies = {trust.vpd: build_policy(trust.calendar, profiles[trust.vpd]) for trust in trusts}
     bundles = not context.every_record
-    admission = AdmissionController(work, sources, policies, archive.path, requests.on_window_gap, bundles=bundles)
+    admission = AdmissionController(
+        work, sources, policies, archive.path, requests.on_window_gap, bundles=bundles, slots=slots
+    )
     splitter = FileSplitter(work, context.broker, sources, archive.path, context.claim_seconds)
     accountant = FileAccountant(work)
     recorder = erasure_record.ErasureRecorder(work, [trust.vpd for trust in trusts], (context.archive, context.files))

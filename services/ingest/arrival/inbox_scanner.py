@@ -3,7 +3,9 @@
 import asyncio
 import os
 import time
+from collections import defaultdict
 from collections.abc import Mapping, Sequence
+from functools import partial
 from pathlib import Path
 from typing import Final
 
@@ -13,6 +15,7 @@ from services.ingest import store
 from services.ingest.arrival import versions
 from services.ingest.arrival.archive import Archive
 from services.ingest.arrival.records import write_record
+from services.ingest.fair_share import FileSlots, TrustJob, run_per_trust
 from services.ingest.source import FileSource
 from services.ingest.store import Arrival
 from shared import events
@@ -26,6 +29,9 @@ from shared.network.transport.port import Entry
 JOB: Final = "door"
 
 INBOX_FOLDERS: Final = {"esr": "from-esr", "lms": "from-lms", "trust": "from-trust"}
+
+COPY_SPEED_FACTOR: Final = 4
+"""Roughly how much faster a file is copied and hashed than checked."""
 
 _Candidate = tuple[Path, int, int]
 """A path, its size and its modification time in nanoseconds."""
@@ -43,7 +49,9 @@ class InboxScanner:
         files: Path,
         archive: Archive,
         settle_seconds: float,
+        slots: FileSlots | None = None,
     ) -> None:
+        self._slots = slots or FileSlots()
         self._work = work
         self._sources = sources
         self._files = files
@@ -63,11 +71,33 @@ class InboxScanner:
 
     async def run(self) -> int:
         """Ingest new files and return their number. Raises StorageUnavailableError if archiving fails."""
-        ingested = 0
-        candidates, failure = await asyncio.to_thread(self._scan)
         unreadable: set[tuple[str, str]] = set()
-        for (vpd, origin), files in candidates.items():
-            for path in await self._filter_new(vpd, origin, files):
+        scan_failure: OSError | None = None
+
+        async def find_jobs() -> dict[str, TrustJob]:
+            nonlocal scan_failure
+            candidates, scan_failure = await asyncio.to_thread(self._scan)
+            new_files = defaultdict[str, list[tuple[str, _Candidate]]](list)
+            for (vpd, origin), files in candidates.items():
+                for file in await self._filter_new(vpd, origin, files):
+                    new_files[vpd].append((origin, file))
+            return {vpd: partial(self._ingest_files, vpd, files, unreadable) for vpd, files in new_files.items()}
+
+        ingested = await run_per_trust(find_jobs)
+        for folder in unreadable ^ self._unreadable:
+            self._work.metrics.connection_waiting.labels(JOB, *folder).set(folder in unreadable)
+        self._unreadable = unreadable
+        if scan_failure:
+            raise scan_failure
+        return ingested
+
+    async def _ingest_files(
+        self, vpd: str, files: Sequence[tuple[str, _Candidate]], unreadable: set[tuple[str, str]]
+    ) -> int:
+        """Archive and record a trust's files in order. Adds the folder of an unreadable file to ``unreadable``."""
+        ingested = 0
+        for origin, (path, size, _) in files:
+            async with self._slots.hold(size // COPY_SPEED_FACTOR):
                 try:
                     archived = await asyncio.to_thread(self._archive.store_file, vpd, path)
                 except FileNotFoundError:
@@ -76,14 +106,9 @@ class InboxScanner:
                     log.warning("failed to read file", vpd=vpd, origin=origin, error=type(error).__name__)
                     unreadable.add((vpd, origin))
                     continue
-                if archived is not None:  # else it is still being written
-                    ingested += await self._ingest(vpd, origin, path, *archived)
-        for folder in unreadable ^ self._unreadable:
-            self._work.metrics.connection_waiting.labels(JOB, *folder).set(folder in unreadable)
-        self._unreadable = unreadable
-        self.ingested_count += ingested
-        if failure:
-            raise failure
+                if archived is not None and await self._ingest(vpd, origin, path, *archived):  # None: still growing
+                    ingested += 1
+                    self.ingested_count += 1
         return ingested
 
     async def would_overwrite(self, vpd: str, origin: str, entry: Entry) -> bool:
@@ -139,7 +164,7 @@ class InboxScanner:
                 candidates.append((Path(entry.path), stat.st_size, stat.st_mtime_ns))
         return sorted(candidates)
 
-    async def _filter_new(self, vpd: str, origin: str, candidates: Sequence[_Candidate]) -> list[Path]:
+    async def _filter_new(self, vpd: str, origin: str, candidates: Sequence[_Candidate]) -> list[_Candidate]:
         """Filter out files already ingested by any process, without reading them again."""
         if not candidates:
             return []
@@ -150,7 +175,7 @@ class InboxScanner:
         for (path, size, mtime), signature in zip(candidates, signatures, strict=True):
             if signature in known:
                 self._seen[str(path)] = (size, mtime)
-        return [path for (path, _, _), signature in zip(candidates, signatures, strict=True) if signature not in known]
+        return [file for file, signature in zip(candidates, signatures, strict=True) if signature not in known]
 
     async def _ingest(self, vpd: str, origin: str, path: Path, sha256: str, stat: os.stat_result) -> int:
         name = self._sources[vpd, origin].canonical_name(display_name(path))

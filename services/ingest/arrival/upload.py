@@ -1,5 +1,6 @@
 """The endpoint for uploading whole files. An upload is processed like a file found in its folder."""
 
+import asyncio
 import time
 from collections.abc import Mapping
 from hashlib import sha256
@@ -47,7 +48,7 @@ def add_upload_route(
                     413,
                     f"the file must be {MAX_UPLOAD_BYTES} bytes or smaller. Put larger files in their inbound folder",
                 )
-        digest = sha256(content).hexdigest()
+        digest = (await asyncio.to_thread(sha256, content)).hexdigest()
         candidate = Arrival(vpd, source.canonical_name(name), digest, origin, len(content), mtime_ns=time.time_ns())
         async with work.unit() as uow:
             arrival = await versions.assign_name(uow.connection, candidate)

@@ -1,9 +1,12 @@
 """Validates the structure of received files and decides which may be applied next."""
 
 import asyncio
+from collections import defaultdict
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
+from typing import Final
 
 import structlog
 
@@ -18,6 +21,7 @@ from services.ingest.domain import (
     decide_admissions,
     is_repeat_full_file,
 )
+from services.ingest.fair_share import FileSlots, TrustJob, run_per_trust
 from services.ingest.source import FileCheckResult, FileSource
 from shared import events
 from shared.common.transient_errors import is_transient
@@ -26,6 +30,10 @@ from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import StorageUnavailableError
 from shared.esr.faults import Fault, FileCode
 from shared.esr.profile import Profile
+from shared.formats.parsing.workbooks import estimate_text_bytes
+
+MAX_CONCURRENT_ADMISSIONS: Final = 2
+"""Each holds a database connection, for a second or two if it merges a full file into the roster."""
 
 log = structlog.get_logger(__name__)
 
@@ -42,6 +50,7 @@ class AdmissionController:
         on_window_gap: Callable[[str], Awaitable[None]],
         *,
         bundles: bool = True,
+        slots: FileSlots | None = None,
     ) -> None:
         """``on_window_gap`` is called for a trust whose windows do not meet.
 
@@ -53,48 +62,70 @@ class AdmissionController:
         self._archive_path = archive_path
         self._on_window_gap = on_window_gap
         self._bundles = bundles
+        self._slots = slots or FileSlots()
+        self._admission_slots = asyncio.Semaphore(MAX_CONCURRENT_ADMISSIONS)
 
     async def run(self) -> int:
-        """Validate new files and decide on waiting ones. Return the number of changes.
+        """Validate new files and decide on waiting ones, for each trust separately. Return the number of changes.
 
         An archive outage (StorageUnavailableError) or database outage is raised after all other work is done, and the
         file waits. Any other error during validation quarantines the file.
         """
-        checked, failure = await self._validate_pending()
-        decided, admission_failure = await self._admit_waiting()
-        if error := failure or admission_failure:
-            raise error
-        return checked + decided
+        return await run_per_trust(self._find_jobs)
 
-    async def _validate_pending(self) -> tuple[int, Exception | None]:
+    async def _find_jobs(self) -> dict[str, TrustJob]:
+        unchecked, streams = defaultdict[str, list[store.AnyRow]](list), defaultdict[str, set[str]](set)
         async with self._work.reading() as connection:
-            waiting = await store.list_unchecked(connection, sorted({vpd for vpd, _ in self._sources}))
-        validated = 0
+            for row in await store.list_unchecked(connection, sorted({vpd for vpd, _ in self._sources})):
+                unchecked[row.vpd].append(row)
+            for vpd, stream in await store.streams_with_waiting(connection):
+                if vpd in self._policies:  # else the trust is no longer served, so leave its files alone
+                    streams[vpd].add(stream)
+        return {vpd: partial(self._process_trust, vpd, unchecked[vpd], streams[vpd]) for vpd in [*unchecked, *streams]}
+
+    async def _process_trust(self, vpd: str, unchecked: Sequence[store.AnyRow], streams: set[str]) -> int:
+        """Validate a trust's files in order, then decide on ``streams`` and on those of the valid files."""
+        changed = 0
         failure: Exception | None = None
-        for row in waiting:
+        for row in unchecked:
             try:
-                await self._validate_file(row)
-                validated += 1
+                text_bytes = await asyncio.to_thread(estimate_text_bytes, self._archive_path(vpd, row.sha256))
+                async with self._slots.hold(text_bytes):
+                    checked = await self._validate_file(row)
+                changed += 1
+                if not checked.faults:
+                    streams.add(checked.stream)
             except FileNotFoundError:  # archive recovery handles it
                 continue
             except OSError as error:  # unreadable; continue with the others
-                log.warning("failed to check file", vpd=row.vpd, error=type(error).__name__)
+                log.warning("failed to check file", vpd=vpd, error=type(error).__name__)
                 failure = StorageUnavailableError(f"could not read a file from the archive ({type(error).__name__})")
             except Exception as error:  # noqa: BLE001 - one failure must not block other files
                 failure = failure or error
-        return validated, failure
+        for stream in sorted(streams):
+            try:
+                async with self._admission_slots:
+                    changed += await self._admit_stream(vpd, stream)
+            except Exception as error:  # noqa: BLE001 - one failure must not block other streams
+                failure = failure or error
+        if failure:
+            raise failure
+        return changed
 
-    async def _validate_file(self, row: store.AnyRow) -> None:
+    async def _validate_file(self, row: store.AnyRow) -> FileCheckResult:
         source = self._sources[row.vpd, row.origin]
         path = self._archive_path(row.vpd, row.sha256)
         try:
-            await self._store_result(row, await asyncio.to_thread(source.check, path, row.name, row.vpd))
+            checked = await asyncio.to_thread(source.check, path, row.name, row.vpd)
+            await self._store_result(row, checked)
         except Exception as error:
             if is_transient(error):
                 raise
             log.exception("file check failed unexpectedly", vpd=row.vpd)
             fault = Fault(FileCode.F021, 0, None, f"{FileCode.F021.meaning} ({type(error).__name__})")
-            await self._store_result(row, replace(source.identify(row.name), faults=(fault,)))
+            checked = replace(source.identify(row.name), faults=(fault,))
+            await self._store_result(row, checked)
+        return checked
 
     async def _store_result(self, row: store.AnyRow, checked: FileCheckResult) -> None:
         async with self._work.unit() as uow:
@@ -107,20 +138,6 @@ class AdmissionController:
                         self._archive_path(row.vpd, row.sha256), row.name
                     )
                     await roster.record_mentions(uow.connection, row.vpd, row.sha256, people)
-
-    async def _admit_waiting(self) -> tuple[int, Exception | None]:
-        changed = 0
-        failure: Exception | None = None
-        async with self._work.reading() as connection:
-            waiting = await store.streams_with_waiting(connection)
-        for vpd, stream in waiting:
-            if vpd not in self._policies:
-                continue  # the trust is no longer served, so leave its files alone
-            try:
-                changed += await self._admit_stream(vpd, stream)
-            except Exception as error:  # noqa: BLE001 - one failure must not block other trusts
-                failure = failure or error
-        return changed, failure
 
     async def _admit_stream(self, vpd: str, stream: str) -> int:
         async with self._work.unit() as uow:

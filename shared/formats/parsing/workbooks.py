@@ -6,6 +6,7 @@ import threading
 import zipfile
 import zlib
 from collections.abc import Iterator
+from pathlib import Path
 from typing import BinaryIO, Final
 from xml.parsers.expat import ExpatError
 
@@ -26,6 +27,12 @@ MAX_TEXT_BYTES: Final = 128 * 1024 * 1024
 
 _MAX_TOTAL_COLUMNS: Final = 65_536
 """Of all visible sheets, each of which is searched for the headings."""
+_SMALL_UNPACKED_BYTES: Final = 16 * 1024 * 1024
+_MAX_LISTED_FILE_BYTES: Final = 2 * 1024 * 1024
+"""A larger file's size is estimated without listing its parts, because the list alone could take much memory."""
+_USUAL_COMPRESSION_RATIO: Final = 10
+_XML_COST_FACTOR: Final = 8
+"""Roughly how much longer a byte of a workbook's XML takes to check than a byte of text."""
 _CACHE_BYTES: Final = 32 * 1024 * 1024
 _CACHE_WORKBOOKS: Final = 16
 _BLOCK_BYTES: Final = 64 * 1024
@@ -88,21 +95,44 @@ class Sheet:
 
 _cache: Final[dict[tuple[int, ...], tuple[Sheet, ...]]] = {}
 """Recently read workbooks, newest last. Files are split round robin and reopened for each chunk."""
-_unpack_lock: Final = threading.Lock()
-"""Limits peak memory by allowing only one workbook to be unpacked at a time."""
+_cache_lock: Final = threading.Lock()
+_small_lock: Final = threading.Lock()
+_large_lock: Final = threading.Lock()
+"""One small and one large workbook may be unpacked at a time, which limits peak memory."""
+
+
+def estimate_text_bytes(path: Path) -> int:
+    """Return the size of a text file that would take about as long to check as this file. OSError propagates."""
+    with path.open("rb") as file:
+        if file.read(len(_ZIP_SIGNATURE)) != _ZIP_SIGNATURE:
+            return file.seek(0, os.SEEK_END)
+        return _estimate_unpacked_bytes(file) * _XML_COST_FACTOR
+
+
+def _estimate_unpacked_bytes(file: BinaryIO) -> int:
+    """Return the size that a workbook's parts declare, beyond which ``zipfile`` does not read them."""
+    size = file.seek(0, os.SEEK_END)
+    if size > _MAX_LISTED_FILE_BYTES:
+        return size * _USUAL_COMPRESSION_RATIO
+    try:
+        with zipfile.ZipFile(file) as archive:
+            return sum(part.file_size for part in archive.infolist())
+    except _DAMAGED:  # reading it reports that
+        return size
 
 
 def read_sheets(file: BinaryIO) -> tuple[Sheet, ...]:
     """Return the visible sheets. Raises UnreadableFileError (L007, L008); OSError propagates."""
     identity = _identify(file)
-    if sheets := _cache.get(identity):  # a cache hit need not wait for the lock
+    if sheets := _cache.get(identity):  # a cache hit need not wait for a lock
         return sheets
-    with _unpack_lock:
+    with _small_lock if _estimate_unpacked_bytes(file) <= _SMALL_UNPACKED_BYTES else _large_lock:
         file.seek(0)
         sheets = _cache.get(identity) or _read_book(file.read(MAX_FILE_BYTES + 1))
         if identity:
-            _trim_cache()
-            _cache[identity] = sheets
+            with _cache_lock:
+                _trim_cache()
+                _cache[identity] = sheets
         return sheets
 
 
