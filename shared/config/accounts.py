@@ -31,7 +31,7 @@ class DirectorySettings(_Section):
     attribute: str = "uid"
     """Attribute that holds the username, such as ``uid``, ``sAMAccountName`` or ``mail``."""
     filter: str | None = None
-    """An additional LDAP filter. By default, entries disabled in Active Directory are excluded."""
+    """An additional LDAP filter. Entries disabled in Active Directory are always excluded."""
     timeout_seconds: float = Field(default=10.0, gt=0, le=60)
     """The timeout for one request to the directory."""
 

@@ -203,11 +203,12 @@ async def test_a_partial_result_means_unavailable(forest: DirectoryServer, chang
     ("change", "expected"),
     [
         ({}, {"1": "live", "3": "other"}),
-        ({"filter": ""}, {"2": "left", "3": "other"}),
-        ({"filter": "(|(uid=former)(uid=other))"}, {"1": "former", "3": "other"}),
+        ({"filter": ""}, {"1": "live", "3": "other"}),
+        ({"filter": "(objectClass=person)"}, {"1": "live", "3": "other"}),
+        ({"filter": "(|(uid=former)(uid=other))"}, {"3": "other"}),
     ],
 )
-async def test_disabled_accounts_are_left_out_unless_a_filter_is_set(forest, change: dict, expected: dict) -> None:
+async def test_disabled_accounts_are_left_out_whatever_the_filter(forest, change: dict, expected: dict) -> None:
     assert await make_directory(forest.settings(**change)).find_usernames(["1", "2", "3"]) == expected
 
 

@@ -129,7 +129,7 @@ class LdapDirectory:
         requested = {number.casefold(): number for number in numbers}
         for entry in connection.response or ():
             attributes = entry.get("attributes", {})
-            if self._settings.filter is None and _is_disabled(attributes):
+            if _is_disabled(attributes):
                 continue
             names = _as_strings(attributes.get(attribute))
             for number in _as_strings(attributes.get(search)):
