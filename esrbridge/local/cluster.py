@@ -11,12 +11,14 @@ import secrets
 import shutil
 import signal
 import subprocess
+import sys
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from io import TextIOWrapper
 from pathlib import Path
 
 from esrbridge.local.processes import (
+    command_line,
     free_ports,
     last_lines,
     locked,
@@ -24,12 +26,16 @@ from esrbridge.local.processes import (
     terminate_process,
     wait_until,
 )
+from esrbridge.local.termination import SignalCleanup, Watchdog
 from esrbridge.local.wheel import make_runnable, programs_for, server_account
 from shared.errors import BackendUnavailableError
 
 #: Timeouts for start-up (including crash recovery) and graceful shutdown.
 START_SECONDS = 60
 STOP_SECONDS = 30
+
+#: How long a server may take to write its PID file after the process that started it was killed.
+APPEAR_SECONDS = 10
 
 #: Higher than the maximum PID on any system.
 UNUSED_PID = 2**31 - 1
@@ -56,23 +62,48 @@ def running_cluster(folder: Path) -> Iterator[str]:
     """Yield the superuser URL of the PostgreSQL whose data is in ``folder``; see ``esrbridge.local.postgres``.
 
     Every user holds a shared lock, which is released if it is killed. A process that gets the lock exclusively knows
-    that any running server is orphaned.
+    that any running server is orphaned. The last user stops the server, even if a signal ends that user.
     """
     folder.mkdir(parents=True, exist_ok=True)
     cluster = Cluster(folder.resolve())
-    with (folder / "users.lock").open("a") as users:
-        try:
+    with (folder / "users.lock").open("a") as users, closing(Watchdog(__name__, str(cluster.folder))) as watchdog:
+
+        def leave() -> None:
             with locked(folder / "start.lock"):
                 if _try_exclusive_lock(users):
                     cluster.stop()
-                    cluster.start()
-                fcntl.flock(users, fcntl.LOCK_SH)
-                url = cluster.url()
-            yield url
-        finally:
-            with locked(folder / "start.lock"):
-                if _try_exclusive_lock(users):
-                    cluster.stop()
+                fcntl.flock(users, fcntl.LOCK_UN)
+            watchdog.dismiss()
+
+        signals = SignalCleanup(leave)
+        with signals.installed():
+            try:
+                with signals.deferred(), locked(folder / "start.lock"):
+                    if _try_exclusive_lock(users):
+                        cluster.stop()
+                        cluster.start()
+                    fcntl.flock(users, fcntl.LOCK_SH)
+                    watchdog.report_started()
+                    url = cluster.url()
+                yield url
+            finally:
+                with signals.deferred():
+                    leave()
+
+
+def stop_orphan(folder: Path, wait_seconds: float) -> None:
+    """Stop the folder's server unless a process uses it. One that is still starting has ``wait_seconds`` to appear."""
+    cluster = Cluster(folder)
+
+    def try_to_stop() -> bool:
+        with locked(folder / "start.lock"), (folder / "users.lock").open("a") as users:
+            if not _try_exclusive_lock(users):
+                return True
+            if was_running := cluster.is_running():
+                cluster.stop()
+            return was_running
+
+    wait_until(try_to_stop, wait_seconds, interval=0.2)
 
 
 def _try_exclusive_lock(users: TextIOWrapper) -> bool:
@@ -101,6 +132,11 @@ class Cluster:
         """Return the superuser URL for the running server."""
         port = (self.data / "postmaster.pid").read_text().splitlines()[3]
         return f"postgresql://postgres:{self.password.read_text()}@127.0.0.1:{port}/postgres"
+
+    def is_running(self) -> bool:
+        """Return whether the server runs, whichever process started it."""
+        pid = read_pid(self.data / "postmaster.pid")
+        return pid is not None and self._marker in command_line(pid)
 
     def start(self, port: int | None = None) -> None:
         """Initialise the data folder if needed, start the server and wait until it accepts connections.
@@ -198,3 +234,7 @@ class Cluster:
             raise BackendUnavailableError(
                 f"PostgreSQL's {program.name} failed on {self.data}: {error.stderr.strip()}\n{last_lines(self.log)}"
             ) from error
+
+
+if __name__ == "__main__":  # the watchdog of a process that was killed
+    stop_orphan(Path(sys.argv[1]), 0 if sys.argv[2] else APPEAR_SECONDS)

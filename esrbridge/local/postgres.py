@@ -42,8 +42,8 @@ def postgres(data_dir: Path, *, external_url: str | None = None, prefer_wheel: b
     Uses ``external_url`` if given. Otherwise uses Docker if it is running and ``prefer_wheel`` is false. The fallback
     is the wheel's PostgreSQL, which stores its data in ``data_dir`` (created if missing).
 
-    Processes that use the same ``data_dir`` share one server, and the last to exit stops it. If they were all killed,
-    the orphaned server is restarted.
+    Processes that use the same ``data_dir`` share one server, and the last to exit stops it, even if it is
+    killed. A server that is orphaned nevertheless is restarted.
 
     Raises ``BackendUnavailableError`` if no server can be started.
     """

@@ -10,6 +10,7 @@ import sys
 import tempfile
 import threading
 from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -20,9 +21,9 @@ from testcontainers.core.config import ConnectionMode
 
 from esrbridge.local import LocalRabbitMQ, postgres, rabbitmq
 from esrbridge.local.apt import install_rabbitmq
-from esrbridge.local.cluster import Cluster
+from esrbridge.local.cluster import Cluster, stop_orphan
 from esrbridge.local.docker import ContainerError, choose_interface, container, is_docker_available
-from esrbridge.local.processes import command_line, free_ports, read_pid, terminate_process, wait_until
+from esrbridge.local.processes import command_line, free_ports, last_lines, read_pid, terminate_process, wait_until
 from esrbridge.local.rabbitmq import find_server
 from esrbridge.local.rabbitmq_node import running_node
 from shared.errors import BackendUnavailableError
@@ -77,13 +78,19 @@ async def fetch_value(url: str, query: str) -> object:
         await connection.close()
 
 
-def start_and_kill_owner(script: str, folder: Path) -> None:
-    with subprocess.Popen([sys.executable, "-c", script, str(folder)], stdout=subprocess.PIPE, text=True) as owner:
+@contextmanager
+def start_owner(script: str, folder: Path):
+    command = [sys.executable, "-c", script, str(folder)]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, start_new_session=True) as owner:
         try:
-            assert owner.stdout is not None
-            assert owner.stdout.readline() == "ready\n"
+            yield owner
         finally:
             owner.kill()
+
+
+def start_and_kill_owner(script: str, folder: Path) -> None:
+    with start_owner(script, folder) as owner:
+        assert owner.stdout.readline() == "ready\n"
 
 
 def postmaster_pid(folder: Path) -> int:
@@ -127,11 +134,56 @@ async def test_private_folder_works_and_stays_private(tmp_path: Path) -> None:
     assert closed.stat().st_mode & 0o777 == 0o700
 
 
-async def test_rows_survive_the_killing_of_the_process_that_owned_postgres(tmp_path: Path) -> None:
-    await asyncio.to_thread(start_and_kill_owner, POSTGRES_OWNER, tmp_path)
-    orphan = postmaster_pid(tmp_path)
+@pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGHUP, signal.SIGKILL])
+async def test_postgres_stops_with_its_signalled_owner_and_keeps_the_rows(tmp_path: Path, number: int) -> None:
+    with start_owner(POSTGRES_OWNER, tmp_path) as owner:
+        assert owner.stdout.readline() == "ready\n"
+        server = postmaster_pid(tmp_path)
+        os.killpg(owner.pid, number)
+        assert owner.wait(TIMEOUT_SECONDS) == -number
+    assert wait_until(lambda: not command_line(server), TIMEOUT_SECONDS if number == signal.SIGKILL else 0)
     with postgres(tmp_path, prefer_wheel=True) as database:
         assert await fetch_value(database.url, "select line from kept") == 7
+
+
+@pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGKILL])
+def test_postgres_stops_if_its_owner_is_signalled_during_start_up(tmp_path: Path, number: int) -> None:
+    signal_on_launch = f"""
+import os, subprocess
+launch = subprocess.Popen.__init__
+def launch_and_signal(self, command, **options):
+    launch(self, command, **options)
+    if "start" in command:
+        os.kill(os.getpid(), {number})
+subprocess.Popen.__init__ = launch_and_signal
+"""
+    with start_owner(signal_on_launch + POSTGRES_OWNER, tmp_path) as owner:
+        assert owner.wait(TIMEOUT_SECONDS) == -number
+    log = tmp_path / "pgdata" / "postgres.log"
+    assert wait_until(lambda: "database system is shut down" in last_lines(log), TIMEOUT_SECONDS)
+
+
+async def test_postgres_outlives_a_terminated_owner_while_another_process_uses_it(tmp_path: Path) -> None:
+    with postgres(tmp_path, prefer_wheel=True) as database, start_owner(POSTGRES_OWNER, tmp_path) as owner:
+        assert owner.stdout.readline() == "ready\n"
+        owner.terminate()
+        owner.wait(TIMEOUT_SECONDS)
+        stop_orphan(tmp_path, 0)
+        assert await fetch_value(database.url, "select line from kept") == 7
+
+
+def test_a_hang_up_is_still_ignored_under_nohup(tmp_path: Path) -> None:
+    with start_owner("import signal; signal.signal(signal.SIGHUP, signal.SIG_IGN)" + POSTGRES_OWNER, tmp_path) as owner:
+        assert owner.stdout.readline() == "ready\n"
+        owner.send_signal(signal.SIGHUP)
+        owner.terminate()
+        assert owner.wait(TIMEOUT_SECONDS) == -signal.SIGTERM
+
+
+def test_a_server_without_a_user_is_replaced(tmp_path: Path) -> None:
+    Cluster(tmp_path).start()
+    orphan = postmaster_pid(tmp_path)
+    with postgres(tmp_path, prefer_wheel=True):
         ours = postmaster_pid(tmp_path)
         assert not command_line(orphan)
     assert not command_line(ours)
