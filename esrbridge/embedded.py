@@ -20,6 +20,7 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 from esrbridge.compaction import compact_after_erasure
 from esrbridge.folder import STATE, archive_of
 from esrbridge.folder_database import apply_go_lives, get_url, open_database, reset_passwords
+from esrbridge.last_run import record_run
 from esrbridge.task_runner import LMS_ATTEMPTS, LMS_PAUSE, TaskRunner
 from services.competency import main as competency
 from services.confirmations import main as confirmations
@@ -128,6 +129,7 @@ class Bridge:
             await runner.run(clean_ups)
             waits = [code for part in self.components.values() for job in part.jobs for code in job.waiting().values()]
             self.waiting_for = next(iter(waits), "")
+            record_run(self.folder, self.clock)
         finally:
             for task in (*consumers, *watchers):
                 task.cancel()

@@ -45,7 +45,7 @@ def once(
     """Process everything that is waiting in a folder of trusts, and account for every line.
 
     Applies new files in order, updates the LMS and writes waiting completions for ESR, whatever the time of day. If a
-    run is killed, the next one finishes its work.
+    run is killed, the folder's database stops too, and the next run finishes the work.
     """
     from esrbridge.once import run_once
 
@@ -62,7 +62,8 @@ def status(
 ) -> None:
     """Show the current status and what needs attention, without changing anything.
 
-    For a folder, prints the report of the last `once`, without files that have arrived since. For a URL, lists the
+    For a folder, prints the report of the last `once`, without files that have arrived since. It needs attention
+    if no run has finished for 26 hours and a scheduled step has waited that long. For a URL, lists the
     issues of all services; the exit code is 1 if any needs attention or a service does not respond. A URL without
     --trust needs the shared token, and also lists trusts that are not served and the installation's own issues.
     """

@@ -2,14 +2,22 @@
 
 from collections import Counter
 from collections.abc import Awaitable, Callable, Mapping
+from pathlib import Path
 from typing import Any, Final, Protocol
 
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from esrbridge.exit_codes import ATTENTION, SUCCESS
 from esrbridge.folder import select_trusts
+from esrbridge.last_run import read_last_run
 from esrbridge.reports.issues import CHECKS, list_issues
-from esrbridge.reports.late_steps import HAS_DUE_RUNS, list_late_steps
+from esrbridge.reports.late_steps import (
+    HAS_DUE_RUNS,
+    describe_missed_run,
+    find_stuck_steps,
+    has_overdue_work,
+    list_late_steps,
+)
 from services.competency import summary as competency
 from services.confirmations import stats
 from services.console import store as console
@@ -33,6 +41,8 @@ class ReportSource(Protocol):
 
     @property
     def config(self) -> BridgeConfig: ...  # noqa: D102
+    @property
+    def folder(self) -> Path: ...  # noqa: D102
     @property
     def clock(self) -> Clock: ...  # noqa: D102
     @property
@@ -69,20 +79,23 @@ async def collect_report(
     ``on_issues`` is given the issues first, and returns whether they may have changed since. Raises ConfigurationError.
     """
     selected, now = select_trusts(bridge.config, vpd), bridge.clock.now()
+    last_run = read_last_run(bridge.folder)
     async with bridge.database.execution_options(isolation_level="AUTOCOMMIT").connect() as connection:
         holds = await check_conditions(connection, _CONDITIONS, now)
-        issues = await list_issues(connection, selected, now, holds)
+        late = {trust.vpd: await list_late_steps(connection, trust, bridge.clock, holds) for trust in selected}
+        stuck = [issue for vpd, steps in late.items() for issue in find_stuck_steps(vpd, steps, last_run)]
+        issues = await list_issues(connection, selected, now, holds) + stuck
         if on_issues and await on_issues(issues):
-            issues = await list_issues(connection, selected, now, holds)
+            issues = await list_issues(connection, selected, now, holds) + stuck
         stored = await acknowledgements.load_all(connection) if holds[acknowledgements.HAS_ACKNOWLEDGEMENTS] else {}
-        trusts = {}
+        trusts: dict[str, dict[str, Any]] = {}
         for trust in selected:
             own_issues = [issue for issue in issues if issue.vpd == trust.vpd]
             unacknowledged, acknowledged = acknowledgements.split_acknowledged(own_issues, stored)
             trusts[trust.vpd] = {
                 "name": trust.name,
                 "mode": trust.mode,
-                "late_steps": await list_late_steps(connection, trust, bridge.clock, holds),
+                "late_steps": late[trust.vpd],
                 "needs_somebody": [
                     issue.as_json
                     for issue in unacknowledged
@@ -94,6 +107,10 @@ async def collect_report(
                 **await _read_lms(connection, trust, own_issues, holds),
                 **await _read_failures(connection, trust.vpd, holds),
             }
+    if not (last_run and last_run.is_recent(bridge.clock)):
+        for trust in selected:
+            if has_overdue_work(bridge.folder / trust.vpd, trusts[trust.vpd], now):
+                trusts[trust.vpd]["needs_somebody"].insert(0, describe_missed_run(trust.vpd))
     attention = bool(bridge.waiting_for) or any(needs_attention(trust) for trust in trusts.values())
     return {"exit": ATTENTION if attention else SUCCESS, "waiting_for": bridge.waiting_for, "trusts": trusts}
 
