@@ -12,9 +12,9 @@ from collections.abc import Awaitable, Callable
 from dataclasses import asdict, dataclass
 from datetime import datetime
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
-from fastapi import Request, Response
+from fastapi import FastAPI, Request, Response
 
 from bench.national import files
 from bench.national.servers.deployment import TOKEN, Deployment, Servers, deploy_bridge, start_servers
@@ -75,17 +75,23 @@ class CallCounter:
         return await call_next(request)
 
 
+def create_totara(path: Path, clock: Callable[[], float]) -> tuple[FastAPI, dict[str, Any]]:
+    """Return a simulated Totara with the mapped certifications, and a trust's settings for it except its URL."""
+    settings = TotaraSettings(client_secret=TOKEN, points_per_minute=10**12)
+    site = SandboxTotara(path, settings, clock=clock)
+    for subject in files.MAPPED:
+        site.add_certification(subject.certification or "", "completion", f"{subject.months // 12} year")
+    graphql = {"client_id": settings.client_id, "client_secret_file": "lms-token"}
+    lms = {"driver": "totara-plugin", "graphql": graphql, "calls_per_minute": 1_000_000, "timeout_seconds": 300}
+    return create_app(site), lms
+
+
 def measure(servers: Servers, people: int) -> Measurement:
     """Load a trust of this size, then reconcile it twice."""
     now = datetime.fromisoformat(files.NOW).replace(tzinfo=LONDON).timestamp()
-    settings = TotaraSettings(client_secret=TOKEN, points_per_minute=10**12)
-    site = SandboxTotara(servers.folder / f"totara-{people}.sqlite", settings, clock=lambda: now)
-    for subject in files.MAPPED:
-        site.add_certification(subject.certification or "", "completion", f"{subject.months // 12} year")
-    app, counter = create_app(site), CallCounter()
+    app, lms = create_totara(servers.folder / f"totara-{people}.sqlite", lambda: now)
+    counter = CallCounter()
     app.middleware("http")(counter)
-    graphql = {"client_id": settings.client_id, "client_secret_file": "lms-token"}
-    lms = {"driver": "totara-plugin", "graphql": graphql, "calls_per_minute": 1_000_000, "timeout_seconds": 300}
     with serve_app(app) as url, deploy_bridge(servers, {VPD: lms | {"url": url}}) as bridge:
         bridge.start()
         _reconcile(bridge)  # so that start-up is in neither figure

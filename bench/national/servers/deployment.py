@@ -100,6 +100,8 @@ class Deployment:
     db: DatabaseClient
     ports: dict[str, int] = field(default_factory=dict)
     processes: dict[str, subprocess.Popen[bytes]] = field(default_factory=dict)
+    release: Path | None = None
+    """The folder of an earlier release, whose services then run instead of the working tree's."""
 
     def start(
         self,
@@ -128,9 +130,12 @@ class Deployment:
         (self.ports[name],) = free_ports(1)
         environment = os.environ | self._environment(service, name) | dict(settings)
         command = ["-m", module, service] if module else ["-m", "esrbridge.cli", "serve", service]
+        python = sys.executable
+        if self.release:
+            python, environment["PYTHONPATH"] = str(self.release / ".venv" / "bin" / "python"), str(self.release)
         with (self.folder / f"{name}.log").open("wb") as log:
             self.processes[name] = subprocess.Popen(
-                [sys.executable, *command],
+                [python, *command], cwd=self.release,
                 env={key: value for key, value in environment.items() if value}, stdout=log, stderr=log,
             )  # fmt: skip
         return name

@@ -4,6 +4,7 @@ Each trust has people with accounts and training, because stored data might be s
 """
 
 import time
+from collections.abc import Collection
 from typing import Any, Final
 
 from bench.national import files
@@ -29,25 +30,35 @@ SELECT (SELECT count(*) FROM ingest.files WHERE status = 'complete') < $1
     OR EXISTS (SELECT FROM outbound.deliveries WHERE state = 'wanted') AS is_so
 """
 
+_COUNT_CONNECTIONS: Final = """
+SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND application_name LIKE 'esrbridge-%'
+"""
+
 
 def run(servers: Servers, trusts: int, seconds: float) -> dict[str, Any]:
     """Leave the trusts idle after their first file; return CPU use and statements per second."""
     with deploy_bridge(servers, build_lms_settings(trusts)) as bridge:
         execute(servers.database.url, f"ALTER DATABASE {bridge.name} SET log_statement = 'all'")
         bridge.start(settings=RUNNING_CLOCK)
-        load_people(bridge, trusts)
+        load_people(bridge, build_lms_settings(trusts))
         time.sleep(WARM_UP_SECONDS)
-        pids = {name: process.pid for name, process in bridge.processes.items()} | servers.pids()
-        with monitor_processes(pids) as usage:
-            before, start = len(servers.read_statements()), time.monotonic()
-            time.sleep(seconds)
-            statements, elapsed = servers.read_statements()[before:], time.monotonic() - start
+        return {"trusts": trusts} | measure_idle_cost(bridge, seconds)
+
+
+def measure_idle_cost(bridge: Deployment, seconds: float) -> dict[str, Any]:
+    """Return what the running services use in this time. Their statements must be logged."""
+    servers = bridge.servers
+    pids = {name: process.pid for name, process in bridge.processes.items()} | servers.pids()
+    with monitor_processes(pids) as usage:
+        before, start = len(servers.read_statements()), time.monotonic()
+        time.sleep(seconds)
+        statements, elapsed = servers.read_statements()[before:], time.monotonic() - start
     used = {name: round(cpu / elapsed, 4) for name, cpu in usage.cpu.items()}
     return {
-        "trusts": trusts,
         "cores": used,
         "cores of the services": round(sum(cpu for name, cpu in used.items() if name not in servers.pids()), 4),
-        "statements per second": round(len(statements) / elapsed, 1),
+        "statements per second": round(len(statements) / elapsed, 2),
+        "connections": bridge.db.fetch_value(_COUNT_CONNECTIONS),
         "most frequent": _count_most_frequent(statements),
     }
 
@@ -57,12 +68,12 @@ def build_lms_settings(trusts: int) -> dict[str, dict[str, str]]:
     return {str(FIRST_VPD + number): FILES_LMS for number in range(trusts)}
 
 
-def load_people(bridge: Deployment, trusts: int) -> None:
+def load_people(bridge: Deployment, vpds: Collection[str]) -> None:
     """Deliver each trust's first file and wait until all of it is in the LMS."""
-    for vpd in build_lms_settings(trusts):
+    for vpd in vpds:
         deliver_file(bridge, files.write_full(bridge.folder / "written", vpd, PEOPLE))
     wait_until(
-        "every trust's first file", TIMEOUT_SECONDS, lambda: not bridge.query(_IS_BUSY_QUERY, trusts)[0]["is_so"]
+        "every trust's first file", TIMEOUT_SECONDS, lambda: not bridge.query(_IS_BUSY_QUERY, len(vpds))[0]["is_so"]
     )
 
 

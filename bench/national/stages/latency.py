@@ -31,9 +31,9 @@ def run(servers: Servers, quiet: int, beside: int, full: int) -> dict[str, Any]:
     lms = {VPD: UNREACHABLE_LMS, SMALL_VPD: FILES_LMS | {"batch": "5000"}}
     with deploy_bridge(servers, lms) as bridge:
         bridge.start()
-        _load_full_file(bridge, files.write_full(bridge.folder / "written", SMALL_VPD, PEOPLE))
+        load_full_file(bridge, files.write_full(bridge.folder / "written", SMALL_VPD, PEOPLE))
         numbers = iter(range(2, 1_000_000))
-        alone = [_measure_changes_file(bridge, next(numbers)) for _ in range(quiet)]
+        alone = [measure_changes_file(bridge, next(numbers)) for _ in range(quiet)]
         large = files.write_full(bridge.folder / "written", VPD, files.count_people_for(full))
         deliver_file(bridge, large)
         wait_until(
@@ -45,7 +45,7 @@ def run(servers: Servers, quiet: int, beside: int, full: int) -> dict[str, Any]:
         concurrent: list[tuple[float, float]] = []
         start, finished = time.perf_counter(), False
         while len(concurrent) < beside and not finished:
-            latency = _measure_changes_file(bridge, next(numbers))
+            latency = measure_changes_file(bridge, next(numbers))
             finished = _has_status(bridge, large, "complete")
             if not finished or not concurrent:
                 concurrent.append(latency)
@@ -55,12 +55,12 @@ def run(servers: Servers, quiet: int, beside: int, full: int) -> dict[str, Any]:
         "full file": large.records,
         "full file outlasted them": not finished,
         "seconds beside": round(elapsed, 1),
-        "quiet": _summarise(alone),
-        "beside": _summarise(concurrent),
+        "quiet": summarise(alone),
+        "beside": summarise(concurrent),
     }
 
 
-def _load_full_file(bridge: Deployment, file: GeneratedFile) -> None:
+def load_full_file(bridge: Deployment, file: GeneratedFile) -> None:
     """Deliver the small trust's full file and wait until its LMS has everything."""
     deliver_file(bridge, file)
     wait_until(
@@ -70,7 +70,7 @@ def _load_full_file(bridge: Deployment, file: GeneratedFile) -> None:
     wait_until("the small trust's LMS filled", MAX_LATENCY_SECONDS, lambda: _count_lms_rows(bridge) >= rows)
 
 
-def _measure_changes_file(bridge: Deployment, number: int) -> tuple[float, float]:
+def measure_changes_file(bridge: Deployment, number: int) -> tuple[float, float]:
     """Deliver a changes file; return the ms to its last effect, from arrival and from its first line."""
     shutil.rmtree(_lms_folder(bridge), ignore_errors=True)
     file = files.write_changes(bridge.folder / "written", SMALL_VPD, number, PEOPLE, RECORDS)
@@ -106,7 +106,7 @@ def _has_status(bridge: Deployment, file: GeneratedFile, *statuses: str) -> bool
     return bool(rows) and rows[0]["status"] in statuses
 
 
-def _summarise(latencies: list[tuple[float, float]]) -> dict[str, Any]:
+def summarise(latencies: list[tuple[float, float]]) -> dict[str, Any]:
     from_file, from_line = (sorted(column) for column in zip(*latencies, strict=True))
     return {
         "files": len(latencies),

@@ -33,7 +33,7 @@ def run(servers: Servers, trusts: int, days: int) -> Iterator[dict[str, Any]]:
     with deploy_bridge(servers, idle.build_lms_settings(trusts)) as bridge:
         clocked.set_clock(bridge.folder, first)
         bridge.start(module=clocked.__name__, settings=idle.RUNNING_CLOCK)
-        idle.load_people(bridge, trusts)
+        idle.load_people(bridge, idle.build_lms_settings(trusts))
         _simulate_day(bridge, first)
         sizes, before, cpu = [bridge.read_memory_mib()], bridge.db.fetch_value(_DONE), []
         for day in range(1, days + 1):

@@ -34,7 +34,7 @@ def run(servers: Servers, seconds: float) -> Iterator[dict[str, Any]]:
     """
     with deploy_bridge(servers, build_lms_settings(TRUSTS)) as bridge:
         bridge.start(settings=RUNNING_CLOCK)
-        load_people(bridge, TRUSTS)
+        load_people(bridge, build_lms_settings(TRUSTS))
         time.sleep(WARM_UP_SECONDS)
         baseline = _measure_transaction_rate(bridge, BASELINE_SECONDS)
         bridge.stop()
