@@ -11,6 +11,7 @@ from services.competency.handlers import CompetencyHandlers
 from services.competency.republish import build_publishers
 from services.competency.schema import METADATA
 from services.competency.subject_access import PERSONAL_DATA, erase_people
+from services.competency.uploads import store as uploads
 from shared.db.conditions import any_of
 from shared.messaging.consumer import Consumer
 from shared.platform.bundles import unchanged_filter
@@ -105,7 +106,7 @@ def build(context: Context) -> Component:
                 competency.comparer.run,
                 when=any_of(competency.comparer.barrier.has_closed, comparisons.HAS_PENDING),
             ),
-            BackgroundTask("uploads", competency.uploads.run),
+            BackgroundTask("uploads", competency.uploads.run, when=uploads.HAS_DUE),
             BackgroundTask(
                 runner.JOB,
                 scheduler.run,

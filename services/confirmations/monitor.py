@@ -30,12 +30,11 @@ log = structlog.get_logger(__name__)
 
 
 HAS_WORK: Final = any_of(
-    has_rows("confirmations.items", "state = 'open' AND overdue_at IS NULL"),
+    stats.HAS_UNSETTLED,
     has_rows("confirmations.file_answers", "NOT known AND NOT told"),
     has_rows("confirmations.answers", "NOT fits AND NOT told"),
-    has_rows("confirmations.findings", "stands AND NOT told"),
 )
-"""SQL condition: something may be overdue, or an anomaly may have to be published."""
+"""SQL condition: something may be overdue, an anomaly may have to be published, or a gauge is not 0."""
 
 
 class ConfirmationMonitor:

@@ -140,7 +140,7 @@ def build(context: Context) -> Component:
 def _build_notification_task(notices: Notifier) -> BackgroundTask:
     from services.console.notifications.notifier import JOB
 
-    return BackgroundTask(JOB, notices.start_due)
+    return BackgroundTask(JOB, notices.start_due, when=notices.get_condition)
 
 
 def _build_web_access(context: Context) -> tuple[Guard | None, tuple[str, ...], ASGIApp | None]:

@@ -57,6 +57,9 @@ class Outbox:
         table = f"{schema}.outbox"
         self.has_published = has_rows(table, "published_at IS NOT NULL")
         self.has_unpublished = has_rows(table, "published_at IS NULL")
+        self.has_overdue = has_rows(
+            table, f"published_at IS NULL AND written_at <= now() - interval '{SWEEP_AFTER_SECONDS} seconds'"
+        )
         self._insert = build_bulk_insert(
             tables.outbox(MetaData(schema=schema)), ("vpd", "messages"), returning=("vpd", "id")
         )
@@ -79,8 +82,9 @@ class Outbox:
         )
         self._delete_published = text(f"DELETE FROM {table} WHERE published_at IS NOT NULL")
         self._reopen = text(f"UPDATE {table} SET published_at = NULL")
-        self._count_unpublished = text(f"SELECT count(*) FROM {table} WHERE published_at IS NULL")
-        self._age = text(f"SELECT EXTRACT(epoch FROM now() - min(written_at)) FROM {table} WHERE published_at IS NULL")
+        self._backlog = text(
+            f"SELECT count(*), EXTRACT(epoch FROM now() - min(written_at)) FROM {table} WHERE published_at IS NULL"
+        )
 
     async def add(self, connection: AsyncConnection, messages: Sequence[Message]) -> list[tuple[str, int]]:
         """Insert messages in the caller's transaction and return the row keys."""
@@ -154,13 +158,13 @@ class Outbox:
 
     async def count_unpublished(self) -> int:
         """Return the number of unpublished rows."""
-        async with self._engine.connect() as connection:
-            return int(await connection.scalar(self._count_unpublished) or 0)
+        return (await self.measure_backlog())[0]
 
-    async def get_oldest_age(self) -> float:
-        """Return the age in seconds of the oldest unpublished row; 0 if there is none."""
-        async with self._engine.connect() as connection:
-            return float(await connection.scalar(self._age) or 0)
+    async def measure_backlog(self) -> tuple[int, float]:
+        """Return the number of unpublished rows, and the age in seconds of the oldest; 0 if there is none."""
+        async with self._autocommit.connect() as connection:
+            count, seconds = (await connection.execute(self._backlog)).one()
+        return count, float(seconds or 0)
 
     async def _publish_rows(self, rows: Sequence[Row[*tuple[Any, ...]]]) -> list[tuple[str, int]]:
         """Publish rows and return their keys. A row that the broker refuses stays, without blocking the others."""

@@ -9,7 +9,9 @@ The same check shows whether processes of an earlier release are running. That i
 """
 
 import asyncio
+import time
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from datetime import datetime
 from pathlib import Path
 from typing import Protocol
@@ -24,7 +26,7 @@ from shared.errors import ConfigurationError
 from shared.settings import live_trusts, store
 from shared.settings.parts import Parts, build_config, split_config
 from shared.settings.running_releases import UpgradeTracker
-from shared.settings.syncing import ConfigSynchroniser
+from shared.settings.syncing import LEAD_POLLS, ConfigSynchroniser
 from shared.settings.watching import FileSignatures, read_signatures, secret_files
 
 log = structlog.get_logger(__name__)
@@ -125,12 +127,19 @@ class FileConfigSource:
 
     async def wait_for_change(self) -> None:
         """Poll the files and the database until something changes."""
+        query_at = 0.0
         while True:
             try:
-                snapshot = await self._poll()
-                if snapshot.revision != self._revision or self._tracker.upgrade != self.config.upgrade:
-                    await self._activate(snapshot.revision)
-                    return
+                if await self._store_changed_files() or self._poll_now.is_set() or time.monotonic() >= query_at:
+                    self._poll_now.clear()
+                    snapshot = await self._load_snapshot()
+                    await self._synchroniser.renew(snapshot)
+                    if snapshot.revision != self._revision or self._tracker.upgrade != self.config.upgrade:
+                        await self._activate(snapshot.revision)
+                        return
+                    # Once within the lead time is enough to learn when another process's change starts.
+                    wait = (LEAD_POLLS - 1) * self._poll_seconds
+                    query_at = time.monotonic() + min(wait, snapshot.next_due_seconds or wait)
                 if await self._have_secrets_changed():
                     return
             except Exception as error:
@@ -139,34 +148,25 @@ class FileConfigSource:
                 log.warning("configuration check failed, retrying", code=get_error_code(error))
                 await asyncio.sleep(self._poll_seconds)
                 continue
-            await self._sleep(
-                min(
-                    self._poll_seconds,
-                    snapshot.next_due_seconds if snapshot.next_due_seconds is not None else self._poll_seconds,
-                )
-            )
+            await self._sleep(min(self._poll_seconds, query_at - time.monotonic()))
 
-    async def _poll(self) -> store.ConfigSnapshot:
-        """Store file changes that have become stable, and return the configuration's state."""
+    async def _store_changed_files(self) -> bool:
+        """Store file changes that have become stable, and return whether there were any."""
         signatures = await asyncio.to_thread(read_signatures, self._files)
-        if signatures == self._polled_signatures != self._loaded_signatures:
+        is_changed = signatures == self._polled_signatures != self._loaded_signatures
+        if is_changed:
             await self._store_files()
         self._polled_signatures = signatures
-        snapshot = await self._load_snapshot()
-        await self._synchroniser.renew(snapshot)
-        return snapshot
+        return is_changed
 
     async def _store_files(self) -> None:
         self._parts_in_files = await asyncio.to_thread(self._read_files)
         await self._synchroniser.store_parts(self._parts_in_files)
 
     async def _sleep(self, seconds: float) -> None:
-        try:
+        with suppress(TimeoutError):
             async with asyncio.timeout(max(seconds, 0.01)):
                 await self._poll_now.wait()
-        except TimeoutError:
-            return
-        self._poll_now.clear()
 
     def _read_files(self) -> Parts:
         """Read the files. Signatures are taken first, so the next poll detects any change made meanwhile."""

@@ -53,7 +53,7 @@ class Settings(BaseSettings):
     scan_seconds: float = Field(default=2.0, gt=0)
     """How often to poll folders and run background tasks.
 
-    Tasks that nothing waits for run a fifth as often. Work caused by a message or a request starts at once.
+    A quiet service asks the database a fifth as often. Work caused by a message or a request starts at once.
     """
     settle_seconds: float = Field(default=2.0, ge=0)
     """How long a file must be unchanged before it is processed."""

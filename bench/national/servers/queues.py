@@ -14,7 +14,8 @@ from pamqp.common import FieldTable
 
 from bench.national.servers.raw_consumer import RawConsumer
 from bench.raw import RawClient, encode_plain_message
-from shared.messaging.topology import EVENTS, QUEUES, Topology
+from shared.db.releases import SERVICES
+from shared.messaging.topology import EVENTS, INSTALLATION, QUEUES, Topology
 
 TAP: Final = "bench.tap"
 TAP_PATTERNS: Final = ("people.*", "competency.*")
@@ -62,9 +63,11 @@ class Queues:
             self._client.call(commands.Queue.Purge(queue=queue), commands.Queue.PurgeOk)
 
     def clear(self) -> None:
-        """Delete the bridge's queues and the tap, so that the next bridge starts with a clean broker."""
+        """Delete the bridge's queues, its claim and the tap, so that the next bridge starts with a clean broker."""
         for queue in (*(spec.name for spec in QUEUES), *(spec.dead for spec in QUEUES), TAP, "bench.raw"):
             self.delete(queue)
+        for exchange in (INSTALLATION, *(f"{service}.mark" for service in SERVICES)):
+            self._call(commands.Exchange.Delete(exchange=exchange), commands.Exchange.DeleteOk)
 
     def delete(self, queue: str) -> None:
         """Delete a queue if it exists."""

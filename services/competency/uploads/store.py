@@ -9,6 +9,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.schema import UPLOADS
 from services.competency.store import PersonKey
+from shared.db.conditions import has_rows
 
 UploadKey = tuple[str, str, str]
 """A (trust, person ID, decision key) tuple."""
@@ -25,6 +26,9 @@ async def mark_due(connection: AsyncConnection, vpds: Iterable[str], before: dat
     """Mark uploads written before ``before`` for checking, because these trusts' LMSs have since reported."""
     if unique_vpds := sorted(set(vpds)):
         await connection.execute(_MARK_DUE, {"vpd": unique_vpds, "before": before})
+
+
+HAS_DUE: Final = has_rows(UPLOADS.fullname, "due")
 
 
 async def list_people_due(connection: AsyncConnection, limit: int) -> list[PersonKey]:

@@ -17,6 +17,7 @@ from services.console.notifications.sending import ChannelSender, Results
 from shared.common.backoff import compute_backoff
 from shared.common.transient_errors import get_error_code, is_transient
 from shared.config import BridgeConfig
+from shared.db.conditions import ALWAYS, has_rows
 from shared.db.unit_of_work import UnitOfWorkFactory
 
 FIRST_BACKOFF_SECONDS: Final = 60
@@ -38,6 +39,10 @@ class Dispatcher:
         self._sender = ChannelSender(config.console)
         self._channels = {(channel.vpd, channel.key): channel for channel in list_channels(config)}
         self._tasks: dict[ChannelId, asyncio.Task[None]] = {}
+
+    def get_condition(self) -> str:
+        """Return the SQL condition under which ``start_due`` has a delivery to start or a lease to renew."""
+        return ALWAYS if self._tasks else has_rows("console.notices", "next_at <= :now")
 
     async def start_due(self) -> int:
         """Start delivering due messages in the background and return their count."""

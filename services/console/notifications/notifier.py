@@ -19,6 +19,7 @@ from services.console.notifications.recipients import HOSTING, Channel, list_cha
 from shared.common.clock import LONDON
 from shared.config import BridgeConfig
 from shared.contracts.issues import IssueCause
+from shared.db.conditions import ALWAYS
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.network.service_client import ServiceClient, ServiceError
 from shared.platform.service.component import IssueReader
@@ -45,6 +46,10 @@ class Notifier:
         self._channels = list_channels(config)
         self._dispatcher = Dispatcher(work, config)
         self._next_poll = 0.0
+
+    def get_condition(self) -> str:
+        """Return the SQL condition under which ``start_due`` has something to do."""
+        return ALWAYS if time.monotonic() >= self._next_poll else self._dispatcher.get_condition()
 
     async def start_due(self) -> int:
         """Poll if the interval has elapsed, start due deliveries and return their count.

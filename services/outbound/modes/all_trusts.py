@@ -72,12 +72,14 @@ class SyncScheduler:
         }
 
     def get_condition(self) -> str:
-        """Return the SQL condition under which ``run`` may have something to do, with checks on demand."""
+        """Return the SQL condition under which ``run`` may have something to do."""
         day = self._work.clock.today()
         is_poll_due = any(
             vpd not in self._states or trust.is_poll_due(self._states[vpd], day) for vpd, trust in self.trusts.items()
         )
-        if is_poll_due or self._tasks:
+        # A run that renews the leases also finds the checks that were requested from another replica.
+        is_renewal_due = not self.checks_on_demand and monotonic() >= self._next_renewal
+        if is_poll_due or is_renewal_due or self._tasks:
             return ALWAYS
         syncs_jobs = any(sync.trust.syncs_jobs for sync in self.trusts.values())
         return any_of(HAS_PENDING, HAS_PENDING_JOBS if syncs_jobs else NEVER)

@@ -82,7 +82,7 @@ class BackgroundTask:
     when: str | Callable[[], str] = ALWAYS
     """An SQL condition that holds whenever ``run`` may have something to do, or a function that returns one.
 
-    The one-shot mode checks those of all tasks in one statement, and skips the rest. Running services poll regardless.
+    Those of all tasks are checked in one statement, and only the tasks whose condition holds are run.
     """
 
     def get_condition(self) -> str:

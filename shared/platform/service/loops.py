@@ -3,16 +3,18 @@
 import asyncio
 import signal
 import time
-from collections.abc import AsyncIterator, Awaitable, Callable, Container, Iterator
-from contextlib import asynccontextmanager, suppress
+from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Container, Iterator
+from contextlib import asynccontextmanager
 from functools import partial
 from typing import Final
 
 import structlog
 
 from shared.common.transient_errors import get_error_code, is_transient, safe_log_message
+from shared.db.conditions import check_conditions
 from shared.messaging.consumer import Progress
 from shared.platform.service.component import BackgroundTask, Component
+from shared.platform.service.polling import TaskPoller
 
 SHUTDOWN_GRACE_SECONDS: Final = 5.0
 """How long in-flight work may continue at shutdown. Interrupted work has to be repeated."""
@@ -28,9 +30,6 @@ IDLE_WAIT_FACTOR: Final = 10
 
 MAX_IDLE_WAIT_SECONDS: Final = 0.2
 """The cap on that wait, because everything is slow on a busy machine."""
-
-INFREQUENT_POLL_FACTOR: Final = 5
-"""The interval multiplier for tasks that poll infrequently."""
 
 Current = Callable[[], Awaitable[None]]
 
@@ -55,13 +54,16 @@ class ServiceLoops:
         self._component = component
         self._current = current
         outbox = component.work.outbox
-        self._all = (*component.jobs, BackgroundTask("sweep", outbox.sweep, lambda: outbox.stuck))
+        self._all = (
+            *component.jobs,
+            BackgroundTask("sweep", outbox.sweep, lambda: outbox.stuck, when=outbox.has_overdue),
+        )
         self._interval_seconds = interval_seconds
         self._is_stopping = False
         self._tasks: list[asyncio.Task[None]] = []
         self._loops: dict[asyncio.Task[None], tuple[Progress, ...]] = {}
         self._jobs = {job.name: Progress(job.name) for job in self._all}
-        self._wakes = {job.name: asyncio.Event() for job in component.jobs if job.prompt}
+        self._poller = TaskPoller(self._all, self._check_conditions, interval_seconds)
 
     @property
     def progress(self) -> Iterator[Progress]:
@@ -99,6 +101,7 @@ class ServiceLoops:
             self._start(consumer.queue, consumer.run, consumer.lanes)
         for job in self._all:
             self._start(job.name, partial(self._repeat, job), (self._jobs[job.name],))
+        self._start("poll", self._poller.run, ())
         try:
             yield
         finally:
@@ -179,21 +182,20 @@ class ServiceLoops:
                 await self._wait_for_work(job, done, time.monotonic() - since)
 
     async def _wait_for_work(self, job: BackgroundTask, done: int, elapsed: float) -> None:
-        """Wait before the next poll: not at all after work, otherwise until woken or the interval passes."""
+        """Wait before the next run: not at all after work, otherwise until there may be some."""
         if done:
             self.wake()
             await asyncio.sleep(0)
-        elif wake := self._wakes.get(job.name):
-            min_wait = min(IDLE_WAIT_FACTOR * elapsed, MAX_IDLE_WAIT_SECONDS, self._interval_seconds)
-            await asyncio.sleep(min_wait)
-            with suppress(TimeoutError):
-                async with asyncio.timeout(self._interval_seconds - min_wait):
-                    await wake.wait()
-            wake.clear()
-        else:
-            await asyncio.sleep(self._interval_seconds * (INFREQUENT_POLL_FACTOR if job.seldom else 1))
+            return
+        if job.prompt:
+            await asyncio.sleep(min(IDLE_WAIT_FACTOR * elapsed, MAX_IDLE_WAIT_SECONDS, self._interval_seconds))
+        await self._poller.wait_for_work(job)
+
+    async def _check_conditions(self, conditions: Collection[str]) -> dict[str, bool]:
+        work = self._component.work
+        async with work.reading() as connection:
+            return await check_conditions(connection, conditions, work.clock.now())
 
     def wake(self) -> None:
-        """Wake the prompt tasks, because there may be new work for them."""
-        for wake in self._wakes.values():
-            wake.set()
+        """Wake the background tasks, because there may be new work for them."""
+        self._poller.wake()

@@ -63,9 +63,9 @@ class MetricsCollector:
         return 0
 
     async def _read_outbox(self) -> None:
-        outbox, name = self._component.work.outbox, self._component.name
-        self._metrics.outbox_rows.labels(name).set(await outbox.count_unpublished())
-        self._metrics.outbox_seconds.labels(name).set(await outbox.get_oldest_age())
+        count, seconds = await self._component.work.outbox.measure_backlog()
+        self._metrics.outbox_rows.labels(self._component.name).set(count)
+        self._metrics.outbox_seconds.labels(self._component.name).set(seconds)
 
     async def _read_queues(self) -> None:
         for consumer in self._component.consumers:

@@ -18,6 +18,7 @@ from shared.common.structured_logging import configure_logging
 from shared.common.transient_errors import classify_error, get_error_code, get_sqlstate, is_transient
 from shared.config import BridgeConfig
 from shared.db.engine import TrustReader, make_engine
+from shared.db.idle_connections import close_idle_connections
 from shared.db.releases import SERVICES
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import (
@@ -79,6 +80,7 @@ def make_app(name: str, build: Build, settings: Settings, config: BridgeConfig |
     It reloads ``bridge.yaml`` on change, unless a fixed ``config`` is given.
     """
     engine = make_engine(settings.database_url, name=f"esrbridge-{name}")
+    close_idle_connections(engine)
     broker = RabbitBroker(settings.broker_url)
     clock = settings.clock()
     follower = (

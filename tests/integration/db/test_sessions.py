@@ -1,11 +1,14 @@
 """Database sessions: the type introspection of a new one, and their end at shutdown."""
 
 import asyncio
+from contextlib import AsyncExitStack
 
 import asyncpg
 from sqlalchemy import text
 
 from shared.db.engine import TypeCachingConnection, make_engine
+from shared.db.idle_connections import close_idle_connections
+from tests.support.waiting import eventually
 
 ARRAYS = "SELECT unnest(CAST(:numbers AS bigint[])), unnest(CAST(:days AS date[]))"
 
@@ -53,3 +56,22 @@ async def test_connection_attempt_that_is_never_answered_is_repeated(module_data
             assert await connection.scalar(text("SELECT 1")) == 1
         await engine.dispose()
         ignored.pop().close()
+
+
+async def test_idle_connections_are_closed_except_one_and_reopened_when_needed(module_database):
+    engine = make_engine(module_database, name="test", pool=4)
+    close_idle_connections(engine, 0.05)
+
+    async def open_sessions(stack, count):
+        connections = [await stack.enter_async_context(engine.connect()) for _ in range(count)]
+        return [(await connection.get_raw_connection()).driver_connection for connection in connections]
+
+    async with AsyncExitStack() as holding:
+        (in_use,) = await open_sessions(holding, 1)
+        async with AsyncExitStack() as stack:
+            sessions = await open_sessions(stack, 3)
+        await eventually(lambda: [session.is_closed() for session in sessions] == [False, True, True])
+        assert await in_use.fetchval("SELECT 1") == 1
+    async with AsyncExitStack() as stack:
+        assert [await session.fetchval("SELECT 1") for session in await open_sessions(stack, 4)] == [1] * 4
+    await engine.dispose()

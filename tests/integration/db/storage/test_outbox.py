@@ -224,9 +224,9 @@ async def test_deleting_published_rows_keeps_unpublished_ones(engine: AsyncEngin
 @pytest.mark.usefixtures("empty_outbox")
 async def test_age_of_the_oldest_message_is_reported(engine: AsyncEngine, vpd: str, queues: Topology) -> None:
     box = Outbox("people", engine, MemoryBroker(queues))
-    assert await box.get_oldest_age() == 0
+    assert await box.measure_backlog() == (0, 0)
     async with engine.begin() as connection:
         await box.add(connection, [message(queues, vpd)])
         await connection.execute(text("UPDATE people.outbox SET written_at = now() - interval '1 hour'"))
         await box.add(connection, [message(queues, vpd, 1)])
-    assert 3600 <= await box.get_oldest_age() < 3700
+    assert 3600 <= (await box.measure_backlog())[1] < 3700

@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 
 from shared.common.metrics.registry import Metrics
+from shared.db.conditions import NEVER
 from shared.errors import LmsUnavailableError
 from shared.messaging.consumer import Consumer, Progress
 from shared.messaging.memory import MemoryBroker
@@ -19,7 +20,6 @@ from shared.messaging.topology import RECORDS
 from shared.platform.service.component import BackgroundTask, Component
 from shared.platform.service.loops import (
     IDLE_WAIT_FACTOR,
-    INFREQUENT_POLL_FACTOR,
     MAX_IDLE_WAIT_SECONDS,
     SHUTDOWN_POLL_SECONDS,
     ServiceLoops,
@@ -31,7 +31,9 @@ QUEUE = "people.records"
 
 
 def component(*jobs: BackgroundTask, consumers: Sequence[Consumer] = ()) -> Component:
-    work: Any = SimpleNamespace(outbox=SimpleNamespace(sweep=do_nothing), metrics=Metrics())
+    work: Any = SimpleNamespace(
+        outbox=SimpleNamespace(sweep=do_nothing, stuck={}, has_overdue=NEVER), metrics=Metrics()
+    )
     return Component("some", work, consumers=tuple(consumers), jobs=jobs)
 
 
@@ -217,13 +219,6 @@ async def test_idle_prompt_task_is_throttled_in_proportion_to_its_duration(clock
     async with loops.running():
         await eventually(lambda: len(clock.pauses) >= 2)
     assert clock.pauses[:2] == pytest.approx([pause, pause])
-
-
-async def test_infrequent_task_has_a_longer_interval(clock) -> None:
-    async with ServiceLoops(
-        component(BackgroundTask("job", do_nothing, seldom=True)), interval_seconds=LONG_SECONDS
-    ).running():
-        assert await eventually(lambda: clock.pauses) == [INFREQUENT_POLL_FACTOR * LONG_SECONDS]
 
 
 @pytest.mark.parametrize("steps", range(5))
