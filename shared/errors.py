@@ -113,6 +113,12 @@ class DatabaseFailedError(DatabaseUnavailableError):
     code = "DATABASE_FAILED"
 
 
+class LockLostError(DatabaseUnavailableError):
+    """A process was paused or disconnected for so long that another may have its work. It wrote nothing more."""
+
+    code = "LOCK_LOST"
+
+
 class LmsUnavailableError(TransientError):
     """The LMS did not respond, timed out, or is rate limiting us."""
 

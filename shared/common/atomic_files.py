@@ -8,6 +8,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import BinaryIO, Final
 
+from shared.common.fencing import check_fences, is_fenced
 from shared.errors import StorageUnavailableError
 
 MOST_BYTES: Final = 4 * 1024**3
@@ -19,6 +20,9 @@ def create_private_file(path: Path) -> BinaryIO:
 
     Other users get no access. Group permissions follow the umask.
     """
+    check_fences()
+    if is_fenced() and path.is_file():
+        path.unlink(missing_ok=True)  # a frozen holder of the lock may have it open, and must not write into ours
     return open(path, "wb", opener=_open_private)
 
 
@@ -66,6 +70,7 @@ def _write_and_rename(path: Path, write: Callable[[BinaryIO], None]) -> None:
             write(file)
             file.flush()
             os.fsync(file.fileno())
+        check_fences()
         temporary.replace(path)
     except BaseException:
         with suppress(OSError):

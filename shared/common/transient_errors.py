@@ -75,7 +75,9 @@ def is_database_error(error: BaseException) -> bool:
 
     A lost connection counts as the database's, because clients of other systems wrap theirs in a ``BridgeError``.
     """
-    return isinstance(error, DBAPIError | PoolTimeoutError | PendingRollbackError | ConnectionError)
+    return isinstance(
+        error, DBAPIError | PoolTimeoutError | PendingRollbackError | ConnectionError | errors.LockLostError
+    )
 
 
 def get_error_code(error: BaseException) -> str:

@@ -14,6 +14,8 @@ from sqlalchemy.event import listen
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine, create_async_engine
 
 from shared.common.transient_errors import get_sqlstate
+from shared.db.heartbeats import SessionKeeper
+from shared.db.locks import enforce_fences
 from shared.db.rights.roles import DEFAULT_ROLES
 from shared.db.url import parse_database_url
 
@@ -90,16 +92,26 @@ class TypeCachingConnection(asyncpg.Connection):
 
 
 def make_engine(
-    url: str, *, name: str, pool: int = 10, statement_seconds: int | None = STATEMENT_TIMEOUT_SECONDS, role: str = ""
+    url: str,
+    *,
+    name: str,
+    pool: int = 10,
+    statement_seconds: int | None = STATEMENT_TIMEOUT_SECONDS,
+    role: str = "",
+    takeover_seconds: float | None = None,
 ) -> AsyncEngine:
     """Return an engine for a ``postgresql://`` URL; ``name`` appears in ``pg_stat_activity``.
 
     ``pool`` is the maximum number of connections. They stay open, because opening one takes longer than most of the
     work. ``role`` is a role to switch to after logging in. ``statement_seconds=None`` disables the timeout, for
-    migrations, which may build an index or wait for another host.
+    migrations, which may build an index or wait for another host. With ``takeover_seconds``, this process loses its
+    transactions and locks if it is frozen for that long; see ``heartbeats``.
     """
     address = parse_database_url(url)
     sessions: set[TypeCachingConnection] = set()
+    settings = _SESSION_SETTINGS + (f"; SET ROLE {role}" if role else "")
+    if takeover_seconds:
+        settings += f"; SET idle_in_transaction_session_timeout = {round(takeover_seconds * 1000)}"
     engine = create_async_engine(
         address.url.set(drivername="postgresql+asyncpg"),
         pool_size=pool,
@@ -117,11 +129,16 @@ def make_engine(
                 "timezone": "UTC",
                 **address.options.get("server_settings", {}),
             },
-            "async_creator_fn": partial(_connect, sessions, _SESSION_SETTINGS + (f"; SET ROLE {role}" if role else "")),
+            "async_creator_fn": partial(_connect, sessions, settings),
         },
     )
     listen(engine.sync_engine, "handle_error", _disconnect_if_read_only)
     listen(engine.sync_engine, "engine_disposed", lambda _: _terminate_all(sessions))
+    enforce_fences(engine)
+    if takeover_seconds:
+        keeper = SessionKeeper(engine, takeover_seconds)
+        listen(engine.sync_engine, "connect", lambda opened, _: keeper.add(opened.driver_connection))
+        listen(engine.sync_engine, "engine_disposed", lambda _: keeper.stop())
     return engine
 
 

@@ -2,14 +2,25 @@
 
 Never change a key. During an upgrade the previous release runs alongside this one, and mutual exclusion works only if
 both use the same keys. This is also why there are three different ways of deriving keys.
+
+Work under a lock is fenced: once the lock's session is lost, it can neither commit nor write outside the database.
 """
 
+import asyncio
 import hashlib
 from dataclasses import dataclass
-from typing import Final
+from functools import partial
+from typing import Final, cast
+from weakref import WeakKeyDictionary
 
-from sqlalchemy import text
-from sqlalchemy.ext.asyncio import AsyncConnection
+import asyncpg
+from sqlalchemy import Connection, text
+from sqlalchemy.event import listen
+from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
+
+from shared.common.fencing import Fence, add_fence, check_fences, remove_fence
+from shared.db.heartbeats import get_heartbeat, is_session_alive
+from shared.errors import LockLostError
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,7 +49,7 @@ def make_admission_key(vpd: str) -> LockKey:
 
 
 def make_answers_key(vpd: str) -> LockKey:
-    """Return the key for writing a trust's confirmation files."""
+    """Return the key for writing a trust's confirmations and requests for ESR."""
     return NamedKey(f"ingest/answers/{vpd}", 7)
 
 
@@ -83,23 +94,102 @@ _UNLOCK_SESSION: Final = _LockFunction("pg_advisory_unlock")
 
 
 async def lock_for_transaction(connection: AsyncConnection, key: LockKey) -> None:
-    """Wait for a lock and hold it until the transaction ends."""
+    """Wait for a lock and hold it until the transaction ends. Until then it fences the current task."""
     await _LOCK_TRANSACTION.call(connection, key)
+    _fence_transaction(connection)
 
 
 async def try_lock_for_transaction(connection: AsyncConnection, key: LockKey) -> bool:
-    """Try to acquire a transaction-level lock without waiting. Return whether it was acquired."""
-    return await _TRY_TRANSACTION.call(connection, key)
+    """Like ``lock_for_transaction``, but without waiting. Return whether the lock was acquired."""
+    acquired = await _TRY_TRANSACTION.call(connection, key)
+    if acquired:
+        _fence_transaction(connection)
+    return acquired
 
 
 async def try_lock_for_session(connection: AsyncConnection, key: LockKey) -> bool:
     """Try to acquire a lock without waiting. Return whether it was acquired.
 
-    The lock is held until it is released or the connection closes.
+    The lock is held until it is released or the connection closes. Fence the work with ``make_session_fence``.
     """
-    return await _TRY_SESSION.call(connection, key)
+    await _count_session_locks(connection, 1)  # first, so that the lock is never held without a timeout
+    acquired = await _TRY_SESSION.call(connection, key)
+    if not acquired:
+        await _count_session_locks(connection, -1)
+    return acquired
 
 
 async def unlock_for_session(connection: AsyncConnection, key: LockKey) -> bool:
     """Release a lock taken with ``try_lock_for_session``. Return whether this connection held it."""
-    return await _UNLOCK_SESSION.call(connection, key)
+    was_held = await _UNLOCK_SESSION.call(connection, key)
+    if was_held:
+        await _count_session_locks(connection, -1)
+    return was_held
+
+
+def make_session_fence(connection: AsyncConnection) -> Fence:
+    """Return the fence for the locks that a connection holds."""
+    return partial(is_session_alive, _get_session(connection))
+
+
+def enforce_fences(engine: AsyncEngine) -> None:
+    """Check the fences before each of an engine's commits, and end a transaction's fence with it."""
+    listen(engine.sync_engine, "commit", _check_commit)
+    listen(engine.sync_engine, "rollback", _end_fence)
+
+
+async def _count_session_locks(connection: AsyncConnection, change: int) -> None:
+    """Give a session a timeout for as long as it has locks that no transaction's timeout covers."""
+    heartbeat = get_heartbeat(_get_session(connection))
+    if heartbeat is None:
+        return
+    if not heartbeat.session_locks:
+        await connection.exec_driver_sql(f"SET idle_session_timeout = {round(heartbeat.timeout_seconds * 1000)}")
+    heartbeat.session_locks += change
+    if not heartbeat.session_locks:
+        await connection.exec_driver_sql("RESET idle_session_timeout")
+
+
+def _get_session(connection: AsyncConnection) -> asyncpg.Connection:
+    return cast("asyncpg.Connection", cast("Connection", connection.sync_connection).connection.driver_connection)
+
+
+class _TransactionFence:
+    """The fence of a transaction's locks. A thread that outlives the transaction gets the last verdict."""
+
+    def __init__(self, is_alive: Fence) -> None:
+        self._is_alive = is_alive
+        self._owner = asyncio.current_task()
+        self._verdict: bool | None = None
+
+    def __call__(self) -> bool:
+        return self._is_alive() if self._verdict is None else self._verdict
+
+    def end(self) -> None:
+        """Lift the fence. If another task ends the transaction, the owner keeps the fence, so it must pass."""
+        remove_fence(self)
+        self._verdict = asyncio.current_task() is not self._owner or self._is_alive()
+
+
+_TRANSACTION_FENCES: Final = WeakKeyDictionary[Connection, _TransactionFence]()
+
+
+def _fence_transaction(connection: AsyncConnection) -> None:
+    owner = cast("Connection", connection.sync_connection)
+    if owner not in _TRANSACTION_FENCES:
+        fence = _TRANSACTION_FENCES[owner] = _TransactionFence(make_session_fence(connection))
+        add_fence(fence)
+
+
+def _end_fence(connection: Connection) -> None:
+    if fence := _TRANSACTION_FENCES.pop(connection, None):
+        fence.end()
+
+
+def _check_commit(connection: Connection) -> None:
+    _end_fence(connection)  # the server itself refuses the commit if this transaction's locks are gone
+    try:
+        check_fences()
+    except LockLostError:
+        connection.invalidate()  # SQLAlchemy does not roll back after a failure here
+        raise

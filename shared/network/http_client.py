@@ -13,6 +13,7 @@ from urllib.request import getproxies_environment
 
 import httpx2
 
+from shared.common.fencing import check_fences
 from shared.errors import ConfigurationError
 from shared.network.tls import get_shared_ssl_context
 
@@ -99,6 +100,7 @@ class _RoutingTransport(httpx2.AsyncBaseTransport):
         self._pools: dict[tuple[str | None, ssl.SSLContext | None], httpx2.AsyncBaseTransport] = {}
 
     async def handle_async_request(self, request: httpx2.Request) -> httpx2.Response:
+        request.extensions["trace"] = _check_fences_before_sending
         proxy = find_proxy(request.url) if self._use_proxy else None
         # Loading the system's certificates is slow, so skip it for plain HTTP.
         needs_tls = request.url.scheme == "https" or (proxy or "").lower().startswith("https:")
@@ -118,6 +120,12 @@ class _RoutingTransport(httpx2.AsyncBaseTransport):
     async def aclose(self) -> None:
         while self._pools:
             await self._pools.popitem()[1].aclose()
+
+
+async def _check_fences_before_sending(event: str, _: object) -> None:
+    """Check at the last moment, because waiting for a connection and opening it can take long."""
+    if event.endswith(("send_request_headers.started", "send_request_body.started")):
+        check_fences()
 
 
 def _parse_proxy(proxy_url: str, context: ssl.SSLContext | None) -> httpx2.Proxy:

@@ -58,7 +58,7 @@ class Settings(BaseSettings):
     settle_seconds: float = Field(default=2.0, ge=0)
     """How long a file must be unchanged before it is processed."""
     claim_seconds: float = Field(default=15.0, gt=0)
-    """How long a replica's lease on a file or on a trust's LMS lasts without renewal."""
+    """How long a lease on a file or an LMS lasts without renewal. A frozen replica keeps its locks twice as long."""
     every_record: bool = False
     """Also publishes a full file's unchanged records to ``esr.records``, for other consumers."""
     tracing: float = Field(default=0.0, ge=0, le=1)

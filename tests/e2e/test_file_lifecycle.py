@@ -5,11 +5,14 @@ from collections.abc import Iterator
 from datetime import date, datetime, timedelta
 from pathlib import Path
 from typing import Any
+from unittest.mock import AsyncMock
 
 import pytest
 
 from esrbridge.embedded import archive_of
+from services.ingest.arrival.archive import Archive
 from services.ingest.to_esr import confirmation_writer as answers_module
+from services.ingest.to_esr import full_file_requests, store
 from services.ingest.to_esr.full_file_requests import FileActionError, FullFileRequester
 from shared.errors import TransientError
 from shared.esr.profile import load_profile
@@ -154,6 +157,28 @@ async def test_undelivered_confirmation_is_retried_with_identical_bytes(
 
     assert len(trust.sent("CTC")) == 2
     assert (trust.folder / trust.vpd / "to-esr" / staged.name).read_bytes() == frozen
+
+
+async def test_replica_with_an_outdated_list_repeats_no_file_that_esr_collected(staffed, monkeypatch) -> None:
+    work, profiles = staffed.bridge.components["ingest"].work, {staffed.vpd: load_profile("esr-cstf")}
+    requester = FullFileRequester(work, profiles, staffed.folder)
+    writer = answers_module.ConfirmationWriter(work, profiles, staffed.folder, Archive(archive_of(staffed.folder)).path)
+    await requester.request(staffed.vpd, "a.nother", "a day is missing")
+    async with work.reading() as connection:
+        requests = await full_file_requests._undelivered(connection, [staffed.vpd])
+        confirmation = await store.last_confirmation(connection, staffed.vpd)
+    await staffed.run_night()
+    outbox = staffed.folder / staffed.vpd / "to-esr"
+    for row in (*requests, confirmation):
+        (outbox / row.name).unlink()
+    others = set(outbox.iterdir())
+
+    monkeypatch.setattr(full_file_requests, "_undelivered", AsyncMock(return_value=requests))
+    monkeypatch.setattr(store, "list_undelivered", AsyncMock(return_value=[confirmation]))
+    assert await requester.deliver() == 1
+    await writer.run()
+
+    assert set(outbox.iterdir()) == others
 
 
 async def test_a_profile_without_confirmations_gets_none(folder: Path, vpds: Iterator[str]) -> None:

@@ -15,6 +15,7 @@ from services.console.notifications.queue import ChannelId
 from services.console.notifications.recipients import HOSTING, Channel, list_channels
 from services.console.notifications.sending import ChannelSender, Results
 from shared.common.backoff import compute_backoff
+from shared.common.fencing import fenced_by
 from shared.common.transient_errors import get_error_code, is_transient
 from shared.config import BridgeConfig
 from shared.db.conditions import ALWAYS, has_rows
@@ -25,6 +26,9 @@ MAX_BACKOFF_SECONDS: Final = 3600
 
 MAX_AGE: Final = timedelta(days=7)
 """Older messages are dropped, because later summaries cover anything that is still relevant."""
+
+LEASE_MARGIN: Final = timedelta(seconds=30)
+"""Nothing is sent this close to the end of a lease, because replicas' clocks differ."""
 
 SHUTDOWN_GRACE_SECONDS: Final = 5.0
 
@@ -39,6 +43,8 @@ class Dispatcher:
         self._sender = ChannelSender(config.console)
         self._channels = {(channel.vpd, channel.key): channel for channel in list_channels(config)}
         self._tasks: dict[ChannelId, asyncio.Task[None]] = {}
+        self._expires: dict[ChannelId, datetime] = {}
+        """When this process's last lease on each channel ends."""
 
     def get_condition(self) -> str:
         """Return the SQL condition under which ``start_due`` has a delivery to start or a lease to renew."""
@@ -47,12 +53,13 @@ class Dispatcher:
     async def start_due(self) -> int:
         """Start delivering due messages in the background and return their count."""
         self._tasks = {channel_id: task for channel_id, task in self._tasks.items() if not task.done()}
+        for channel_id in list(self._tasks):
+            await self._renew_lease(channel_id)
         now = self._work.clock.now()
         async with self._work.engine.begin() as connection:
-            if self._tasks:
-                await queue.renew_leases(connection, self._tasks, now)
             claimed = await queue.claim_due(connection, self._tasks, now)
         for channel_id, messages in claimed.items():
+            self._expires[channel_id] = now + queue.LEASE
             self._tasks[channel_id] = asyncio.create_task(self._deliver(channel_id, messages))
         return sum(map(len, claimed.values()))
 
@@ -65,7 +72,9 @@ class Dispatcher:
         if not self._tasks:
             return
         await asyncio.wait(self._tasks.values(), timeout=SHUTDOWN_GRACE_SECONDS)
-        cancelled = [channel_id for channel_id, task in self._tasks.items() if task.cancel()]
+        cancelled = [
+            channel_id for channel_id, task in self._tasks.items() if task.cancel() and self._has_lease(channel_id)
+        ]
         await asyncio.gather(*self._tasks.values(), return_exceptions=True)
         if cancelled:
             async with self._work.engine.begin() as connection:
@@ -90,14 +99,29 @@ class Dispatcher:
                 raise
         return results
 
+    def _has_lease(self, channel_id: ChannelId) -> bool:
+        return self._work.clock.now() < self._expires[channel_id] - LEASE_MARGIN
+
+    async def _renew_lease(self, channel_id: ChannelId) -> None:
+        """Extend a lease that is half over, unless another replica has taken the channel."""
+        now, expires = self._work.clock.now(), self._expires[channel_id]
+        if expires - now < queue.LEASE / 2:
+            async with self._work.engine.begin() as connection:
+                is_renewed = await queue.renew_lease(connection, channel_id, expires, now)
+            if is_renewed:
+                self._expires[channel_id] = now + queue.LEASE
+
     async def _deliver(self, channel_id: ChannelId, messages: Sequence[Row[Any]]) -> None:
         channel = self._channels.get(channel_id)
         retry_at: dict[str, datetime] = {}
         try:
             for message in messages:
+                await self._renew_lease(channel_id)
+                if not self._has_lease(channel_id):
+                    return
                 if channel is None or self._work.clock.now() - message.made_at > MAX_AGE:
                     async with self._work.engine.begin() as connection:
-                        await queue.update_message(connection, message, next_at=None)
+                        await queue.update_message(connection, message, self._expires[channel_id], next_at=None)
                 else:
                     await self._attempt(channel, message, retry_at)
         except Exception as error:  # noqa: BLE001 - remaining messages are reclaimed when the lease expires
@@ -109,12 +133,13 @@ class Dispatcher:
 
         Recipients in ``retry_at`` are skipped because they are still waiting for an earlier message.
         """
-        finished = set(message.finished)
+        channel_id, finished = (channel.vpd, channel.key), set(message.finished)
         recipients = [key for key in channel.recipients if key not in finished and key not in retry_at]
         results: Results = {}
         if recipients:
             text = NotificationText(message.title, tuple(message.lines))
-            results = await self._sender.send(channel, recipients, _make_message_id(message), text, finished)
+            with fenced_by(lambda: self._has_lease(channel_id)):
+                results = await self._sender.send(channel, recipients, _make_message_id(message), text, finished)
         now, code = self._work.clock.now(), message.code
         for key, failure in results.items():
             if failure is not None:
@@ -124,16 +149,18 @@ class Dispatcher:
                     delay = compute_backoff(message.attempts, FIRST_BACKOFF_SECONDS, MAX_BACKOFF_SECONDS)
                     retry_at[key] = now + timedelta(seconds=delay)
         async with self._work.engine.begin() as connection:
-            await health.record_results(connection, channel.vpd, results, now)
-            await queue.update_message(
+            is_ours = await queue.update_message(
                 connection,
                 message,
+                self._expires[channel_id],
                 finished=sorted(finished),
                 attempts=message.attempts + bool(results),
                 next_at=min((retry_at[key] for key in channel.recipients if key not in finished), default=None),
                 code=code,
                 sent_at=now if None in results.values() else message.sent_at,
             )
+            if is_ours:
+                await health.record_results(connection, channel.vpd, results, now)
 
 
 def _make_message_id(message: Row[Any]) -> str:

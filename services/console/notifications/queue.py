@@ -7,7 +7,7 @@ from collections.abc import Collection
 from datetime import datetime, timedelta
 from typing import Any, Final
 
-from sqlalchemy import Row, func, select, tuple_, update
+from sqlalchemy import ColumnElement, Row, func, select, tuple_, update
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.schema import NOTICES
@@ -45,10 +45,10 @@ async def claim_due(
     return claimed
 
 
-async def renew_leases(connection: AsyncConnection, channels: Collection[ChannelId], now: datetime) -> None:
-    """Extend the leases of channels with deliveries in progress."""
-    is_ours = NOTICES.c.leased & _CHANNEL.in_(list(channels)) & (NOTICES.c.next_at < now + LEASE / 2)
-    await connection.execute(update(NOTICES).where(is_ours).values(next_at=now + LEASE))
+async def renew_lease(connection: AsyncConnection, channel: ChannelId, expires: datetime, now: datetime) -> bool:
+    """Extend the lease that ends at ``expires``. Return False if another replica has taken the channel."""
+    renewal = update(NOTICES).where(_is_leased_until(expires), _CHANNEL.in_([channel])).values(next_at=now + LEASE)
+    return bool((await connection.execute(renewal)).rowcount)
 
 
 async def release_leases(connection: AsyncConnection, channels: Collection[ChannelId], now: datetime) -> None:
@@ -57,7 +57,12 @@ async def release_leases(connection: AsyncConnection, channels: Collection[Chann
     await connection.execute(update(NOTICES).where(is_ours).values(leased=False, next_at=now))
 
 
-async def update_message(connection: AsyncConnection, message: Row[Any], **values: Any) -> None:  # noqa: ANN401 - columns
-    """Record the outcome of a delivery attempt and release the message's lease."""
-    is_message = (NOTICES.c.vpd == message.vpd) & (NOTICES.c.id == message.id)
-    await connection.execute(update(NOTICES).where(is_message).values(leased=False, **values))
+async def update_message(connection: AsyncConnection, message: Row[Any], expires: datetime, **values: Any) -> bool:  # noqa: ANN401 - columns
+    """Record an attempt's outcome and release the message. Return False if another replica has taken it."""
+    is_ours = (NOTICES.c.vpd == message.vpd) & (NOTICES.c.id == message.id) & _is_leased_until(expires)
+    return bool((await connection.execute(update(NOTICES).where(is_ours).values(leased=False, **values))).rowcount)
+
+
+def _is_leased_until(expires: datetime) -> ColumnElement[bool]:
+    """Tell a lease from its successor, which cannot have begun before ``expires``."""
+    return NOTICES.c.leased & (NOTICES.c.next_at < expires + LEASE)

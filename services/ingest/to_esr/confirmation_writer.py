@@ -223,17 +223,18 @@ class ConfirmationWriter:
         for row in ready:
             if row.vpd in blocked:
                 continue
-            try:
-                await asyncio.to_thread(self._copy_to_outbox, row)
-            except FileNotFoundError:  # the archive lost it before delivery; rewrite it with the same number
-                async with self._work.engine.begin() as connection:
-                    await store.delete_undelivered(connection, row)
-                log.warning("confirmation missing from archive, rewriting", vpd=row.vpd, file=row.name)
-                return delivered + 1
-            except (OSError, StorageUnavailableError) as error:
-                blocked[row.vpd] = error
-                continue
             async with self._work.engine.begin() as connection:
+                if not await store.lock_undelivered(connection, row):
+                    continue
+                try:
+                    await asyncio.to_thread(self._copy_to_outbox, row)
+                except FileNotFoundError:  # the archive lost it before delivery; rewrite it with the same number
+                    await store.delete_undelivered(connection, row)
+                    log.warning("confirmation missing from archive, rewriting", vpd=row.vpd, file=row.name)
+                    return delivered + 1
+                except (OSError, StorageUnavailableError) as error:
+                    blocked[row.vpd] = error
+                    continue
                 delivered += await store.mark_delivered(connection, row, self._work.clock.now())
             log.info("confirmation delivered", vpd=row.vpd, file=row.name)
         if blocked:

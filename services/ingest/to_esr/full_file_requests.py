@@ -16,6 +16,7 @@ from services.ingest.store import lock_trust
 from shared import events
 from shared.common.atomic_files import write_atomically
 from shared.common.credentials import describe_credential
+from shared.db import locks
 from shared.db.conditions import has_rows, one_of
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import BridgeError, DecisionError
@@ -82,21 +83,25 @@ class FullFileRequester:
         failed: list[BridgeError] = []
         for row in ready:
             try:
-                content = self._render(row)
-                prove_file(self._profiles[row.vpd], row.name, content, vpd=row.vpd)
-                write_atomically(self._files / row.vpd / "to-esr" / row.name, content)
+                await self._deliver_request(row)
             except BridgeError as error:
                 failed.append(error)
-                continue
-            async with self._work.engine.begin() as connection:
-                await connection.execute(
-                    update(REQUESTS)
-                    .where(REQUESTS.c.vpd == row.vpd, REQUESTS.c.as_at == row.as_at)
-                    .values(delivered_at=self._work.clock.now())
-                )
         if failed:
             raise failed[0]
         return len(ready)
+
+    async def _deliver_request(self, row: Row[*tuple[Any, ...]]) -> None:
+        """Write a request's file, unless another replica has, and ESR may have collected it."""
+        content = self._render(row)
+        prove_file(self._profiles[row.vpd], row.name, content, vpd=row.vpd)
+        is_pending = (REQUESTS.c.vpd == row.vpd, REQUESTS.c.as_at == row.as_at, REQUESTS.c.delivered_at.is_(None))
+        async with self._work.engine.begin() as connection:
+            await locks.lock_for_transaction(connection, locks.make_answers_key(row.vpd))
+            marked = await connection.execute(
+                update(REQUESTS).where(*is_pending).values(delivered_at=self._work.clock.now())
+            )
+            if marked.rowcount:
+                write_atomically(self._files / row.vpd / "to-esr" / row.name, content)
 
     def _render(self, row: Row[*tuple[Any, ...]]) -> bytes:
         profile = self._profiles[row.vpd]

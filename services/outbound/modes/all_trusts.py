@@ -174,7 +174,7 @@ class SyncScheduler:
             return
         self._next_renewal = monotonic() + self._claim_seconds / 3
         leased = [vpd for vpd in self.trusts if vpd not in exclude]
-        async with self._work.engine.begin() as connection:
+        async with self._work.reading() as connection:  # one statement needs no transaction
             await site_store.renew_leases(connection, leased, self._holder_id, self._claim_seconds)
 
     async def _sync_trust(self, vpd: str, *, due: bool, may_check: bool) -> int:

@@ -7,6 +7,7 @@ from typing import Final
 
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
+from shared.common.fencing import fenced_by
 from shared.db import locks
 
 SYNC_LOCK: Final = "reconcile"
@@ -47,11 +48,15 @@ class TrustLocks:
             async with self._keep_while_locked(connection):
                 acquired = await locks.try_lock_for_session(connection, key)
                 self._lock_count += acquired
+                fence = locks.make_session_fence(connection)
+        if not acquired:
+            yield False
+            return
         try:
-            yield acquired
+            with fenced_by(fence):
+                yield True
         finally:
-            if acquired:
-                await self._release(connection, key)
+            await self._release(connection, key)
 
     async def _release(self, connection: AsyncConnection, key: locks.LockKey) -> None:
         async with self._mutex:

@@ -3,7 +3,10 @@
 import asyncio
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from contextvars import copy_context
 from typing import TypeVar
+
+from shared.common.fencing import check_fences
 
 T = TypeVar("T")
 
@@ -23,8 +26,13 @@ class BlockingCallRunner:
 
     async def run(self, seconds: float, call: Callable[[], T]) -> T:
         """Run ``call`` in the thread and return its result. Raises TimeoutError after ``seconds``."""
+
+        def call_fenced() -> T:
+            check_fences()
+            return call()
+
         async with asyncio.timeout(seconds):
-            return await asyncio.get_running_loop().run_in_executor(self._thread, call)
+            return await asyncio.get_running_loop().run_in_executor(self._thread, copy_context().run, call_fenced)
 
     def close(self) -> None:
         """Abort any call in progress and shut down the thread without waiting."""

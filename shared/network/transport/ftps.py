@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Final, TypeVar
 
 from shared.common.config_types.connections import Connection
+from shared.common.fencing import check_fences
 from shared.errors import (
     TransportFolderError,
     TransportRefusedError,
@@ -131,6 +132,7 @@ class FtpsSession:
     async def _run(self, folder: str, call: Callable[[], T]) -> T:
         def in_folder() -> T:
             self._ftp.change_folder(folder)
+            check_fences()
             return call()
 
         with _translate_errors(self._address, folder):

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import BinaryIO, Final
 
 from shared.common.atomic_files import create_private_file
+from shared.common.fencing import check_fences
 from shared.errors import StorageUnavailableError, TransportUnavailableError
 from shared.network.transport.port import BLOCK_BYTES
 
@@ -53,6 +54,7 @@ class AtomicDownload:
             self._file.flush()
             os.fsync(self._file.fileno())
             self._file.close()
+            check_fences()
             os.utime(self._part, ns=(mtime_ns, mtime_ns))
             self._part.replace(self._path)
             sync_folder(self._path.parent)
@@ -71,6 +73,7 @@ def clear_unfinished(folder: Path) -> None:
     """Remove partial files left by a killed process. No other process may be downloading into the folder."""
     with translate_storage_errors():
         for path in folder.glob(f"{_PARTIAL_PREFIX}*.part"):
+            check_fences()
             path.unlink(missing_ok=True)
 
 
@@ -84,9 +87,11 @@ def open_local_file(path: Path) -> Iterator[BinaryIO]:
 
 
 def read_block(file: BinaryIO, length: int = BLOCK_BYTES) -> bytes:
-    """Read the next block. Raises StorageUnavailableError."""
+    """Read the next block to upload. Raises StorageUnavailableError, or LockLostError to stop the upload."""
     with translate_storage_errors():
-        return file.read(length)
+        block = file.read(length)
+    check_fences()
+    return block
 
 
 def sync_folder(folder: Path) -> None:

@@ -9,6 +9,7 @@ from typing import Any, Final, cast
 import asyncssh
 
 from shared.common.config_types.connections import Connection, check_host_keys
+from shared.common.fencing import check_fences
 from shared.errors import (
     ConfigurationError,
     TransportFolderError,
@@ -174,6 +175,7 @@ class SftpSession:
 
     async def put(self, folder: str, name: str, path: Path) -> None:
         """Upload a file in blocks."""
+        check_fences()
         with open_local_file(path) as local, _translate_errors(self._address, folder):
             async with asyncio.timeout(self._transfer_timeout), self._open_file(folder, name, "wb") as file:
                 while block := await asyncio.to_thread(read_block, local, self._write_length):
@@ -182,12 +184,14 @@ class SftpSession:
 
     async def rename(self, folder: str, name: str, to: str) -> None:
         """Rename a file using the standard SFTP rename, which fails if the target exists."""
+        check_fences()
         with _translate_errors(self._address, folder):
             async with asyncio.timeout(self._step_timeout):
                 await self._client.rename(_path(folder, name), _path(folder, to))
 
     async def remove(self, folder: str, name: str) -> None:
         """Remove a file."""
+        check_fences()
         with _translate_errors(self._address, folder), suppress(*_MISSING):
             async with asyncio.timeout(self._step_timeout):
                 await self._client.remove(_path(folder, name))

@@ -44,6 +44,9 @@ from shared.settings.startup_check import require_usable_config
 STARTUP_TIMEOUT_SECONDS: Final = 120
 """How long a service waits at start-up for its database and broker before exiting to be restarted."""
 
+MIN_TAKEOVER_SECONDS: Final = 10.0
+"""A process that is merely starved of CPU must keep its locks, however short its leases are."""
+
 CONSUMER_CONCURRENCY: Final = 2
 """Batches in flight per busy consumer: one is processed while the other waits for the database and broker."""
 
@@ -79,7 +82,11 @@ def make_app(name: str, build: Build, settings: Settings, config: BridgeConfig |
 
     It reloads ``bridge.yaml`` on change, unless a fixed ``config`` is given.
     """
-    engine = make_engine(settings.database_url, name=f"esrbridge-{name}")
+    engine = make_engine(
+        settings.database_url,
+        name=f"esrbridge-{name}",
+        takeover_seconds=max(2 * settings.claim_seconds, MIN_TAKEOVER_SECONDS),
+    )
     close_idle_connections(engine)
     broker = RabbitBroker(settings.broker_url)
     clock = settings.clock()

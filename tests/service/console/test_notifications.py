@@ -1,16 +1,19 @@
 """Who gets which notification and when, and what happens when a recipient fails."""
 
 import asyncio
+import threading
 from datetime import timedelta
 
 import pytest
 
 from services.console.issues.acknowledgements import acknowledge
+from services.console.notifications.channels import mail
 from services.console.notifications.health import failing_channels
+from services.console.notifications.queue import LEASE
 from shared.contracts.issues import Issue, IssueKind
 from tests.service.console.notice_rig import MORNING, issue, open_rig
 from tests.support.notifications import run_mail_server, run_receiver
-from tests.support.waiting import eventually
+from tests.support.waiting import TIMEOUT_SECONDS, eventually
 
 GOOD, BAD, HOST = "colleague@trust.example", "gone@trust.example", "ops@host.example"
 ALERT, RESOLVED = "ESR Bridge, Example Hospital: needs attention", "ESR Bridge, Example Hospital: resolved"
@@ -149,6 +152,43 @@ async def test_a_hanging_channel_delays_no_other_and_no_replica_repeats_it(rig, 
     await running
     assert await count_arrivals() == (1, 1)
     assert await list_failing(rig) == []
+
+
+async def test_a_replica_that_lost_its_lease_sends_and_records_nothing(rig, mailbox, monkeypatch):
+    rig.configure({"mail": [GOOD]}, mail=mailbox.settings)
+    connect, is_frozen, is_thawed = mail._connect, threading.Event(), threading.Event()
+
+    def freeze_once(server):
+        if not is_frozen.is_set():
+            is_frozen.set()
+            is_thawed.wait(TIMEOUT_SECONDS)
+        return connect(server)
+
+    monkeypatch.setattr(mail, "_connect", freeze_once)
+    running = asyncio.create_task(rig.notifier.run())
+    await eventually(is_frozen.is_set)
+    rig.work.clock.moment += LEASE
+    assert await rig.create_replica().run() == 1
+    is_thawed.set()
+    await running
+    await rig.advance(minutes=5)
+    assert len(mailbox.mails) == 1
+    assert await list_failing(rig) == []
+
+
+async def test_a_slow_delivery_keeps_its_lease(rig, receiver, webhook):
+    rig.configure(webhook)
+    receiver.may_respond.clear()
+    running = asyncio.create_task(rig.notifier.run())
+    await eventually(lambda: receiver.requests)
+    for _ in range(3):
+        rig.work.clock.moment += 0.6 * LEASE
+        assert await rig.notifier.start_due() == 0
+        assert await rig.create_replica().start_due() == 0
+    receiver.may_respond.set()
+    await running
+    await rig.advance(minutes=10)
+    assert len(receiver.requests) == 1
 
 
 async def test_a_delivery_cut_off_by_a_shutdown_is_taken_over_at_once(rig, receiver, webhook, monkeypatch):

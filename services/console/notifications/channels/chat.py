@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from services.console.notifications.channels.failures import NOT_SENT, TIMEOUT_SECONDS, DeliveryFailure
 from services.console.notifications.messages import NotificationText
+from shared.common.fencing import check_fences
 from shared.errors import ConfigurationError
 from shared.formats.parsing.secrets import read_secret
 from shared.network.tls import NOT_TRUSTED, ca_bundle_path
@@ -52,6 +53,7 @@ def post_to_chat(
         key = hashlib.sha256(service.url().encode()).hexdigest()[:16]
         if key in finished:
             continue
+        check_fences()
         failure = _post(service, text, console_url)
         if failure is None or failure.is_final:
             finished.add(key)

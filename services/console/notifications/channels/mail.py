@@ -15,6 +15,7 @@ from services.console.notifications.channels.failures import REFUSED, TIMEOUT_SE
 from services.console.notifications.channels.oauth import AccessTokenCache
 from services.console.notifications.channels.threads import run_in_own_thread
 from services.console.notifications.messages import NotificationText
+from shared.common.fencing import check_fences
 from shared.config.notifications import MailServer
 from shared.errors import ConfigurationError
 from shared.formats.parsing.secrets import read_secret
@@ -146,5 +147,6 @@ def _transfer(
             refused[address] = DeliveryFailure(REFUSED, "the mail server only accepts ASCII addresses")
         elif (status := connection.rcpt(address)[0]) not in (250, 251):
             refused[address] = DeliveryFailure.from_smtp_status(status, "the address")
+    check_fences()
     if len(refused) < len(recipients) and (status := connection.data(content)[0]) != 250:
         raise DeliveryError(DeliveryFailure.from_smtp_status(status, "the message"))

@@ -15,6 +15,7 @@ from typing import Protocol
 
 from shared.common.atomic_files import create_private_file
 from shared.common.config_types.connections import Connection
+from shared.common.fencing import check_fences
 from shared.errors import (
     BridgeError,
     LmsBusyError,
@@ -130,6 +131,7 @@ class LocalDropFolder:
 
     @contextmanager
     def _writing(self) -> Iterator[None]:
+        check_fences()
         try:
             yield
         except OSError as error:
