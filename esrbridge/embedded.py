@@ -36,6 +36,7 @@ from services.outbound.store import delivery_store, site_store
 from services.outbound.store.delivery_store import HAS_AWAITING
 from services.people import main as people
 from shared.common.clock import Clock
+from shared.common.upgrade import RELEASE
 from shared.config import BridgeConfig
 from shared.db.engine import TrustReader, make_engine
 from shared.db.outbox import Outbox
@@ -308,7 +309,7 @@ async def _create_engines(database: AsyncEngine, stack: AsyncExitStack) -> dict[
     url, passwords = get_url(database), await reset_passwords(database)
     engines: dict[str, AsyncEngine] = {}
     for service in SERVICES:
-        engine = make_engine(as_role(url, service, passwords[service]), name=f"esrbridge-{service}", pool=6)
+        engine = make_engine(as_role(url, service, passwords[service]), name=f"esrbridge-{service} {RELEASE}", pool=6)
         stack.push_async_callback(engine.dispose)
         engines[service] = engine
     return engines

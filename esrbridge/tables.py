@@ -14,6 +14,7 @@ from esrbridge.folder import CONFIG, log_file
 from esrbridge.folder_database import apply_go_lives, get_url, open_database
 from esrbridge.folder_lock import lock_folder
 from shared.common.clock import Clock
+from shared.common.upgrade import RELEASE
 from shared.config import BridgeConfig, load_config
 from shared.db.engine import TrustReader, make_engine
 from shared.db.releases import SERVICES
@@ -53,7 +54,9 @@ async def with_tables(folder: Path, clock: Clock, query: Callable[[Tables], Awai
                 from shared.db.unit_of_work import UnitOfWorkFactory  # noqa: PLC0415 - the status needs neither
                 from shared.messaging.memory import MemoryBroker  # noqa: PLC0415
 
-                engine = make_engine(get_url(database), name=f"esrbridge-{service}", role=f"esrbridge_{service}")
+                engine = make_engine(
+                    get_url(database), name=f"esrbridge-{service} {RELEASE}", role=f"esrbridge_{service}"
+                )
                 stack.push_async_callback(engine.dispose)
                 return UnitOfWorkFactory(service, engine, MemoryBroker(), clock)
 

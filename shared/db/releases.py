@@ -25,9 +25,9 @@ def get_head_revision(schema: str) -> str:
 
 
 async def is_schema_current(connection: AsyncConnection, schema: str) -> bool:
-    """Return whether a schema is at this release's latest migration."""
+    """Return whether a schema has this release's latest migration. After going back, it has later ones too."""
     table = f"{schema}.alembic_version"
     if await connection.scalar(text("SELECT to_regclass(:table)"), {"table": table}) is None:
         return False
     revisions = (await connection.scalars(text(f"SELECT version_num FROM {table}"))).all()
-    return revisions == [get_head_revision(schema)]
+    return len(revisions) == 1 and revisions[0] >= get_head_revision(schema)

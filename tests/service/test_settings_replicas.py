@@ -171,6 +171,7 @@ async def test_every_service_stands_by_while_a_release_that_stores_no_settings_r
             await wait_for_stand_by(people, "console")
             assert (await people.client.get("/v1/trusts/991/attention")).status_code == 200
             assert await read_history(admin, "991") == []
+            await people.wait_for_json("/v1/trusts/991/retelling", lambda parts: "0.1" in str(parts))
             await earlier.aclose()
             await wait_for_stand_by(people)
             await eventually(lambda: read_history(admin, "991"), lambda names: names == ["North"])

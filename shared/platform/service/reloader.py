@@ -10,7 +10,7 @@ from typing import Final
 import structlog
 
 from shared.common.transient_errors import get_error_code, is_transient
-from shared.common.upgrade import Upgrade
+from shared.config import BridgeConfig
 from shared.errors import ConfigurationError
 from shared.platform.service.component import BackgroundTask, Build, Component, Context
 from shared.platform.service.loops import ServiceLoops
@@ -89,7 +89,7 @@ class ServiceReloader:
         component = self._build(replace(self._context, config=config, relay_key=self._follower.relay_key))
         metrics_task = create_metrics_task(component, self._context.broker, config.trusts)
         if config.upgrade.must_stand_by(component.name):
-            component = _stand_by(component, config.upgrade)
+            component = _stand_by(component, config)
         component = replace(component, jobs=(*component.jobs, metrics_task))
         known = None if self._follower.is_static else frozenset(trust.vpd for trust in config.known)
         self._loops = ServiceLoops(component, self._interval_seconds, self._wait_for_current_settings, known)
@@ -109,11 +109,17 @@ class ServiceReloader:
             await asyncio.sleep(RETRY_DELAY_SECONDS)
 
 
-def _stand_by(component: Component, upgrade: Upgrade) -> Component:
+def _stand_by(component: Component, config: BridgeConfig) -> Component:
     """Return the service with only its routes, and a task that says in the readiness check what it waits for."""
+    upgrade = config.upgrade
+    # 0.1 consumes what the migration republishes for its successor, so that is repeated when the service starts work.
+    unsynced = [trust.vpd for trust in config.trusts if upgrade.stops_everything]
 
-    async def do_nothing() -> int:
+    async def request_resync() -> int:
+        while unsynced and component.retelling:
+            await component.retelling.request(unsynced[-1], "ESR Bridge", "the upgrade from 0.1")
+            unsynced.pop()
         return 0
 
-    task = BackgroundTask("upgrade", do_nothing, lambda: dict.fromkeys(upgrade.older, "EARLIER_RELEASE"), seldom=True)
+    task = BackgroundTask("upgrade", request_resync, lambda: dict.fromkeys(upgrade.older, "EARLIER_RELEASE"))
     return replace(component, consumers=(), jobs=(task,))
