@@ -115,6 +115,10 @@ services:
       - {source: outbound_password, target: esrbridge_outbound_password}
       - {source: confirmations_password, target: esrbridge_confirmations_password}
       - {source: console_password, target: esrbridge_console_password}
+    # For `docker compose run --rm migrate check`, which says what an upgrade will change.
+    volumes:
+      - &config "${ESRBRIDGE_CONFIG_FILE:-./deploy/compose/bridge.yaml}:/etc/esrbridge/bridge.yaml:ro"
+      - &trusts "${ESRBRIDGE_TRUSTS:-./deploy/compose/trusts}:/etc/esrbridge/trusts.d:ro"
 
   ingest:
     <<: *service
@@ -124,8 +128,8 @@ services:
       - {source: broker_url, target: esrbridge_broker_url}
       - {source: api_token, target: esrbridge_api_token}
     volumes:
-      - &config "${ESRBRIDGE_CONFIG_FILE:-./deploy/compose/bridge.yaml}:/etc/esrbridge/bridge.yaml:ro"
-      - &trusts "${ESRBRIDGE_TRUSTS:-./deploy/compose/trusts}:/etc/esrbridge/trusts.d:ro"
+      - *config
+      - *trusts
       - "${ESRBRIDGE_FILES:-files}:/var/lib/esrbridge/files"
       - "${ESRBRIDGE_ARCHIVE:-archive}:/var/lib/esrbridge/archive"
 

@@ -1,6 +1,7 @@
 """CLI command for validating settings."""
 
 from dataclasses import replace
+from itertools import groupby
 from pathlib import Path
 from typing import Annotated, Any
 
@@ -8,20 +9,30 @@ import typer
 
 from esrbridge.commands.options import JsonOption, exit_on_error, print_json, returns
 from esrbridge.exit_codes import ATTENTION, SUCCESS
+from shared.common.upgrade import RELEASE
 
 
-@returns(note="`trusts` (VPDs), and `faults` and `warnings`, each with `file`, `line`, `place`, `text` and `remedy`")
+@returns(
+    note="`trusts` (VPDs), and `faults` and `warnings`, each with `file`, `line`, `place`, `text` and `remedy`. Before "
+    "an upgrade, also `upgrade`, with each change's `vpd`, `code`, `text`, `remedy`, `count` and `is_certain`"
+)
 def check(
     path: Annotated[Path, typer.Argument(help="Path to bridge.yaml, or the folder that contains it.", exists=True)],
     secrets: Annotated[
         bool, typer.Option(help="Also check secret files. Turn off in a pipeline that has no secrets.")
     ] = True,
+    upgrade: Annotated[
+        bool, typer.Option("--upgrade", help="List what the upgrade changes even if no database shows that one is due.")
+    ] = False,
     json_: JsonOption = False,
 ) -> None:
     """Check settings, profiles and secrets without changing anything.
 
-    Lists each error with its file, line and remedy. The exit code is 1 if there are errors. It connects to nothing;
-    `esrbridge doctor` tests the connections.
+    Lists each error with its file, line and remedy. The exit code is 1 if there are errors. It contacts neither ESR
+    nor an LMS; `esrbridge doctor` tests the connections.
+
+    If the folder's database, or the one at ESRBRIDGE_ADMIN_DATABASE_URL, is from an earlier release, it also lists what
+    the upgrade will change for each trust. The database is only read, and the list does not change the exit code.
 
     Warnings do not change the exit code. They include two trusts on one LMS site without a shared-site or merger
     agreement, such an agreement between different sites, and an agreement that the other trust does not match.
@@ -29,6 +40,7 @@ def check(
     from esrbridge.folder import CONFIG
     from esrbridge.settings.agreements import find_warnings
     from esrbridge.settings.requirements import find_rule_warnings
+    from esrbridge.settings.upgrade_preview import preview_upgrade
     from esrbridge.settings.validation import find_token_warnings, validate_settings
     from shared.config.loading import read_settings
 
@@ -37,9 +49,14 @@ def check(
         trusts, errors = validate_settings(file, secrets=secrets)
         reading = read_settings(file)
         warnings = [*find_warnings(reading), *find_rule_warnings(reading), *find_token_warnings(reading)]
+        changes = preview_upgrade(reading, is_requested=upgrade)
     if json_:
-        print_json({"trusts": trusts, "faults": [*map(_to_json, errors)], "warnings": [*map(_to_json, warnings)]})
+        report = {"trusts": trusts, "faults": [*map(_to_json, errors)], "warnings": [*map(_to_json, warnings)]}
+        print_json(report | ({"upgrade": [change.to_json() for change in changes]} if changes or upgrade else {}))
     else:
+        for vpd, group in groupby(changes, key=lambda change: change.vpd):
+            typer.echo(f"What the upgrade to {RELEASE} changes for {f'trust {vpd}' if vpd else 'the installation'}:")
+            typer.echo("".join(f"  - {change}\n" for change in group))
         for error in errors:
             typer.echo(str(error))
         for warning in warnings:

@@ -25,11 +25,16 @@ async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig]
     }
     rows = await connection.execute(_ISSUES, parameters)
     issues = [Issue(row.vpd, IssueKind(row.what), row.number, since=row.since, latest=row.since) for row in rows]
-    if parameters["configured"]:
-        rows = await connection.execute(_CONFIGURED_NAMES, {"vpd": parameters["configured"]})
-        counts = Counter(row.vpd for row in rows if describe_subject_mismatch(row.competence, row.idnumber, row.name))
+    if configured := [trust.vpd for trust in trusts if trust.mappings]:
+        counts = await count_differing_subjects(connection, configured)
         issues += [Issue(vpd, IssueKind.SUBJECTS_DIFFER, number) for vpd, number in counts.items()]
     return issues
+
+
+async def count_differing_subjects(connection: AsyncConnection, vpds: Sequence[str]) -> Counter[str]:
+    """Count each trust's active mappings from ``bridge.yaml`` that join different subjects."""
+    rows = await connection.execute(_CONFIGURED_NAMES, {"vpd": vpds})
+    return Counter(row.vpd for row in rows if describe_subject_mismatch(row.competence, row.idnumber, row.name))
 
 
 # The mappings of bridge.yaml become active without a draft, so nobody has been asked to confirm their subjects.

@@ -14,6 +14,20 @@ HELD = {
 }  # fmt: skip
 """The kinds of issue that every recorded folder has waiting for a decision."""
 
+EXPECTED_CHANGES = {
+    "0.2.0": {
+        **{(vpd, "totara-plugin"): None for vpd in ("901", "902", "903")},
+        **{(vpd, "new-comparisons"): None for vpd in ("901", "902")},
+        ("901", "holds"): 4,
+        ("901", "link-review"): 1,
+        ("901", "cannot-sign-in"): 1,
+        ("901", "ended-competence"): 1,
+        ("901", "stricter-files"): None,
+        ("901", "retention"): None,
+    }
+}
+"""By release, what ``check`` lists for each trust, with its count."""
+
 
 @pytest.fixture(scope="module", params=list_releases("folder.json"))
 def upgrade(request, tmp_path_factory):
@@ -21,9 +35,11 @@ def upgrade(request, tmp_path_factory):
     recorded = json.loads(read_recording(request.param, "outputs.json"))
     with open_released_folder(request.param, tmp_path_factory.mktemp("released")) as folder:
         before = SimpleNamespace(lms=folder.read_lms(), files=folder.read_files_for_esr())
+        checks = [folder.run("check FOLDER --json") for _ in range(2)]
         status, night = folder.read_status(), folder.run_night()
         after = SimpleNamespace(lms=folder.read_lms(), files=folder.read_files_for_esr())
-        yield SimpleNamespace(folder=folder, recorded=recorded, status=status, night=night, before=before, after=after)
+        outputs = {"recorded": recorded, "checks": checks, "status": status, "night": night}
+        yield SimpleNamespace(release=request.param, folder=folder, before=before, after=after, **outputs)
 
 
 def list_keys(value, path=""):
@@ -60,6 +76,16 @@ def test_read_commands_print_the_recorded_keys_and_exit_codes(upgrade):
     reads = upgrade.recorded["reads"]
     differences = {command: find_differences(output, upgrade.folder.run(command)) for command, output in reads.items()}
     assert {command: lost for command, lost in differences.items() if lost} == {}
+
+
+def test_check_says_what_will_change_until_the_folder_is_migrated(upgrade):
+    first, second = upgrade.checks
+    assert first == second
+    assert first["exit"] == 0
+    changes = {(change["vpd"], change["code"]): change["count"] for change in first["json"].get("upgrade", ())}
+    assert changes == EXPECTED_CHANGES.get(upgrade.release, {})
+    assert all(change["is_certain"] for change in first["json"].get("upgrade", ()))
+    assert "upgrade" not in upgrade.folder.run("check FOLDER --json")["json"]
 
 
 def test_next_night_changes_nothing_in_the_lms(upgrade):

@@ -1,6 +1,7 @@
 """``esrbridge check`` finds errors in the settings before they are used."""
 
 import json
+import socket
 from pathlib import Path
 
 import pytest
@@ -133,3 +134,41 @@ def test_rules_that_esr_may_replace_are_a_warning_until_the_trust_has_chosen(tmp
     (tmp_path / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [trust]}))
     result = check(tmp_path)
     assert (result.exit_code, result.stdout.count("compliance.rules: these rules do not apply")) == (0, warnings)
+
+
+UPGRADED = """\
+trusts:
+  - vpd: "991"
+    lms: {driver: moodle-plugin, url: "https://lms.trust.example", token_file: secrets/lms}
+    retention: {leavers_days: 365}
+  - vpd: "992"
+    mappings: [{competence: "NHS|CSTF|Fire Safety - 2 Years|", certification: SAFEGUARDING-ADULTS}]
+"""
+
+
+def test_upgrade_notes_from_the_settings_go_only_to_the_trusts_that_they_concern(tmp_path: Path) -> None:
+    (tmp_path / "bridge.yaml").write_text(UPGRADED)
+    assert "What the upgrade" not in check(tmp_path, "--no-secrets").stdout
+    result = check(tmp_path, "--no-secrets", "--upgrade", "--json")
+    changes = json.loads(result.stdout)["upgrade"]
+    certain = [(change["vpd"], change["code"]) for change in changes if change["is_certain"] and change["vpd"]]
+    assert (result.exit_code, certain) == (
+        0,
+        [("991", "moodle-plugin"), ("991", "retention"), ("992", "subjects-differ")],
+    )
+    assert changes[0]["code"] == "database-unread"
+    text = check(tmp_path, "--no-secrets", "--upgrade").stdout
+    assert "changes for trust 992:\n  - If it applies: what is on hold" in text
+    assert text.splitlines()[-1].startswith("trusts: 2, errors: 0")
+    assert not (tmp_path / "state").exists()
+
+
+@pytest.mark.parametrize("url", ["postgresql://admin:secret@127.0.0.1:{port}/bridge", "secret"])
+def test_unreadable_database_does_not_fail_the_check(tmp_path: Path, url: str) -> None:
+    (tmp_path / "bridge.yaml").write_text(UPGRADED)
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        environment = {"ESRBRIDGE_ADMIN_DATABASE_URL": url.format(port=closed.getsockname()[1])}
+        result = run_cli("check", tmp_path, "--no-secrets", "--upgrade", env=environment)
+    assert "The database was not read" in result.stdout
+    assert "secret" not in result.output

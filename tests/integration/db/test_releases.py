@@ -3,6 +3,7 @@
 Every release must work on the newest tables, and the newest code on every release's data.
 """
 
+import asyncio
 import json
 import re
 from collections import Counter, defaultdict
@@ -20,13 +21,16 @@ from esrbridge.folder import STATE
 from esrbridge.lms import IN_PROCESS
 from esrbridge.local import postgres
 from esrbridge.once import run_once
+from esrbridge.settings import upgrade_notes
 from esrbridge.simulation import trust_section, write_config
+from shared.common.upgrade import RELEASE
 from shared.db.engine import make_engine
 from shared.db.migrate import migrate
 from shared.db.releases import MIGRATION_PACKAGES
 from tests.e2e import feed
 from tests.integration.db.test_migrations import every_catalogue
 from tests.released.recordings import list_releases, read_recording
+from tests.support.cli import run_cli
 
 RELEASES = list_releases("database.sql")
 LAST = RELEASES[-1]
@@ -87,6 +91,37 @@ async def test_released_database_migrates_and_keeps_its_rows(
     assert {name: lost for name, rows in before.items() if (lost := rows - after[name])} == {}
     for name in ("people.facts", "outbound.items"):
         assert after[name].total() == before[name].total() > 0
+
+
+@each_release
+async def test_check_reads_a_released_database_and_leaves_it_unmigrated(release: str, empty_database: str, tmp_path):
+    await load(empty_database, release)
+    tables = await rows_of(empty_database, _TABLES)
+    before = await read_rows(empty_database, tables)
+    write_config(tmp_path, [trust_section(vpd, "Example") for vpd in ("901", "999")])
+    environment = {"ESRBRIDGE_ADMIN_DATABASE_URL": empty_database}
+    result = await asyncio.to_thread(run_cli, "check", tmp_path, "--json", "--no-secrets", env=environment)
+    codes = {change["code"] for change in json.loads(result.stdout).get("upgrade", ())}
+    assert ("network-rules" in codes, "skips-a-release" in codes) == (release != RELEASE, release == "0.1.0")
+    assert "database-unread" not in codes
+    assert (await rows_of(empty_database, _TABLES), await read_rows(empty_database, tables)) == (tables, before)
+
+
+async def test_every_upgrade_note_can_count_before_and_after_the_migration(empty_database: str, database: str) -> None:
+    await load(empty_database, upgrade_notes.LAST_RELEASE)
+    for url in (empty_database, database):
+        for note in filter(lambda note: note.rows, upgrade_notes.TRUST_NOTES):
+            await rows_of(url, f"SELECT count(*) FROM {note.rows}".replace(":vpd", "'901'"))
+
+
+async def test_migration_leaves_the_database_of_a_later_release_alone(empty_database: str, passwords) -> None:
+    """Compose runs the earlier release's migration when it goes back."""
+    engine = make_engine(empty_database, name="test")
+    await migrate(engine, passwords)
+    await rows_of(empty_database, "UPDATE people.alembic_version SET version_num = 'people_9999'")
+    await migrate(engine, passwords)
+    await engine.dispose()
+    assert [row[0] for row in await rows_of(empty_database, "TABLE people.alembic_version")] == ["people_9999"]
 
 
 @pytest.mark.usefixtures("without_template")
@@ -162,9 +197,10 @@ WHERE indisunique AND c.relnamespace = ANY(SELECT oid FROM pg_namespace WHERE ns
 
 
 async def rows_of(url: str, query: str) -> list[Any]:
+    arguments = [list(MIGRATION_PACKAGES)] if "$1" in query else []
     connection = await asyncpg.connect(url)
     try:
-        return list(await connection.fetch(query, list(MIGRATION_PACKAGES)))
+        return list(await connection.fetch(query, *arguments))
     finally:
         await connection.close()
 

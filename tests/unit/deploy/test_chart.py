@@ -86,6 +86,17 @@ def test_migration_hook_runs_first_and_needs_no_chart_resources(values):
     assert "serviceAccountName" not in spec
 
 
+@each_values
+def test_upgrade_and_rollback_need_no_order(values):
+    """A new pod is ready while it stands by, so the old one can stop. No hook runs the earlier release's migration."""
+    for deployment in of_kind("Deployment", values).values():
+        [container] = deployment["spec"]["template"]["spec"]["containers"]
+        assert container["readinessProbe"]["httpGet"]["path"] == "/health/serving"
+        assert "initContainers" not in deployment["spec"]["template"]["spec"]
+    hooks = [resource["metadata"].get("annotations", {}).get("helm.sh/hook", "") for resource in rendered(values)]
+    assert [hook for hook in hooks if "rollback" in hook] == []
+
+
 def test_migration_job_can_be_disabled():
     assert of_kind("Job", "migrate: {enabled: false}") == {}
 

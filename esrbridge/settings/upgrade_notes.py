@@ -1,0 +1,232 @@
+"""What the upgrade from the last release changes, whom each change concerns, and what to do about it.
+
+Each release replaces these. Their SQL runs on the last release's tables, and must also work after the migration.
+"""
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Final
+
+from shared.config import TrustConfig
+
+LAST_RELEASE: Final = "0.2.0"
+LAST_RELEASE_REVISION: Final = "outbound_0035"
+FIRST_NEW_REVISION: Final = "outbound_0039"
+"""A database whose ``outbound`` schema has not reached this one has the upgrade before it."""
+
+
+@dataclass(frozen=True, slots=True)
+class UpgradeNote:
+    """One thing that will be different."""
+
+    code: str
+    text: str
+    remedy: str
+    concerns: Callable[[TrustConfig], object] = lambda _: True
+    """Whether a trust's settings allow it to happen."""
+    rows: str = ""
+    """A FROM clause for what it affects in the trust ``:vpd``. A trust that has none is not told."""
+    counts: str = ""
+    """What those rows are, if their number is worth saying."""
+
+
+def _uses(*drivers: str) -> Callable[[TrustConfig], object]:
+    return lambda trust: trust.lms.drivers & set(drivers)
+
+
+def _can_read_lms(trust: TrustConfig) -> bool:
+    return bool(trust.lms.drivers - {"files", "totara-hr-import", "totara-completion-upload"})
+
+
+_ACTIVE_MAPPINGS: Final = """competency.mapping_state s
+LEFT JOIN competency.mapping_versions v ON (v.vpd, v.version) = (s.vpd, s.version)
+CROSS JOIN jsonb_array_elements(COALESCE(v.content, s.configured)->'mappings') m"""
+_OWN_FILES: Final = "ingest.files WHERE vpd = :vpd AND stream IN ('lms', 'trust') AND NOT starts_with(name, 'api-')"
+
+SUBJECTS_DIFFER: Final = UpgradeNote(
+    "subjects-differ",
+    "a mapping in the settings joins different subjects. It stays active, and will need attention",
+    "Correct it, or acknowledge the issue. A script that applies a new one must add --confirm.",
+    concerns=lambda trust: trust.mappings,
+    counts="mappings",
+)
+"""Its count needs more than SQL."""
+
+FROM_FIRST_RELEASE: Final = UpgradeNote(
+    "skips-a-release",
+    f"the database is from before {LAST_RELEASE}, so that release's changes apply too",
+    f"Read the Upgrading section of {LAST_RELEASE} in CHANGELOG.md.",
+)
+
+TRUST_NOTES: Final = (
+    UpgradeNote(
+        "moodle-plugin",
+        "the trust needs attention until Moodle has plugin 4.0.0, because release 2.0 deletes learners' work. The new "
+        "one also tells a deleted account from a lost one",
+        "Install it first (lms-plugins/moodle/README.md). Give 0 months to any mapped course that must never expire.",
+        concerns=_uses("moodle-plugin"),
+    ),
+    UpgradeNote(
+        "totara-plugin",
+        "the bridge needs Totara's plugin 5.0.0 to tell a deleted account from a lost one",
+        "Install it first (lms-plugins/totara/README.md), and give its service account moodle/site:viewfullnames.",
+        concerns=_uses("totara-plugin"),
+    ),
+    UpgradeNote(
+        "drop-folders",
+        "the bridge's files in Totara's drop folders are deleted on the first night if older than archive_days",
+        "Copy any that you want to keep.",
+        concerns=_uses("totara-hr-import", "totara-completion-upload"),
+    ),
+    UpgradeNote(
+        "holds",
+        "what is on hold stays on hold until someone decides, even if its list shrinks or a day passes",
+        "Decide it with `esrbridge approvals`. A command with --expected is refused if other changes have replaced "
+        "those last shown.",
+        rows="""(
+            SELECT vpd FROM outbound.accounts a WHERE NOT CAST(seen->>'suspended' AS boolean) AND NOT released
+                AND NOT lms_suspends
+                AND closes_on <= (SELECT max(day) FROM outbound.guards g WHERE g.vpd = a.vpd AND released_at IS NULL)
+            UNION ALL SELECT vpd FROM outbound.deliveries WHERE state = 'held'
+            UNION ALL SELECT vpd FROM outbound.completions WHERE code = 'O105' AND withdrawn AND NOT barred
+            UNION ALL SELECT vpd FROM outbound.differences WHERE state = 'held'
+        ) held WHERE vpd = :vpd""",
+        counts="changes on hold",
+    ),
+    UpgradeNote(
+        "new-comparisons",
+        "reconciliation also compares jobs, expiry dates, middle names and login methods. Its first repairs of these "
+        "wait for approval",
+        "Look at `esrbridge approvals list` after the first night.",
+        concerns=_can_read_lms,
+        rows="outbound.accounts WHERE vpd = :vpd AND seen IS NOT NULL",
+    ),
+    UpgradeNote(
+        "link-review",
+        "accounts that were linked by a rule are checked once by the stricter rules",
+        "Answer any doubtful-link questions in `esrbridge accounts matches`. Nothing changes until you do.",
+        concerns=_can_read_lms,
+        rows="outbound.matches WHERE vpd = :vpd AND (state, reason) = ('linked', 'all-agree')",
+        counts="links",
+    ),
+    UpgradeNote(
+        "manager-field",
+        "the profile field for the manager is corrected for the reports of a manager whose records were merged",
+        "Check any LMS rule that depends on that field.",
+        concerns=lambda trust: any(field.source == "manager" for field in trust.accounts.fields),
+        rows="outbound.accounts WHERE vpd = :vpd AND person->>'same_as' <> ''",
+        counts="merged records",
+    ),
+    UpgradeNote(
+        "cannot-sign-in",
+        "an account whose owner cannot sign in (A104, A105, A107) will need attention",
+        "Give these people an e-mail address or another way to sign in, or acknowledge the issue.",
+        concerns=_can_read_lms,
+        rows="""outbound.accounts WHERE vpd = :vpd AND warnings ~ 'A10[457]' AND seen->>'auth' = 'manual'
+            AND seen->>'suspended' = 'false' AND strpos(seen->>'email', '@no-mail.invalid') > 0""",
+        counts="accounts",
+    ),
+    SUBJECTS_DIFFER,
+    UpgradeNote(
+        "certification-missing",
+        "a mapping to an ID number that the LMS lacks will need attention",
+        "Find it with `esrbridge mappings check` (ME06), and correct the mapping or the LMS.",
+        concerns=_can_read_lms,
+        rows=f"""{_ACTIVE_MAPPINGS} JOIN competency.listings l ON l.vpd = s.vpd
+            WHERE s.vpd = :vpd AND COALESCE(m->>'until' >= CAST(current_date AS text), true)
+            AND NOT l.certifications @> jsonb_build_array(jsonb_build_object('idnumber', m->'certification'))
+            AND (m->>'direction' IS DISTINCT FROM 'to-esr' OR l.certifications @? '$[*] ? (@.renewal != "")')""",
+        counts="mappings",
+    ),
+    UpgradeNote(
+        "certification-date",
+        "valid training whose Certification Date in ESR is before its Date From will need attention",
+        "Choose which day counts with dates.achieved in the mappings. Until then it is Date From, as before.",
+        rows="""competency.facts WHERE vpd = :vpd AND entity = 'competency_element'
+            AND NULLIF(data->>'certification_date', '') < data->>'date_from'""",
+        counts="such records, valid or not",
+    ),
+    UpgradeNote(
+        "ended-competence",
+        "a completion that ESR refused because its competence had ended is sent as the successor at the person's next "
+        "change, if the mapping has moved there",
+        "If the successor must not get it, settle it first with `esrbridge completions settle`.",
+        rows="outbound.completions WHERE vpd = :vpd AND state = 'rejected' AND code = 'B205'",
+        counts="refused completions",
+    ),
+    UpgradeNote(
+        "own-withdrawals",
+        "a rollback's own withdrawals are no longer listed as changed-in-esr",
+        "If `esrbridge reconciliation list` still has one after the upgrade, accept it.",
+        rows="competency.decisions WHERE vpd = :vpd AND starts_with(answer, 'withdrawal ') AND verdict = 'to_esr'",
+    ),
+    UpgradeNote(
+        "other-capitals",
+        "new completions for a course ID in other capitals than its mapping are sent. The earlier ones stay unsent",
+        "To send those too, add a to-esr mapping with their spelling.",
+        rows=f"""{_ACTIVE_MAPPINGS} JOIN competency.facts f ON (f.vpd, f.entity) = (s.vpd, 'completion')
+            AND lower(f.data->>'certification_idnumber') = lower(m->>'certification')
+            AND f.data->>'certification_idnumber' <> m->>'certification' WHERE s.vpd = :vpd""",
+        counts="completions",
+    ),
+    UpgradeNote(
+        "long-course-id",
+        "new completions go without a course ID or method that ESR cannot take. The earlier ones stay unsent",
+        "Send them with `esrbridge completions resend` and their code, which is R102 for a value that is too long.",
+        rows="""outbound.completions WHERE vpd = :vpd AND state = 'unsendable'
+            AND fault_column IN ('certification_method', 'source_course')""",
+        counts="completions",
+    ),
+    UpgradeNote(
+        "stricter-files",
+        "a file of completions or non-staff whose ignored column holds outcomes or end dates is quarantined, where it "
+        "gave a warning. A new date under a completion's reference corrects the earlier one",
+        "The quarantined file's reason has the remedy (docs/lms-files.md). If two dates were already sent under one "
+        "reference, withdraw the wrong one.",
+        rows=_OWN_FILES,
+    ),
+    UpgradeNote(
+        "padded-numbers",
+        "a workbook's cell that shows 00042 is no longer read as 42, so someone stored as N-42 then fails with L201",
+        "Remove the cell's format to keep the reference.",
+        rows=f"{_OWN_FILES} AND (name || found_as) ~* '\\.xls[xm]'",
+    ),
+    UpgradeNote(
+        "retention",
+        "retention waits 30 days from the news of a leaving date, and erases nobody on a night with unusually many",
+        "Decide those with `esrbridge approvals`, or raise retention.max_erasures.",
+        concerns=lambda trust: trust.retention.leavers_days or trust.retention.withdrawn_applicants_days,
+    ),
+    UpgradeNote(
+        "erased-non-staff",
+        "someone outside ESR who was erased before the upgrade does not come back by being listed again",
+        "If one returns, run `esrbridge people readmit`.",
+        rows="settings.erased_people WHERE vpd = :vpd AND starts_with(person_id, 'N-')",
+        counts="people",
+    ),
+)
+
+CONSOLE_TOKENS: Final = UpgradeNote(
+    "console-tokens",
+    "console tokens now also work on the public port, and the Helm chart routes /v1/trusts there",
+    "Check each token's grants (docs/access.md).",
+)
+
+SERVICE_NOTES: Final = (
+    UpgradeNote(
+        "network-rules",
+        "the service competency calls ingest, people and outbound, and cannot store a month until it reaches them",
+        "If you write your own network rules, allow that as the Helm chart does.",
+    ),
+    UpgradeNote(
+        "alert-rules",
+        "the alerts of dead-letters.rules.yml and nights.rules.yml move to attention.rules.yml, with their names",
+        "If you copied the rules, replace them and delete those two files.",
+    ),
+    UpgradeNote(
+        "broker-log",
+        "RabbitMQ's write-ahead log can keep an erased person's messages for a long time",
+        "On your own broker, limit its size as in 'RabbitMQ's files' in docs/data-protection.md.",
+    ),
+)
+"""For the hosting team of running services."""

@@ -1,0 +1,143 @@
+"""Finds the upgrade notes that concern an installation. It only reads the database, which it never migrates."""
+
+import asyncio
+import os
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from asyncpg.exceptions import PostgresError
+from sqlalchemy import text
+from sqlalchemy.exc import ProgrammingError, SQLAlchemyError
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from esrbridge.folder import STATE
+from esrbridge.local.postgres import postgres
+from esrbridge.settings import upgrade_notes as notes
+from esrbridge.settings.passwords import ADMINISTRATORS_URL, administrators_url
+from esrbridge.settings.upgrade_notes import UpgradeNote
+from services.competency.attention import count_differing_subjects
+from services.competency.mappings.name_matching import describe_subject_mismatch
+from shared.common.transient_errors import get_error_code
+from shared.config import TrustConfig
+from shared.config.loading import LoadedSettings
+from shared.db.engine import make_engine
+from shared.errors import BridgeError, ConfigurationError
+
+
+@dataclass(frozen=True, slots=True)
+class UpgradeChange:
+    """A note for one trust, or for the installation if ``vpd`` is empty."""
+
+    vpd: str
+    note: UpgradeNote
+    count: int | None = None
+    is_certain: bool = True
+    """False if only the database could have shown whether it applies."""
+
+    def __str__(self) -> str:
+        """Format the change and its remedy as a paragraph."""
+        text = self.note.text[0].upper() + self.note.text[1:] if self.is_certain else f"If it applies: {self.note.text}"
+        count = f" ({self.note.counts}: {self.count:,})" if self.count else ""
+        return f"{text}{count}. {self.note.remedy}"
+
+    def to_json(self) -> dict[str, object]:
+        """Return the change as ``esrbridge check --json`` prints it."""
+        note = {name: getattr(self.note, name) for name in ("code", "text", "remedy")}
+        return {"vpd": self.vpd, **note, "count": self.count, "is_certain": self.is_certain}
+
+
+@dataclass(frozen=True, slots=True)
+class StoredState:
+    """What the database shows. Without ``counts`` for a trust and a note's code, that is unknown."""
+
+    is_behind: bool = False
+    is_before_last_release: bool = False
+    counts: dict[tuple[str, str], int] = field(default_factory=dict)
+    problem: str = ""
+    """Why the database could not be read."""
+
+
+def preview_upgrade(reading: LoadedSettings, *, is_requested: bool) -> list[UpgradeChange]:
+    """Return what the upgrade changes, if that is requested or the database is known to be from an earlier release."""
+    trusts = [section.trust for section in reading.sections if section.trust]
+    cluster = reading.path.parent / STATE / "postgres"
+    is_folder = os.path.isdir(cluster)  # noqa: PTH112 - also false if this account may not look
+    try:
+        with _open_database(cluster if is_folder else None) as url:
+            state = asyncio.run(_read_state(url, trusts, is_requested=is_requested))
+    except (BridgeError, SQLAlchemyError, PostgresError, OSError) as error:
+        state = StoredState(problem=error.sentence if isinstance(error, BridgeError) else get_error_code(error))
+    if not (is_requested or state.is_behind):
+        return []
+    general = [_describe_unread(state.problem)] if state.problem else []
+    general += [notes.FROM_FIRST_RELEASE] if state.is_before_last_release else []
+    if not is_folder:
+        general += notes.SERVICE_NOTES
+        general += [notes.CONSOLE_TOKENS] if reading.console and reading.console.tokens else []
+    by_trust = (change for trust in trusts for change in _select_notes(trust, state))
+    return [*(UpgradeChange("", note) for note in general), *by_trust]
+
+
+def _select_notes(trust: TrustConfig, state: StoredState) -> Iterator[UpgradeChange]:
+    for note in (note for note in notes.TRUST_NOTES if note.concerns(trust)):
+        count = state.counts.get((trust.vpd, note.code))
+        if note is notes.SUBJECTS_DIFFER and count is None:  # the settings' own names often show it
+            mismatches = (describe_subject_mismatch(row.competence, row.certification, "") for row in trust.mappings)
+            count = sum(map(bool, mismatches))
+        if count != 0:
+            yield UpgradeChange(trust.vpd, note, count if note.counts else None, count is not None or not note.rows)
+
+
+def _describe_unread(problem: str) -> UpgradeNote:
+    return UpgradeNote(
+        "database-unread",
+        f"the database was not read ({problem}), so the list includes changes that may not apply",
+        f"For an exact list, set {ADMINISTRATORS_URL}, or run this on the bridge's folder as its owner.",
+    )
+
+
+@contextmanager
+def _open_database(cluster: Path | None) -> Iterator[str]:
+    """Yield the URL of a folder's database or of the services'. Raises ConfigurationError if there is none."""
+    if cluster is not None:
+        with postgres(cluster, prefer_wheel=True) as server:
+            yield server.url
+        return
+    try:
+        url = administrators_url(os.environ)
+    except ConfigurationError:
+        raise ConfigurationError("none is configured") from None
+    yield url
+
+
+async def _read_state(url: str, trusts: Sequence[TrustConfig], *, is_requested: bool) -> StoredState:
+    engine = make_engine(url, name="esrbridge-check", pool=1)
+    try:
+        async with engine.connect() as connection:
+            await connection.execution_options(isolation_level="AUTOCOMMIT")  # no locks are kept from a migration
+            await connection.execute(text("SET default_transaction_read_only = on"))
+            if await connection.scalar(text("SELECT to_regclass('outbound.alembic_version')")) is None:
+                return StoredState(problem="it is empty")
+            revision = await connection.scalar(text("SELECT max(version_num) FROM outbound.alembic_version")) or ""
+            is_behind = revision < notes.FIRST_NEW_REVISION
+            counts = await _count_affected(connection, trusts) if is_behind or is_requested else {}
+            return StoredState(is_behind, revision < notes.LAST_RELEASE_REVISION, counts)
+    finally:
+        await engine.dispose()
+
+
+async def _count_affected(connection: AsyncConnection, trusts: Sequence[TrustConfig]) -> dict[tuple[str, str], int]:
+    counts = {}
+    for trust in trusts:
+        for note in (note for note in notes.TRUST_NOTES if note.concerns(trust)):
+            try:
+                if note is notes.SUBJECTS_DIFFER:
+                    counts[trust.vpd, note.code] = (await count_differing_subjects(connection, [trust.vpd]))[trust.vpd]
+                elif note.rows:
+                    query = text(f"SELECT count(*) FROM {note.rows}")  # noqa: S608 - made of constants
+                    counts[trust.vpd, note.code] = await connection.scalar(query, {"vpd": trust.vpd})
+            except ProgrammingError:  # a release before the last one lacks some of the tables
+                continue
+    return counts

@@ -1,0 +1,21 @@
+"""``docker compose up -d`` is a whole upgrade."""
+
+import yaml
+
+from shared.db.releases import SERVICES
+from tests.unit.deploy.chart import ROOT
+
+CONTAINERS = yaml.safe_load((ROOT / "docker-compose.yml").read_text("utf-8"))["services"]
+
+
+def test_services_wait_for_the_migration_of_their_own_image_and_not_for_each_other():
+    for service in SERVICES:
+        waits = CONTAINERS[service]["depends_on"]
+        assert waits["migrate"] == {"condition": "service_completed_successfully"}
+        assert waits.keys().isdisjoint(SERVICES)
+        assert CONTAINERS[service]["image"] == CONTAINERS["migrate"]["image"]
+
+
+def test_check_can_read_the_settings_and_the_database_in_the_migration_container():
+    assert CONTAINERS["migrate"]["volumes"] == CONTAINERS["console"]["volumes"]
+    assert "esrbridge_admin_database_url" in [secret["target"] for secret in CONTAINERS["migrate"]["secrets"]]
