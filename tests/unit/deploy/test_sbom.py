@@ -2,11 +2,15 @@
 
 import json
 import re
+import runpy
 import shutil
 import subprocess
 import sys
 import tomllib
 from pathlib import Path
+
+import pytest
+from packaging.licenses import canonicalize_license_expression
 
 ROOT = Path(__file__).parents[3]
 STATIC = ROOT / "services/console/web/static"
@@ -30,3 +34,17 @@ def test_the_sbom_lists_what_runs_in_production(tmp_path: Path) -> None:
     assert f'version:"{versions["htmx.org"]}"' in (STATIC / "htmx/htmx.min.js").read_text("utf-8")
     assert f'"{versions["nhsuk-frontend"]}"' in (STATIC / "nhsuk/nhsuk-frontend.min.js").read_text("utf-8")
     assert {entry["ref"] for entry in sbom["dependencies"]} >= {item["bom-ref"] for item in sbom["components"]}
+
+    licences = {component["name"]: component["licenses"] for component in sbom["components"]}
+    for (entry,) in licences.values():
+        expression = entry.get("expression") or entry["license"]["id"]
+        assert canonicalize_license_expression(expression) == expression
+    assert licences["asyncssh"] == [{"expression": "EPL-2.0 OR GPL-2.0-or-later"}]
+    assert [licences[name][0]["license"]["id"] for name in ("fastapi", "ldap3", "mdurl", "colorama")] == [
+        "MIT", "LGPL-3.0-or-later", "MIT", "BSD-3-Clause",
+    ]  # fmt: skip
+
+
+def test_an_unknown_licence_stops_the_build() -> None:
+    with pytest.raises(SystemExit, match="The licence of not-installed is unknown"):
+        runpy.run_path(str(ROOT / "deploy/build_sbom.py"))["find_licence"]("not-installed")
