@@ -17,7 +17,7 @@ from services.ingest.lms.reader_store import DatabaseReaderStore
 from shared.config import TrustConfig
 from shared.config.secret_file import create_secret_reader
 from shared.db.unit_of_work import UnitOfWorkFactory
-from shared.errors import LmsMisconfiguredError
+from shared.errors import ConfigurationError, LmsMisconfiguredError, LmsUnavailableError
 from shared.lms.contexts import ReaderContext
 from shared.lms.finding import Finding
 from shared.lms.product import Feed, FeedContent, ReadLock
@@ -93,6 +93,9 @@ class FeedPoller:
                 has_more = await reader.read()
             except LmsMisconfiguredError as error:
                 await self._save_finding(trust.vpd, Finding(error.finding, error.sentence))
+                raise
+            except (LmsUnavailableError, ConfigurationError):  # an earlier finding is no longer the cause
+                await self._save_finding(trust.vpd, None)
                 raise
             finally:
                 await reader.close()

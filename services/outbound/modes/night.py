@@ -178,16 +178,22 @@ class TrustSync:
             await session.site.close()
 
     def _backoff_for(self, state: LmsConnectionState, error: Exception) -> Circuit | None:
-        """Return the circuit state to use after an error, or None if the error is not the LMS's."""
-        if isinstance(error, LmsBusyError):
-            return state.circuit.after_throttling(monotonic(), error.code, error.retry_after_seconds)
+        """Return the circuit state to use after an error, or None if the error is not the LMS's.
+
+        The error's cause replaces the earlier findings.
+        """
         if isinstance(error, LmsMisconfiguredError | ConfigurationError):
-            code = error.finding if isinstance(error, LmsMisconfiguredError) else "configuration"
-            if all(finding.code != code for finding in state.findings):
-                state.findings = (Finding(code, error.sentence),)
-            return state.circuit.after_misconfiguration(monotonic(), f"{error.code} {state.findings[0].code}")
+            finding = Finding(
+                error.finding if isinstance(error, LmsMisconfiguredError) else "configuration", error.sentence
+            )
+            if state.findings[:1] != (finding,):  # else the check of the site has just listed it with the others
+                state.findings = (finding,)
+            return state.circuit.after_misconfiguration(monotonic(), f"{error.code} {finding.code}")
         if is_database_error(error) or not is_transient(error):
             return None
+        state.findings = ()
+        if isinstance(error, LmsBusyError):
+            return state.circuit.after_throttling(monotonic(), error.code, error.retry_after_seconds)
         if not isinstance(error, TransientError):
             return state.circuit.after_failure(monotonic(), get_error_code(error))
         if error.finding:

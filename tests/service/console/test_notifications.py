@@ -87,6 +87,16 @@ async def test_refused_address_is_not_retried_and_others_get_each_message_once(r
     assert await list_failing(rig) == [("991", "REFUSED", 1)]
 
 
+async def test_only_the_current_cause_of_a_failure_is_reported(rig, mailbox):
+    mailbox.replies[BAD] = "452 mailbox full"
+    rig.configure({"mail": [BAD], "summary": ""}, mail=mailbox.settings)
+    await raise_and_resolve(rig)
+    assert await list_failing(rig) == [("991", "NOT_SENT", 1)]
+    mailbox.replies[BAD] = "550 5.1.1 no such user"
+    await rig.advance(hours=1)
+    assert await list_failing(rig) == [("991", "REFUSED", 1)]
+
+
 async def test_a_deferred_recipient_gets_every_message_later_and_in_order(rig, mailbox):
     mailbox.replies[BAD] = "452 mailbox full"
     rig.configure({"mail": [BAD, GOOD], "summary": ""}, mail=mailbox.settings)

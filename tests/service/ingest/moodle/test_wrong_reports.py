@@ -77,3 +77,13 @@ async def test_trust_without_completions_gets_no_finding(
     moodle_rig.reader = moodle_rig.make_poller(mode=mode)
     await moodle_rig.poll(later=HOUR)
     assert moodle_rig.reader.get_waiting() == {}
+
+
+async def test_an_outage_replaces_the_finding_of_a_refusal(moodle_rig: MoodleRig) -> None:
+    moodle_rig.site.faults.state = "services-off"
+    await moodle_rig.poll(later=HOUR)
+    assert await moodle_rig.issue_codes()
+    moodle_rig.site.faults.state = "maintenance-page"
+    await moodle_rig.poll(later=HOUR)
+    assert moodle_rig.reader.get_waiting() == {f"{moodle_rig.vpd}/moodle": "LMS_UNAVAILABLE"}
+    assert await moodle_rig.issue_codes() == []

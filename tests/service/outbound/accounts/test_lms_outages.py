@@ -15,7 +15,7 @@ from services.outbound.store import report_store, site_store
 from shared import events
 from shared.common.transient_errors import get_error_code
 from shared.db.engine import make_engine
-from shared.errors import LmsBusyError, LmsUnavailableError
+from shared.errors import DirectoryUnavailableError, LmsBusyError, LmsMisconfiguredError, LmsUnavailableError
 from shared.lms.responses import create_connection_error
 from shared.lms.writer_port import Finding, OperationResult
 from tests.service.outbound.bench import VPD, OutboundBench, make_person
@@ -191,6 +191,35 @@ async def test_an_outage_that_needs_a_person_is_shown_with_its_cause(particular)
     await outbound.reconcile()
     async with outbound.work.engine.connect() as connection:
         assert (await site_store.load_states(connection, [VPD]))[VPD].findings == ()
+
+
+@pytest.mark.parametrize(
+    ("error", "code", "sentences"),
+    [
+        (LmsUnavailableError("503"), "LMS_UNAVAILABLE", []),
+        (LmsBusyError("429"), "LMS_BUSY", []),
+        (DirectoryUnavailableError("no answer"), "DIRECTORY_UNAVAILABLE", []),
+        (LmsMisconfiguredError("401", "access-refused"), "LMS_MISCONFIGURED access-refused", ["401"]),
+        (LmsMisconfiguredError("no right", "rights-missing"), "LMS_MISCONFIGURED rights-missing", ["no right"]),
+    ],
+)
+async def test_only_the_current_cause_is_shown(particular, error, code, sentences) -> None:
+    outbound, driver = particular
+
+    async def list_sentences():
+        async with outbound.work.engine.connect() as connection:
+            return [item.sentence for item in (await site_store.load_states(connection, [VPD]))[VPD].findings]
+
+    async def fail():
+        raise error
+
+    driver.findings = [Finding("access-refused", "403"), Finding("rights-missing", "may not see users")]
+    await outbound.sync_people(make_person())
+    assert await list_sentences() == ["403", "may not see users"]
+    driver.check = fail
+    await outbound.advance_backoff(600)
+    await outbound.reconcile()
+    assert (outbound.reconciler.waiting, await list_sentences()) == ({VPD: code}, sentences)
 
 
 async def test_failed_lms_is_reported_until_it_succeeds_even_if_its_backoff_has_ended(bench, monkeypatch):

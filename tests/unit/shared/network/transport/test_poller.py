@@ -91,6 +91,15 @@ async def test_connection_is_polled_again_after_its_interval(world: PollSimulati
     assert world.polled == ["991", "991"]
 
 
+async def test_only_the_current_cause_is_reported(world: PollSimulation) -> None:
+    poller = world.create_poller(ONE)
+    for error in (TransportRefusedError("no"), TransportUnavailableError("away")):
+        world.results[ONE] = error
+        await until_idle(poller)
+        assert poller.waiting == {"991/esr": error.code}
+        world.now += 900
+
+
 async def test_only_named_connections_are_polled(world: PollSimulation) -> None:
     poller = world.create_poller(ONE, TWO)
     await poller.run([TWO])
