@@ -115,7 +115,7 @@ class SupportsLoginMessages(Protocol):
     """An accounts driver whose LMS can tell people how to sign in."""
 
     async def send_login_messages(self, messages: Sequence[LoginMessage]) -> list[OperationResult]:
-        """Have the LMS send e-mails. An invitation to someone who has signed in before is skipped, as applied."""
+        """Have the LMS send e-mails. A repeat, or an invitation after a first sign-in, is skipped, as applied."""
         ...
 
 

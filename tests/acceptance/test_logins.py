@@ -1,6 +1,9 @@
 """People end with one account that they can sign in to, and no password goes to a shared mailbox."""
 
+import pytest
+
 from tests.acceptance.established import LINK_BY_NUMBER, add_old_account, edit_person
+from tests.acceptance.test_erasure_restored import copy_database
 from tests.acceptance.trust import FIRE, RESUSCITATION, SAFEGUARDING, account
 
 WARD = "ward7@trust.example"
@@ -50,3 +53,28 @@ def test_invitation_waits_for_an_address_of_their_own(trust):
         "own@trust.example"
     ]
     assert trust.people_needing_attention() == set()
+
+
+@pytest.mark.own_bridge
+def test_restored_database_repeats_no_login_email(trust):
+    trust.settings["accounts"] = {"username": "email"}
+    invited, renamed = trust.employ(), trust.employ()
+    edit_person(trust, invited, office_email="")
+    edit_person(trust, renamed, office_email="before@trust.example")
+    trust.run_nights()
+    copy_database(trust, target="backup")
+    edit_person(trust, invited, office_email="invited@trust.example")
+    edit_person(trust, renamed, office_email="renamed@trust.example")
+    edit_person(trust, trust.employ(), office_email="new@trust.example")
+    trust.run_nights(2)
+    emails = trust.lms.emails()
+    assert {email.address.partition("@")[0] for email in emails} >= {"invited", "renamed", "new"}
+
+    copy_database(trust, source="backup")
+    trust.run("once", "--json", code=None)
+    trust.run_nights()
+    assert trust.lms.emails() == emails
+
+    edit_person(trust, renamed, office_email="again@trust.example")
+    trust.run_nights(2)
+    assert [email.address for email in trust.lms.emails() if email not in emails] == ["again@trust.example"]

@@ -19,11 +19,16 @@ namespace local_esrbridge;
 /**
  * E-mails users about how to sign in.
  *
+ * A bridge whose database was restored asks again, so a user preference holds a hash of the last message of each kind.
+ *
  * @package    local_esrbridge
  * @copyright  2026 ESR Bridge contributors
  * @license    https://www.gnu.org/copyleft/gpl.html GNU GPL v3 or later
  */
 final class login_messages {
+    /** @var array The user preference for each kind of message. */
+    public const PREFERENCES = ['invitation' => 'local_esrbridge_invitation', 'username' => 'local_esrbridge_username'];
+
     /**
      * Sends messages.
      *
@@ -51,11 +56,14 @@ final class login_messages {
         if ($user->firstaccess || $user->lastaccess || $user->currentlogin || $user->auth !== 'manual' || is_siteadmin($user)) {
             return writes::outcome('skipped');
         }
+        if (self::was_sent($user, 'invitation')) {
+            return writes::outcome('skipped');
+        }
         if (!self::is_reachable($user)) {
             return writes::refuse('not-sent');
         }
         set_user_preference('auth_forcepasswordchange', 1, $user);
-        return setnew_password_and_mail($user) ? writes::outcome('sent') : writes::refuse('not-sent');
+        return setnew_password_and_mail($user) ? self::record_sent($user->id, 'invitation') : writes::refuse('not-sent');
     }
 
     /**
@@ -66,6 +74,9 @@ final class login_messages {
      */
     private static function send_username(\stdClass $user): array {
         global $CFG;
+        if (self::was_sent($user, 'username')) {
+            return writes::outcome('skipped');
+        }
         $values = (object) [
             'firstname' => $user->firstname,
             'username' => $user->username,
@@ -79,7 +90,41 @@ final class login_messages {
             $strings->get_string('usernamesubject', 'local_esrbridge', $values, $user->lang),
             $strings->get_string('usernametext', 'local_esrbridge', $values, $user->lang)
         );
-        return $issent ? writes::outcome('sent') : writes::refuse('not-sent');
+        return $issent ? self::record_sent($user->id, 'username') : writes::refuse('not-sent');
+    }
+
+    /**
+     * Returns whether the last message of this kind still holds.
+     *
+     * @param \stdClass $user
+     * @param string $kind
+     * @return bool
+     */
+    private static function was_sent(\stdClass $user, string $kind): bool {
+        return get_user_preferences(self::PREFERENCES[$kind], '', $user) === self::hash_message($user, $kind);
+    }
+
+    /**
+     * Records a message. The user is read again, because an invitation has changed the password.
+     *
+     * @param int $userid
+     * @param string $kind
+     * @return array
+     */
+    private static function record_sent(int $userid, string $kind): array {
+        set_user_preference(self::PREFERENCES[$kind], self::hash_message(\core_user::get_user($userid), $kind), $userid);
+        return writes::outcome('sent');
+    }
+
+    /**
+     * Returns a hash of what a message says. An invitation is due again for another address or a replaced password.
+     *
+     * @param \stdClass $user
+     * @param string $kind
+     * @return string
+     */
+    private static function hash_message(\stdClass $user, string $kind): string {
+        return hash('sha256', $kind === 'invitation' ? strtolower($user->email) . ' ' . $user->password : $user->username);
     }
 
     /**

@@ -7,6 +7,8 @@ defined('MOODLE_INTERNAL') || die();
 
 /**
  * E-mails users about how to sign in.
+ *
+ * A bridge whose database was restored asks again, so a user preference holds a hash of the last message of each kind.
  */
 final class login_messages {
 
@@ -37,10 +39,26 @@ final class login_messages {
         if ($isinvitation && ($hassignedin || $user->auth !== 'manual' || is_siteadmin($user))) {
             return operations::outcome('skipped');
         }
+        $preference = $isinvitation ? 'local_esrbridge_invitation' : 'local_esrbridge_username';
+        if (get_user_preferences($preference, '', $user) === self::hash_message($user, $isinvitation)) {
+            return operations::outcome('skipped');
+        }
         // Totara reports success for these without sending anything, and would still replace the password.
         $isreachable = !$user->suspended && validate_email($user->email) && substr($user->email, -8) !== '.invalid';
         $issent = $isreachable && ($isinvitation ? setnew_password_and_mail($user) : self::send_username($user));
-        return $issent ? operations::outcome('sent') : operations::outcome('refused', 'not-sent');
+        if (!$issent) {
+            return operations::outcome('refused', 'not-sent');
+        }
+        // The user is read again, because an invitation has changed the password.
+        set_user_preference($preference, self::hash_message(\core_user::get_user($user->id), $isinvitation), $user->id);
+        return operations::outcome('sent');
+    }
+
+    /**
+     * Returns a hash of what a message says. An invitation is due again for another address or a replaced password.
+     */
+    private static function hash_message(\stdClass $user, bool $isinvitation): string {
+        return hash('sha256', $isinvitation ? strtolower($user->email) . ' ' . $user->password : $user->username);
     }
 
     private static function send_username(\stdClass $user): bool {

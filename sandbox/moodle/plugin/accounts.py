@@ -8,6 +8,7 @@ from sandbox.moodle import mail, params
 from sandbox.moodle.accounts import MAX_LENGTHS, is_email, is_email_taken, save_user
 from sandbox.moodle.plugin.context import Context, build_outcome, refuse
 from sandbox.moodle.plugin.links import check_key, retire_merged, store_link
+from sandbox.plugin_messages import send_once
 from sandbox.site_calendar import is_day
 from shared.common.json_types import Json
 
@@ -149,4 +150,6 @@ def _invite(db: sqlite3.Connection, user_id: int) -> Json:
 
 
 def _send(db: sqlite3.Connection, user_id: int, subject: str) -> Json:
-    return build_outcome("sent") if mail.send(db, user_id, subject) else refuse("not-sent")
+    kind = "invitation" if subject == mail.NEW_ACCOUNT else "username"
+    result = send_once(db, user_id, kind, lambda: mail.send(db, user_id, subject))
+    return refuse(result) if result == "not-sent" else build_outcome(result)

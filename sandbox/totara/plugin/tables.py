@@ -3,7 +3,7 @@
 import sqlite3
 from typing import Final
 
-from sandbox import plugin_feed
+from sandbox import plugin_feed, plugin_messages
 from sandbox.site_calendar import SiteCalendar
 from sandbox.totara.administration import BUILT_IN_USERS
 
@@ -22,7 +22,7 @@ create table if not exists plugin_assignment (
     id integer primary key autoincrement, userid integer not null, assignmentid integer not null unique,
     noticed integer not null);
 """
-SCHEMA: Final = _OWN_TABLES + plugin_feed.SCHEMA
+SCHEMA: Final = _OWN_TABLES + plugin_messages.SCHEMA + plugin_feed.SCHEMA
 
 PRESENT: Final = "present"
 REMOVED: Final = "removed"

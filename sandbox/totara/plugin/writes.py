@@ -3,6 +3,7 @@
 import sqlite3
 import time
 
+from sandbox.plugin_messages import send_once
 from sandbox.totara import state
 from sandbox.totara.certifications import state as certs
 from sandbox.totara.certifications import upload
@@ -89,11 +90,16 @@ class UserWriter:
         user, is_invitation = self._user, row["kind"] == "invitation"
         if is_invitation and (user["lastaccess"] or user["auth"] != "manual"):
             return build_outcome("skipped")
-        if user["suspended"] or not user["email"] or user["email"].endswith(".invalid"):
-            return build_outcome("refused", "not-sent")
-        subject = state.PASSWORD_SUBJECT if is_invitation else "Your user name has changed"
-        state.insert(self._db, "mail", {"address": user["email"], "subject": subject})
-        return build_outcome("sent")
+
+        def send() -> bool:
+            if user["suspended"] or not user["email"] or user["email"].endswith(".invalid"):
+                return False
+            subject = state.PASSWORD_SUBJECT if is_invitation else "Your user name has changed"
+            state.insert(self._db, "mail", {"address": user["email"], "subject": subject})
+            return True
+
+        result = send_once(self._db, user["id"], row["kind"], send)
+        return build_outcome("refused", result) if result == "not-sent" else build_outcome(result)
 
     def add_evidence(self, row: Json) -> Json:
         """Add an item of evidence, replacing one with the same reference and other details."""

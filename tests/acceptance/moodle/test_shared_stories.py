@@ -32,6 +32,7 @@ from tests.acceptance.test_established_accounts import (
 from tests.acceptance.test_first_load import (
     test_training_that_the_lms_already_has_is_not_written_again,
 )
+from tests.acceptance.test_logins import test_restored_database_repeats_no_login_email
 from tests.acceptance.test_one_person import (
     test_leaver_who_returns_under_a_new_person_id_gets_the_old_account_back,
     test_merge_never_closes_the_only_open_account,

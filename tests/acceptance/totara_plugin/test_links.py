@@ -198,6 +198,8 @@ async def test_invitation_goes_only_to_a_manual_account_that_never_signed_in(rig
     messages = [LoginMessage(f"999-{number}", "invitation") for number in range(1, 6)]
     results = await rig.accounts.send_login_messages([*messages, LoginMessage("999-2", "username")])
     assert summarise(results) == ["applied", "applied", "applied", "not-sent", "unknown-account", "applied"]
+    repeated = await rig.accounts.send_login_messages([messages[0], LoginMessage("999-2", "username")])
+    assert summarise(repeated) == ["applied"] * 2
     assert [(email.address, email.subject.rpartition(": ")[2]) for email in rig.site.emails()] == [
         ("user-999-1@trust.example", "New user account"),
         ("user-999-2@trust.example", "Your user name has changed"),

@@ -23,6 +23,7 @@ use core_privacy\local\request\contextlist;
 use core_privacy\local\request\transform;
 use core_privacy\local\request\userlist;
 use core_privacy\local\request\writer;
+use local_esrbridge\login_messages;
 use local_esrbridge\resets;
 use local_esrbridge\work;
 
@@ -36,7 +37,8 @@ use local_esrbridge\work;
 final class provider implements
     \core_privacy\local\metadata\provider,
     \core_privacy\local\request\core_userlist_provider,
-    \core_privacy\local\request\plugin\provider {
+    \core_privacy\local\request\plugin\provider,
+    \core_privacy\local\request\user_preference_provider {
     /** @var array The personal columns of each table, by its name after the plugin's. */
     private const TABLES = [
         'record' => ['userid', 'courseid', 'timecompleted', 'timeexpires', 'origin'],
@@ -57,6 +59,9 @@ final class provider implements
         $describe = fn($columns) => array_combine($columns, array_map(fn($column) => "privacy:metadata:$column", $columns));
         foreach (self::TABLES as $table => $columns) {
             $collection->add_database_table("local_esrbridge_$table", $describe($columns), "privacy:metadata:$table");
+        }
+        foreach (login_messages::PREFERENCES as $name) {
+            $collection->add_user_preference($name, 'privacy:metadata:message');
         }
         $sent = $describe(['personkey', 'profile', 'courseid', 'timecompleted']);
         $collection->add_external_location_link('esrbridge', $sent, 'privacy:metadata:bridge');
@@ -103,6 +108,20 @@ final class provider implements
                 }
             }
             writer::with_context($context)->export_data($path, $data);
+        }
+    }
+
+    /**
+     * Exports a user's preferences.
+     *
+     * @param int $userid
+     */
+    public static function export_user_preferences(int $userid): void {
+        $description = get_string('privacy:metadata:message', 'local_esrbridge');
+        foreach (login_messages::PREFERENCES as $name) {
+            if ($value = get_user_preferences($name, '', $userid)) {
+                writer::export_user_preference('local_esrbridge', $name, $value, $description);
+            }
         }
     }
 

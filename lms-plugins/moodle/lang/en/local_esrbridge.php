@@ -101,6 +101,7 @@ $string['privacy:metadata:courseid'] = 'The course';
 $string['privacy:metadata:enrolment'] = 'Enrolments that were made for transferred training';
 $string['privacy:metadata:evidence'] = 'Training from ESR that completes no course';
 $string['privacy:metadata:link'] = 'The person in ESR that an account belongs to';
+$string['privacy:metadata:message'] = 'A hash of the last e-mail about how to sign in, so that it is not sent twice';
 $string['privacy:metadata:name'] = 'The name of the training';
 $string['privacy:metadata:origin'] = 'Whether the completion came from ESR';
 $string['privacy:metadata:personkey'] = 'The number of the trust and of the person in ESR';
