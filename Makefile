@@ -11,6 +11,7 @@ WORKERS ?= $(shell cores=$$(getconf _NPROCESSORS_ONLN); echo $$((cores < 4 ? cor
 TIERS ?= test
 PYTHON := $(RUN)/python
 PYTEST = deploy/local/with-rabbitmq $(PYTHON) -m pytest -n $(WORKERS)
+BENCHMARK := deploy/local/with-rabbitmq $(RUN)/python -m
 SOAK := $(RUN)/python -m pytest --timeout 0
 
 .PHONY: help install demo demo-console drill browser test test-system test-release test-rabbitmq-installed coverage .coverage-report test-fast rabbitmq-4 e2e lint types check format docs openapi sbom wheel plugins up bench bench-release bench-national bench-nation bench-week bench-search bench-learning bench-reconcile bench-plan bench-matching crash-points fuzz histories tenants five-years month cluster replicas million big-file faulty-files clean
@@ -146,33 +147,29 @@ faulty-files: .venv/.ready ## check that 10,000 files with every kind of error a
 
 bench: .venv/.ready ## run the benchmarks and print ratios (not part of the tests)
 	@$(RUN)/python -m bench.reader
-	@$(RUN)/python -m bench.publish
+	@$(BENCHMARK) bench.publish
 	@$(RUN)/python -m bench.commands
 	@$(RUN)/python -m bench.loop
-	@deploy/local/need-rabbitmq
-	@$(RUN)/python -m bench.moodle
-	@$(RUN)/python -m bench.tracing
+	@$(BENCHMARK) bench.first_night moodle --people 1000
+	@$(BENCHMARK) bench.idle
+	@$(BENCHMARK) bench.tracing
 	@$(MAKE) --no-print-directory bench-national
 
 bench-release: .venv/.bench ## compare the working tree with an earlier release in alternating runs (5 to 15 minutes)
-	@deploy/local/need-rabbitmq
-	@$(RUN)/python -m bench.release $(BENCH)
+	@$(BENCHMARK) bench.release $(BENCH)
 
 bench-national: .venv/.bench ## benchmark a national-scale night against other tools and limits, and write docs/performance.md (15 minutes)
-	@deploy/local/need-rabbitmq
-	@$(RUN)/python -m bench.national $(BENCH)
+	@$(BENCHMARK) bench.national $(BENCH)
 
 bench-nation: .venv/.bench ## run bench-national at the full target sizes (overnight)
-	@deploy/local/need-rabbitmq
 	@ESRBRIDGE_BENCH_RECORDS=10000,100000,1000000,5000000 ESRBRIDGE_BENCH_FULL_BESIDE=1000000 \
 		ESRBRIDGE_BENCH_CHANGES_QUIET=1000 ESRBRIDGE_BENCH_CHANGES_BESIDE=1000 ESRBRIDGE_BENCH_LETTERS=100000 \
 		ESRBRIDGE_BENCH_OUTAGE_SECONDS=3600 ESRBRIDGE_BENCH_OUTAGE_RECORDS=100000 ESRBRIDGE_BENCH_REPLICA_RECORDS=200000 \
-		$(RUN)/python -m bench.national $(BENCH)
+		$(BENCHMARK) bench.national $(BENCH)
 
 bench-week: .venv/.ready ## check whether idle services grow: seven nights of 300 trusts, then a week's worth of polling (hours)
-	@deploy/local/need-rabbitmq
 	@ESRBRIDGE_BENCH_NIGHTS=7 ESRBRIDGE_BENCH_NIGHTS_TRUSTS=300 ESRBRIDGE_BENCH_WEEK_SECONDS=$${ESRBRIDGE_BENCH_WEEK_SECONDS:-inf} \
-		$(RUN)/python -m bench.national --only nights,week --results bench/results/week $(BENCH)
+		$(BENCHMARK) bench.national --only nights,week --results bench/results/week $(BENCH)
 
 bench-search: .venv/.ready ## time lists and searches of a million dead letters and five million lines, and write docs/performance.md
 	@$(RUN)/python -m bench.search $(BENCH)
@@ -181,12 +178,10 @@ bench-learning: .venv/.ready ## time search, the person page, starters and the m
 	@$(RUN)/python -m bench.learning $(BENCH)
 
 bench-reconcile: .venv/.ready ## compare reconciling 18,750 accounts and 150,000 training records with loading them
-	@deploy/local/need-rabbitmq
-	@$(RUN)/python -m bench.reconcile $(BENCH)
+	@$(BENCHMARK) bench.reconcile $(BENCH)
 
 bench-plan: .venv/.ready ## compare making a go-live plan for 18,000 people with loading their full file
-	@deploy/local/need-rabbitmq
-	@$(RUN)/python -m bench.plan $(BENCH)
+	@$(BENCHMARK) bench.plan $(BENCH)
 
 bench-matching: .venv/.ready ## match 18,000 invented staff to untidy accounts, beside Splink (5 minutes)
 	@$(UV) sync --locked --quiet --inexact --group bench-matching
