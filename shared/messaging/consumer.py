@@ -16,7 +16,7 @@ from shared.messaging.broker import Broker, Subscription
 from shared.messaging.message import Message, trace_id
 from shared.messaging.tracing.tracer import TRACER
 
-BATCH: Final = 500
+BATCH: Final = 1_000
 BATCH_WAIT: Final = 0.01
 """Seconds to wait for more messages after the first one arrives."""
 

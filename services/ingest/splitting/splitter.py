@@ -40,8 +40,8 @@ MAX_RECORDS_PER_TURN: Final = 4_000
 MAX_INVALID_PER_TURN: Final = 1_000
 """Invalid records that end a turn. They are written with the checkpoint, which must stay bounded."""
 
-MAX_IN_FLIGHT: Final = 2_000
-"""The most records of one file that may be sent but have no outcome yet. More would not be faster."""
+MAX_IN_FLIGHT: Final = 6_000
+"""The most records of one file that may be sent but have no outcome yet. This keeps every consumer's batches full."""
 
 MAX_IN_FLIGHT_SHARED: Final = 500
 """The same limit while another trust's file is in progress, because its records queue behind these.

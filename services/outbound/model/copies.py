@@ -3,10 +3,11 @@
 import re
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Set
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import Any, Final, Literal
 
 import msgspec
+from msgspec.structs import replace
 
 from shared import events
 from shared.events import TrainingCopy
@@ -26,9 +27,8 @@ RESTORE_KEY_PREFIX: Final = "lms:"
 """Marks a delivery that writes one of the LMS's own completions back to it. The result is not a copy."""
 
 
-@dataclass(frozen=True, slots=True)
-class Delivery:
-    """The state of one achievement's copies."""
+class Delivery(msgspec.Struct, frozen=True, gc=False):
+    """The state of one achievement's copies. Each event replaces it several times, which is slow with a dataclass."""
 
     revision: int
     kind: Kind

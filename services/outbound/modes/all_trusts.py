@@ -144,22 +144,21 @@ class SyncScheduler:
 
     async def _start_tasks(self, *, exclude: Collection[str]) -> None:
         """Start tasks up to the concurrency limit, least recently started trusts first."""
-        day, trusts = self._work.clock.today(), [sync.trust for sync in self.trusts.values()]
         async with self._work.reading() as connection:
-            states = await site_store.load_states(connection, list(self.trusts))
+            self._states = states = await site_store.load_states(connection, list(self.trusts))
+            available = {
+                vpd: self.trusts[vpd]
+                for vpd, state in states.items()
+                if vpd not in self._tasks
+                and vpd not in exclude
+                and (state.lease_holder == self._holder_id or not state.is_leased)
+                and await self.trusts[vpd].can_attempt(state)
+            }
+            trusts = [sync.trust for sync in available.values()]
             due_now = await people_store.find_trusts_with_work(connection, trusts, self._work.clock.now())
-        self._states = states
-        may_check = not self.checks_on_demand
+        day, may_check = self._work.clock.today(), not self.checks_on_demand
         due_now |= {vpd for vpd, state in states.items() if may_check and state.has_open_run}
-        ready = [
-            vpd
-            for vpd, state in states.items()
-            if vpd not in self._tasks
-            and vpd not in exclude
-            and (state.lease_holder == self._holder_id or not state.is_leased)
-            and (vpd in due_now or self.trusts[vpd].is_poll_due(state, day))
-            and await self.trusts[vpd].can_attempt(state)
-        ]
+        ready = [vpd for vpd, sync in available.items() if vpd in due_now or sync.is_poll_due(states[vpd], day)]
         ready.sort(key=lambda vpd: self._last_started.get(vpd, 0.0))
         free_slots = max(0, MAX_CONCURRENT_TRUSTS - len(self._tasks))
         for vpd in ready[:free_slots]:

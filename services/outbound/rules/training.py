@@ -1,9 +1,10 @@
 """Decides which copies of ESR's training to write to an account or withdraw from it, and what the answers mean."""
 
 from collections.abc import Mapping
-from dataclasses import replace
 from datetime import date
 from typing import Final
+
+from msgspec.structs import replace
 
 from services.outbound.model.changes import Change
 from services.outbound.model.copies import (

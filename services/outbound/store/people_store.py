@@ -56,7 +56,7 @@ async def find_trusts_with_work(
     connection: AsyncConnection, trusts: Collection[TrustConfig], now: datetime
 ) -> set[str]:
     """Return the trusts whose LMS may have pending work."""
-    return set(await connection.scalars(_TRUSTS, build_work_params(trusts, now)))
+    return set(await connection.scalars(_TRUSTS, build_work_params(trusts, now))) if trusts else set()
 
 
 def build_work_params(trusts: Collection[TrustConfig], now: datetime) -> dict[str, object]:

@@ -6,11 +6,11 @@ code stays in place meanwhile, so an issue never looks resolved when it is not.
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import replace
 from datetime import date, timedelta
 from functools import partial
 from typing import Final, Literal
 
+from msgspec.structs import replace
 from sqlalchemy import TextClause, text
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 

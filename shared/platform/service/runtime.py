@@ -50,6 +50,9 @@ MIN_TAKEOVER_SECONDS: Final = 10.0
 CONSUMER_CONCURRENCY: Final = 2
 """Batches in flight per busy consumer: one is processed while the other waits for the database and broker."""
 
+ALLOCATIONS_PER_COLLECTION: Final = 10_000
+"""At Python's default, the garbage collector scans a batch's objects many times while they are still in use."""
+
 log = structlog.get_logger(__name__)
 
 
@@ -75,6 +78,7 @@ def freeze_loaded_code() -> None:
     """Keep modules and classes out of garbage collections, which would otherwise scan them during a large report."""
     gc.collect()
     gc.freeze()
+    gc.set_threshold(ALLOCATIONS_PER_COLLECTION)
 
 
 def make_app(name: str, build: Build, settings: Settings, config: BridgeConfig | None = None) -> FastAPI:

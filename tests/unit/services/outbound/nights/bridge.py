@@ -246,7 +246,7 @@ class Bridge:
             state = row.delivery.state
             if state in ("delivered", "refused"):
                 state = "withdrawn" if row.delivery.ended else "wanted"
-            item.deliver(key, replace(row.delivery, written=frozenset(), code="", state=state))
+            item.deliver(key, msgspec.structs.replace(row.delivery, written=frozenset(), code="", state=state))
 
     def _closes_on(self, person):
         return suspension_date(person, TRUST.accounts)
@@ -456,7 +456,7 @@ class Bridge:
         elif drift.code in repairs.COPY_CODES:
             delivery = item.deliveries[drift.source_key].delivery
             written = delivery.written - {events.TrainingCopy(drift.reference, drift.completed_on)}
-            item.deliver(drift.source_key, replace(delivery, written=written, state="wanted"))
+            item.deliver(drift.source_key, msgspec.structs.replace(delivery, written=written, state="wanted"))
 
     def retry_refusals(self):
         """As ``retry_store.retry_sample``."""
@@ -464,7 +464,7 @@ class Bridge:
             item.are_jobs_dirty |= bool(item.jobs_refused)
             for key, row in item.deliveries.items():
                 if row.delivery.state == "refused":
-                    item.deliver(key, replace(row.delivery, state="wanted"))
+                    item.deliver(key, msgspec.structs.replace(row.delivery, state="wanted"))
 
     def list_attention(self):
         """Yield the person and topic of whatever ``find_issues`` counts, apart from holds."""
