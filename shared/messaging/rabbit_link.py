@@ -44,9 +44,14 @@ class LinkChannel(aio_pika.Channel):
         """Call ``callback`` when the channel closes for any reason, even if it is already closed."""
         asyncio.ensure_future(self.closed()).add_done_callback(callback)
 
+    @property
+    def link(self) -> "Link":
+        """The channel's connection."""
+        return cast("Link", self._connection)
+
     def set_delivery_handler(self, handler: DeliveryHandler) -> None:
         """Route deliveries to ``handler`` until the channel is closed."""
-        number, handlers = self.raw_channel.number, cast("Link", self._connection).deliveries.handlers
+        number, handlers = self.raw_channel.number, self.link.deliveries.handlers
         handlers[number] = handler
 
         def end(_: object) -> None:
@@ -90,6 +95,8 @@ class Underlay(UnderlayConnection):
 class Link(aio_pika.Connection):
     """A connection whose deliveries bypass the client library."""
 
+    _is_abandoned = False
+
     CHANNEL_CLASS = LinkChannel
     PARAMETERS = (
         *aio_pika.Connection.PARAMETERS,
@@ -119,7 +126,20 @@ class Link(aio_pika.Connection):
     @property
     def is_closed(self) -> bool:
         """Whether it was closed or lost. aio-pika's own property covers only a local close."""
-        return self.transport is None or self.transport.connection.is_closed
+        return self._is_abandoned or self.transport is None or self.transport.connection.is_closed
+
+    async def abandon(self) -> None:
+        """Abort a connection on which a call has timed out, so that the next one may reach another node.
+
+        A node that is cut off from its cluster can answer heartbeats for ever. A connection that the broker has blocked
+        for lack of memory or disk stays, because every node would block its successor.
+        """
+        with suppress(TimeoutError):
+            if self.transport is not None:
+                async with asyncio.timeout(0):
+                    await self.transport.connection.ready()  # waits only while it is blocked
+            self._is_abandoned = True
+            self.deliveries.abort()
 
 
 class ConnectionPool:
@@ -139,18 +159,31 @@ class ConnectionPool:
         """Whether a connection was lost and not yet reopened. The broker may have lost its state since."""
         return any(connection.is_closed for connection in self._connections.values())
 
+    def discard_lost(self) -> None:
+        """Forget the lost connections. Each is reopened when it is next needed."""
+        for purpose in [purpose for purpose, connection in self._connections.items() if connection.is_closed]:
+            self._connections.pop(purpose).deliveries.abort()
+
     async def open_channel(self, purpose: str, *, confirms: bool) -> LinkChannel:
         """Open a channel, reconnecting first if necessary. Raises BrokerUnavailableError."""
         with broker_operation("connecting to the broker"):
-            async with asyncio.timeout(TIMEOUT_SECONDS):
-                connection = self._connections.get(purpose)
-                if connection is not None and not connection.is_closed:
-                    with suppress(*CONNECTION_EXCEPTIONS):
-                        return await _open(connection, confirms=confirms)
-                    connection.deliveries.abort()  # it was lost without being detected
-                    if self._connections.get(purpose) is connection:
-                        del self._connections[purpose]
-                return await _open(await self._connection(purpose), confirms=confirms)
+            try:
+                async with asyncio.timeout(TIMEOUT_SECONDS):
+                    return await self._open_channel(purpose, confirms=confirms)
+            except TimeoutError:
+                if connection := self._connections.get(purpose):
+                    await connection.abandon()
+                raise
+
+    async def _open_channel(self, purpose: str, *, confirms: bool) -> LinkChannel:
+        connection = self._connections.get(purpose)
+        if connection is not None and not connection.is_closed:
+            with suppress(*CONNECTION_EXCEPTIONS):
+                return await _open(connection, confirms=confirms)
+            connection.deliveries.abort()  # it was lost without being detected
+            if self._connections.get(purpose) is connection:
+                del self._connections[purpose]
+        return await _open(await self._connection(purpose), confirms=confirms)
 
     @asynccontextmanager
     async def channel(self) -> AsyncIterator[LinkChannel]:
@@ -159,7 +192,7 @@ class ConnectionPool:
         try:
             yield channel
         finally:
-            await _close_channel(channel)
+            await close_channel(channel)
 
     async def close(self) -> None:
         """Close all connections, including any opened while this call is running."""
@@ -201,13 +234,13 @@ async def _open(connection: Link, *, confirms: bool) -> LinkChannel:
     return channel
 
 
-async def _close_channel(channel: LinkChannel) -> None:
+async def close_channel(channel: LinkChannel) -> None:
     """Close a channel and make sure that the broker has released it.
 
     A cancellation during the close can leave it open at the broker, which keeps delivering to a dead consumer. The
     connection is then aborted: the messages are requeued and its users reconnect.
     """
-    link = cast("Link", channel._connection)  # noqa: SLF001 - needs the channel's connection
+    link = channel.link
 
     def is_open_on_broker() -> bool:
         return (
@@ -229,7 +262,7 @@ async def _close_channel(channel: LinkChannel) -> None:
 
 async def close(resource: LinkChannel | Link) -> None:
     """Close a channel or connection that may already be gone, ignoring connection errors."""
-    with cancellable(), suppress(*CONNECTION_EXCEPTIONS):
+    with suppress(*CONNECTION_EXCEPTIONS), cancellable():
         async with asyncio.timeout(CLOSE_TIMEOUT_SECONDS):
             await resource.close()
 
@@ -237,20 +270,28 @@ async def close(resource: LinkChannel | Link) -> None:
 @contextmanager
 def broker_operation(description: str) -> Iterator[None]:
     """Wrap a broker operation: raise connection loss as BrokerUnavailableError and propagate cancellation."""
-    with cancellable():
-        try:
+    try:
+        with cancellable():
             yield
-        except CONNECTION_EXCEPTIONS as error:
-            raise BrokerUnavailableError(f"{description} failed ({describe_failure(error)})") from error
+    except CONNECTION_EXCEPTIONS as error:
+        raise BrokerUnavailableError(f"{description} failed ({describe_failure(error)})") from error
 
 
 @contextmanager
 def cancellable() -> Iterator[None]:
-    """Propagate cancellation, which the client library may swallow or convert to its own error."""
+    """Propagate cancellation, which the client library may swallow or convert to its own error.
+
+    It also does the reverse: when heartbeats stop, its pending calls raise CancelledError. That would end the caller's
+    loop without an error, so it becomes a ConnectionError.
+    """
     task = asyncio.current_task()
     before = task.cancelling() if task else 0
     try:
         yield
+    except asyncio.CancelledError as error:
+        if task is None or task.cancelling():
+            raise
+        raise ConnectionAbortedError from error
     finally:
         if task and task.cancelling() > before:
             raise asyncio.CancelledError

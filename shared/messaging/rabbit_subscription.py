@@ -8,6 +8,7 @@ import asyncio
 from collections import deque
 from collections.abc import Sequence
 from contextlib import suppress
+from typing import Final
 
 from aio_pika.abc import AbstractQueue
 
@@ -15,47 +16,71 @@ from shared.errors import BrokerUnavailableError
 from shared.messaging import rabbit_link, wire
 from shared.messaging.deliveries import Delivery
 from shared.messaging.message import Message
-from shared.messaging.rabbit_link import LinkChannel
+from shared.messaging.rabbit_link import ConnectionPool, LinkChannel
+
+MAX_SILENCE_SECONDS: Final = 60.0
+"""A consumer that receives nothing for this long subscribes again on a new channel.
+
+It cannot tell an empty queue from a node that has lost its consumer, its deliveries or its cluster. Closing the channel
+requeues whatever the broker believes it delivered, and subscribing succeeds only if the queue has a majority.
+"""
 
 
 class RabbitSubscription:
     """A consumer with a dedicated channel."""
 
-    def __init__(self, channel: LinkChannel) -> None:
-        self._channel = channel
+    def __init__(self, links: ConnectionPool, queue: str, prefetch: int) -> None:
+        self._links = links
+        self._queue_name = queue
+        self._max_prefetch = prefetch
+        self._channel: LinkChannel | None = None
+        self._queue: AbstractQueue | None = None
         self._buffer: deque[Delivery] = deque()
         self._changed = asyncio.Event()
-        self._ended = False
-        self._last_tag = 0
-        self._queue: AbstractQueue | None = None
+        self._ended = True
         self._consumer = ""
-        self._unacked = self._prefetch = self._max_prefetch = 0
-        channel.set_delivery_handler(self.take)
-        channel.on_closed(self._end)
-        # Without this, a consumer whose queue was deleted would wait forever on a healthy channel.
-        channel.raw_channel.on_consumer_cancel_callbacks.add(self._end)
+        self._last_tag = self._unacked = self._prefetch = 0
 
-    async def consume(self, queue: str, prefetch: int) -> None:
+    async def open(self) -> None:
         """Start consuming with a prefetch of 1, because the broker counts deliveries when a process dies.
 
         With a large prefetch, a message that crashes the process would take the others with it to the dead letters. So
         the prefetch opens fully once a first-time delivery arrives, and otherwise doubles each time redelivered
         messages are acknowledged.
         """
-        self._queue = await self._channel.get_queue(queue, ensure=False)
-        self._max_prefetch = prefetch
+        channel = self._channel = await self._links.open_channel("consume", confirms=False)
+
+        def take(delivery: Delivery) -> None:
+            if channel is self._channel:
+                self._buffer.append(delivery)
+                self._changed.set()
+
+        def end(_: object) -> None:
+            if channel is self._channel:
+                self._ended = True
+                self._changed.set()
+
+        self._ended, self._consumer, self._prefetch = False, "", 0
+        channel.set_delivery_handler(take)
+        channel.on_closed(end)
+        # Without this, a consumer whose queue was deleted would wait on a healthy channel.
+        channel.raw_channel.on_consumer_cancel_callbacks.add(end)
+        with rabbit_link.broker_operation("consuming"):
+            self._queue = await channel.get_queue(self._queue_name, ensure=False)
         await self._raise_prefetch(1)
 
-    def take(self, delivery: Delivery) -> None:
-        """Buffer a new delivery."""
-        self._buffer.append(delivery)
-        self._changed.set()
+    async def aclose(self) -> None:
+        """Close the channel, which requeues its unacknowledged messages."""
+        channel, self._channel, self._ended = self._channel, None, True
+        self._buffer.clear()
+        if channel is not None:
+            await rabbit_link.close_channel(channel)
 
     async def next(self, limit: int, wait: float) -> Sequence[Message]:
         """Return the next batch; see ``Subscription.next``. A cancelled call consumes no messages."""
         if self._last_tag:  # the caller is fetching more before acknowledging
             await self._raise_prefetch(self._max_prefetch)
-        await self._wait_for_deliveries(1)
+        await self._wait_for_first_delivery()
         if not self._buffer[0].redelivered:
             await self._raise_prefetch(self._max_prefetch)
         with suppress(TimeoutError):
@@ -68,7 +93,9 @@ class RabbitSubscription:
 
     async def ack(self) -> None:
         """Acknowledge all messages returned so far, using a single frame."""
-        if not self._last_tag:  # tag 0 would acknowledge everything, and repeating a tag is an error
+        if (
+            not self._last_tag or self._channel is None
+        ):  # tag 0 would acknowledge everything, and repeating a tag is an error
             return
         with rabbit_link.broker_operation("acknowledging"):
             async with asyncio.timeout(rabbit_link.TIMEOUT_SECONDS):
@@ -79,7 +106,7 @@ class RabbitSubscription:
     async def _raise_prefetch(self, count: int) -> None:
         """Raise the prefetch limit, which needs a new consumer each time."""
         count = min(count, self._max_prefetch)
-        if count <= self._prefetch or self._queue is None:
+        if count <= self._prefetch or self._queue is None or self._channel is None:
             return
         with rabbit_link.broker_operation("consuming"):
             async with asyncio.timeout(rabbit_link.TIMEOUT_SECONDS):
@@ -91,6 +118,16 @@ class RabbitSubscription:
                 self._consumer = await self._queue.consume(_unreachable_callback)
         self._prefetch = count
 
+    async def _wait_for_first_delivery(self) -> None:
+        """Wait for a delivery, replacing a channel that is silent while the caller holds none of its messages."""
+        while not self._buffer:
+            with suppress(TimeoutError):
+                async with asyncio.timeout(None if self._last_tag else MAX_SILENCE_SECONDS):
+                    await self._wait_for_deliveries(1)
+            if not self._buffer:
+                await self.aclose()
+                await self.open()
+
     async def _wait_for_deliveries(self, count: int) -> None:
         """Wait until ``count`` deliveries are buffered. Raises BrokerUnavailableError if the consumer has ended."""
         while len(self._buffer) < count:
@@ -98,10 +135,6 @@ class RabbitSubscription:
                 raise BrokerUnavailableError("the consumer's channel was closed")
             self._changed.clear()
             await self._changed.wait()
-
-    def _end(self, _: object) -> None:
-        self._ended = True
-        self._changed.set()
 
 
 async def _unreachable_callback(_: object) -> None:

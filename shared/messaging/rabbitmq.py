@@ -6,7 +6,7 @@ before any other request. Redeclaring existing ones has no effect.
 
 import asyncio
 from collections.abc import AsyncIterator, Sequence
-from contextlib import asynccontextmanager
+from contextlib import aclosing, asynccontextmanager
 from typing import Final
 
 import structlog
@@ -122,20 +122,20 @@ class RabbitBroker:
         try:
             with broker_operation("publishing"):
                 await publisher.publish(messages, rabbit_link.TIMEOUT_SECONDS)
-        except BrokerUnavailableError:
+        except BrokerUnavailableError as error:
             # The outcome of the writes is unknown: abandon the channel, so that late confirms are ignored.
             if self._publishers[index] is publisher:
                 self._publishers[index] = None
+            if isinstance(error.__cause__, TimeoutError):
+                await publisher.channel.link.abandon()
             await rabbit_link.close(publisher.channel)
             raise
 
     @asynccontextmanager
     async def subscribe(self, queue: str, *, prefetch: int) -> AsyncIterator[RabbitSubscription]:
         """Consume ``queue`` on a dedicated channel. Unacknowledged messages are requeued on exit."""
-        async with self._with_topology(), self._links.channel() as channel:
-            subscription = RabbitSubscription(channel)
-            with broker_operation("consuming"):
-                await subscription.consume(queue, prefetch)
+        async with self._with_topology(), aclosing(RabbitSubscription(self._links, queue, prefetch)) as subscription:
+            await subscription.open()
             yield subscription
 
     async def depth(self, queue: str) -> int:
@@ -171,7 +171,7 @@ class RabbitBroker:
     async def _get_publisher(self, index: int) -> Publisher:
         async with _lock_with_timeout(self._opening):
             publisher = self._publishers[index]
-            if publisher is None or publisher.channel.is_closed:
+            if publisher is None or publisher.channel.is_closed or publisher.channel.link.is_closed:
                 channel = await self._links.open_channel("publish", confirms=True)
                 publisher = self._publishers[index] = Publisher(channel, self.topology)
             return publisher
@@ -183,6 +183,7 @@ class RabbitBroker:
         if self._needs_redeclare:
             async with _lock_with_timeout(self._declaring):
                 if self._needs_redeclare:  # no other task has redeclared in the meantime
+                    self._links.discard_lost()
                     await self.start()
                     self._needs_redeclare = False
         try:
