@@ -54,6 +54,8 @@ class Trust:
             "compliance": {"esr_requirements": "ignored", "rules": [{"competence_id": key} for key in CERTIFICATIONS]},
         }
         """The trust's section of ``bridge.yaml``, as of the next night."""
+        self.console_settings = beside.console_settings if beside else {}
+        """The console's section, which all the trusts of a bridge share."""
         self.report = {}
         self._from_esr, self._to_esr = self.folder / vpd / "from-esr", self.folder / vpd / "to-esr"
         if all(trust.lms is not site for trust in self._trusts):
@@ -168,7 +170,8 @@ class Trust:
             self.esr.write_full(self._from_esr, now.date())
 
     def _save_settings(self, sections: list[dict[str, object]]) -> None:
-        (self.folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": sections}), encoding="utf-8")
+        settings = {"trusts": sections} | ({"console": self.console_settings} if self.console_settings else {})
+        (self.folder / "bridge.yaml").write_text(yaml.safe_dump(settings), encoding="utf-8")
 
     def _run_bridge(self):
         return self.run("once", "--json", code=None)

@@ -112,6 +112,7 @@ def _connect_lms(folder: Path, site) -> None:
     settings = (folder / CONFIG).read_text("utf-8")
     (folder / CONFIG).write_text(settings.replace(LMS_URL, site.lms_settings["url"]), encoding="utf-8")
     secret = folder / LMS_SECRET_FILE
-    secret.parent.mkdir()
+    secret.parent.mkdir(exist_ok=True)
     secret.write_text(site.totara.settings.client_secret, encoding="utf-8")
-    secret.chmod(0o600)
+    for path in secret.parent.iterdir():
+        path.chmod(0o600)

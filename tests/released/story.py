@@ -3,7 +3,7 @@
 It ends with one of everything on hold and nothing else left to do, so the next night must write nothing.
 """
 
-from datetime import timedelta
+from datetime import date, timedelta
 from types import SimpleNamespace
 
 import yaml
@@ -13,9 +13,11 @@ from tests.acceptance.site_interface import SiteJob
 from tests.acceptance.trust import FIRE, LOCAL, RESUSCITATION, SAFEGUARDING, Trust
 
 WHY = ("--why", "agreed with the trust")
+FIRST_DAY = date(2026, 2, 26)
+"""The third night stores February's figures."""
 STAFF = (
     "linked", "doubtful", "corrected", "withdrawn", "leaver", "erased", "returner", "shared", "held_leaver", "notice",
-    "arrived",
+    "arrived", "confirmed", "readmitted",
 )  # fmt: skip
 
 
@@ -24,6 +26,8 @@ def run_story(trust: Trust, planning: Trust, merging: Trust) -> dict[str, str]:
 
     ``trust`` goes live. ``planning`` shares its site and stays in plan mode. ``merging`` merges into it.
     """
+    trust.clock.set(trust.clock.now() - (trust.first_day - FIRST_DAY))
+    trust.first_day = planning.first_day = merging.first_day = FIRST_DAY
     people = _set_up(trust, planning, merging)
     _go_live(trust, planning, merging, people)
     _change_people_and_training(trust, planning, merging, people)
@@ -46,8 +50,9 @@ def _set_up(trust, planning, merging):
             "fields": [{"from": "staff_group", "to": "staffgroup"}],
             "max_suspensions_percent": 100,
         },
-        "retention": {"leavers_days": 365, "dead_letters_days": 90},
+        "retention": {"leavers_days": 365, "dead_letters_days": 90, "max_erasures": 20},
     }
+    _add_console_token(trust)
     planning.settings |= {"name": "Example Community Trust", "mode": "plan"}
     merging.settings["name"] = "Example Cottage Hospital"
     trust.esr.accept_earlier_training()
@@ -59,6 +64,7 @@ def _set_up(trust, planning, merging):
     trust.lms.add_job(people.old_account, SiteJob("J-17", "Porter", trust.ago(3000)))
     trust.lms.complete(people.old_account, "RESUS", trust.ago(100))
     add_old_account(trust, people.doubtful, first_name="Jo", last_name="Maidenname")
+    add_old_account(trust, people.confirmed, first_name="Chris", last_name="Otherperson")
     trust.lms.add_account("X1", "visitor", "Visitor", "Zzyzx")
     people.elements = {name: trust.esr.add(getattr(people, name), FIRE, trust.ago(40)) for name in (*STAFF, "starter")}
     trust.esr.add(people.linked, LOCAL, trust.ago(30))
@@ -71,23 +77,38 @@ def _set_up(trust, planning, merging):
     return people
 
 
+def _add_console_token(trust):
+    token = trust.folder / "secrets" / "anna"
+    token.parent.mkdir()
+    token.write_text("an-invented-token-that-opens-nothing-0001", encoding="utf-8")
+    token.chmod(0o600)
+    grants = [{"trust": trust.vpd, "roles": ["operator"]}]
+    trust.console_settings["tokens"] = [{"name": "anna", "token_file": "secrets/anna", "grants": grants}]
+    trust.console_settings["shared_token_may_decide"] = False
+
+
 def _go_live(trust, planning, merging, people):
     table = trust.folder.parent / "numbers.csv"
     table.write_text(
         f"Old person ID,New person ID,Confirm\n{people.transferred},{people.arrived},yes\n", encoding="utf-8"
     )
     trust.run("merger import", table, *WHY)
-    trust.apply_mappings(accept=[{"max_age_months": 36}], on_removal="withdraw")
+    trust.apply_mappings(accept=[{"max_age_months": 36}], on_removal="withdraw", dates={"achieved": "date-from"})
     rules = [{"subject": "fire_safety"}, {"competence_id": RESUSCITATION}]
     _import_requirements(trust, [*rules, {"subject": "information_governance", "non_staff": ["volunteer"]}])
-    trust.run("requirements apply", *WHY)
+    trust.run("requirements apply", "--checksum", trust.run("requirements preview")["checksum"], *WHY)
+    [question] = (match for match in trust.run("accounts matches") if match["person_id"] == people.confirmed)
+    trust.run("accounts link", people.confirmed, question["candidates"][0]["lms_id"], "--confirm", *WHY)
+    earlier = trust.folder.parent / "earlier.csv"
+    earlier.write_text("Month,Overall,Fire safety\nDecember 2025,86.4,88.0\nJanuary 2026,87.1,88.3\n", encoding="utf-8")
+    trust.run("reports import", earlier, "--source", "People committee papers", *WHY)
     _apply_stages(trust, "accounts", "training", "completions")
     _apply_stages(planning, "accounts")
-    trust.settings["mode"] = "live"
+    trust.run("go-live start", *WHY)
     for person in (people.corrected, people.withdrawn, people.leaver, people.notice):
         trust.lms.complete(trust.account(person), "RESUS", trust.ago(20))
     trust.lms.complete(trust.account("N-V1"), "FIRE", trust.ago(20))
-    for person in (people.erased, people.returner):
+    for person in (people.erased, people.readmitted, people.returner):
         trust.esr.terminate(person, trust.clock.today())
     trust.run_nights()
 
@@ -110,8 +131,13 @@ def _correct_and_erase(trust, people):
     trust.lms.redate(trust.account(people.corrected), "RESUS", trust.ago(20), trust.ago(25))
     trust.lms.remove(trust.account(people.withdrawn), "RESUS", trust.ago(20))
     trust.lms.edit_account(trust.account(people.corrected), last_name="Mistyped")
-    trust.run("people erase", people.erased, "--yes", "--json", *WHY)
-    trust.run_nights(2)
+    trust.lms.edit_account(trust.account(people.confirmed), first_name="Kit")
+    for person in (people.erased, people.readmitted):
+        trust.run("people erase", person, "--yes", "--json", *WHY)
+    trust.run_nights()
+    trust.run("people readmit", people.readmitted, *WHY)
+    trust.run("reconciliation undo", people.confirmed, *WHY)
+    trust.run_nights()
 
 
 def _hold_changes(trust, planning, merging, people):
@@ -147,13 +173,19 @@ def _leave_work_open(trust, planning, people):
     trust.run("dead edit", replayed, "--set", "method=classroom", *WHY)
     trust.run("dead discard", discarded, *WHY)
     trust.run("dead plan", replayed, *WHY)
-    trust.run("accounts approve", "--day", trust.first_day + timedelta(days=33), "--expected", 1, *WHY)
+    _decide_hold(trust, "approve", f"suspensions-{trust.first_day + timedelta(days=33)}")
+    _decide_hold(trust, "reject", "repairs")
     trust.run("reconciliation accept", trust.run("reconciliation list")[0]["id"], *WHY)
     trust.run("acknowledge", "duplicates", *WHY, code=None)
     trust.run("mappings add", "--competence-id", LOCAL, "--certification", "SGA", *WHY)
     _import_requirements(trust, [{"subject": "fire_safety"}])
     planning.run("plan", "--json", code=None)
     return {"letter": held, "file": min((trust.folder / trust.vpd / "from-esr").glob("*_CSF_*")).name}
+
+
+def _decide_hold(trust, verdict, hold):
+    checksum = trust.run("approvals show", hold, "--json", code=None)["checksum"]
+    trust.run(f"approvals {verdict}", hold, "--checksum", checksum, "--json", *WHY, code=None)
 
 
 def _write_completions(trust, *rows):
@@ -192,6 +224,9 @@ def list_read_commands(names: dict[str, str]) -> list[str]:
         "mappings preview FOLDER", "requirements check FOLDER --json", "requirements history FOLDER",
         "requirements preview FOLDER", "completions list FOLDER", "completions show FOLDER --person {person}",
         "completions files FOLDER", "completions night FOLDER", "completions refused FOLDER",
-        "completions cases FOLDER", "withdrawals held FOLDER",
+        "completions cases FOLDER", "withdrawals held FOLDER", "approvals list FOLDER --json",
+        "approvals show FOLDER repairs --json", "go-live status FOLDER --json", "go-live wards FOLDER --json",
+        "reconciliation overwritten FOLDER --json", "reports imports FOLDER --json",
+        "reports compliance FOLDER --pack --format json",
     )  # fmt: skip
     return ["check FOLDER --json", *(f"{command.format(**names)} --trust 901" for command in of_live_trust)]
