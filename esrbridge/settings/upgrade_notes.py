@@ -110,6 +110,12 @@ TRUST_NOTES: Final = (
         counts="links",
     ),
     UpgradeNote(
+        "directory-filter",
+        "entries that are disabled in Active Directory are excluded, although the directory has its own filter",
+        "Enable the entry of anyone who should still get their user name from it.",
+        concerns=lambda trust: trust.accounts.directory.url and trust.accounts.directory.filter,
+    ),
+    UpgradeNote(
         "manager-field",
         "the profile field for the manager is corrected for the reports of a manager whose records were merged",
         "Check any LMS rule that depends on that field.",
