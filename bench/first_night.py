@@ -8,7 +8,7 @@ import argparse
 import tempfile
 import time
 from contextlib import ExitStack
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime
 from pathlib import Path
 from typing import Final
@@ -36,10 +36,17 @@ _DELIVERED: Final = "SELECT count(*) FROM outbound.deliveries WHERE state = 'del
 
 @dataclass
 class SiteUsage:
-    """The calls that a site received, and the time that it took to answer them."""
+    """The start and end of each call that a site received."""
 
-    calls: int = 0
-    seconds: float = 0.0
+    calls: list[tuple[float, float]] = field(default_factory=list)
+
+    def count_busy_seconds(self, since: float) -> float:
+        """Return how long the site was answering at least one call."""
+        seconds = 0.0
+        for start, end in sorted(self.calls):
+            seconds += max(0.0, end - max(start, since))
+            since = max(since, end)
+        return seconds
 
 
 def create_proxy(url: str, usage: SiteUsage) -> FastAPI:
@@ -51,8 +58,7 @@ def create_proxy(url: str, usage: SiteUsage) -> FastAPI:
         body, started = await request.body(), time.perf_counter()
         headers = {name: request.headers[name] for name in ("content-type", "authorization") if name in request.headers}
         response = await client.post(f"{url}/{path}", content=body, headers=headers)
-        usage.calls += 1
-        usage.seconds += time.perf_counter() - started
+        usage.calls.append((started, time.perf_counter()))
         return Response(response.content, response.status_code, media_type="application/json")
 
     return app
@@ -81,8 +87,8 @@ def run_night(servers: Servers, site: Site | MoodleSite, people: int) -> None:
     if len(accounts) != existing or not is_trained or site.emails():
         raise SystemExit("the site has duplicate accounts, lacks training, or has sent e-mails")
     print(f"{people:,} existing accounts, {file.certifications:,} completions, {file.evidence:,} items of evidence")
-    kind = "real" if site.is_real else "simulated"
-    print(f"{seconds:.0f} s, of which the {kind} site took {usage.seconds:.0f} s in {usage.calls:,} calls")
+    kind, busy_seconds = "real" if site.is_real else "simulated", usage.count_busy_seconds(started)
+    print(f"{seconds:.0f} s, of which the {kind} site took {busy_seconds:.0f} s in {len(usage.calls):,} calls")
 
 
 def main() -> None:
