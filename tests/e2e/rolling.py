@@ -72,7 +72,7 @@ class RollingStack(Stack):
     async def wait_until_ready(self, *names: str) -> None:
         async def is_ready(name: str) -> bool:
             assert [key for key, process in self.processes.items() if process.poll() is not None] == [], self.logs()
-            return await self.request_json(name, "/health/serving") is not None
+            return await self.request_json(name, "/health/live") is not None
 
         for name in names:
             await self.wait_until(f"{name} is ready", partial(is_ready, name))
