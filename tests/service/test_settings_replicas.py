@@ -147,6 +147,11 @@ async def earlier_process(database: str, service: str, release: str = "") -> Asy
         await engine.dispose()
 
 
+async def has_loop(service: RunningService, name: str) -> bool:
+    lines = (await service.anonymous.get("/metrics")).text.splitlines()
+    return any(line.startswith("esrbridge_loop_stuck") and name in line for line in lines)
+
+
 async def wait_for_stand_by(service: RunningService, *earlier: str) -> None:
     expected = [f"upgrade {name}" for name in earlier]
     await service.wait_for_json(
@@ -171,10 +176,12 @@ async def test_every_service_stands_by_while_a_release_that_stores_no_settings_r
             await wait_for_stand_by(people, "console")
             assert (await people.client.get("/v1/trusts/991/attention")).status_code == 200
             assert await read_history(admin, "991") == []
+            assert not await has_loop(people, "people.records")
             await people.wait_for_json("/v1/trusts/991/retelling", lambda parts: "0.1" in str(parts))
             await earlier.aclose()
             await wait_for_stand_by(people)
             await eventually(lambda: read_history(admin, "991"), lambda names: names == ["North"])
+            await eventually(lambda: has_loop(people, "people.records"))
 
 
 async def test_new_settings_and_decisions_wait_for_the_upgrade(replica, database, admin, monkeypatch) -> None:
