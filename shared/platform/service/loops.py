@@ -151,7 +151,10 @@ class ServiceLoops:
         async def run() -> None:
             try:
                 await loop()
-            except Exception:
+            except (Exception, asyncio.CancelledError) as error:
+                # A library can raise CancelledError of its own, when nobody has cancelled this task.
+                if isinstance(error, asyncio.CancelledError) and task.cancelling():
+                    raise
                 log.exception("loop crashed", job=name)
                 # Exit so that the supervisor restarts the process, instead of running with a dead loop.
                 signal.raise_signal(signal.SIGTERM)

@@ -2,6 +2,7 @@
 
 import asyncio
 import gc
+import signal
 import warnings
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
@@ -230,3 +231,16 @@ async def test_loop_woken_during_shutdown_still_stops(steps: int) -> None:
             loops.wake()
             for _ in range(steps):
                 await asyncio.sleep(0)
+
+
+async def test_cancellation_that_nobody_asked_for_ends_the_process(monkeypatch) -> None:
+    signals = []
+    monkeypatch.setattr(signal, "raise_signal", signals.append)
+
+    async def lose_connection() -> int:
+        raise asyncio.CancelledError
+
+    service = component(BackgroundTask("broken", lose_connection), BackgroundTask("well", do_nothing))
+    async with ServiceLoops(service, interval_seconds=LONG_SECONDS).running():
+        await eventually(lambda: signals)
+    assert signals == [signal.SIGTERM]
