@@ -82,6 +82,7 @@ STOP_STATES = {
     "completion: confirmed, and missing from ESR's next full file": "missing-in-esr",
     "trust: errors in its settings": "settings",  # it keeps its former settings
     "trust: removed from the settings": "trust-removed",
+    "service: an earlier release has run beside this one for long": "upgrade-unfinished",
     "trust: a notification is refused": "notifications-failing",
 }
 """Each state is retried automatically, is a deliberate policy, or raises the named kind of issue."""

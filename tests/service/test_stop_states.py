@@ -203,6 +203,7 @@ TESTED_WITH_SERVICES = {
     "completion: its file not written in time": "tests/service/test_metrics.py",
     "trust: errors in its settings": "tests/service/test_settings_replicas.py",
     "trust: removed from the settings": "tests/service/test_settings_replicas.py",
+    "service: an earlier release has run beside this one for long": "tests/service/test_settings_replicas.py",
     "trust: a notification is refused": "tests/service/console/",
 }
 
