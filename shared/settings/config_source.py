@@ -138,7 +138,7 @@ class FileConfigSource:
                         await self._activate(snapshot.revision)
                         return
                     # Once within the lead time is enough to learn when another process's change starts.
-                    wait = (LEAD_POLLS - 1) * self._poll_seconds
+                    wait = self._poll_seconds * (1 if self.config.upgrade.is_unfinished else LEAD_POLLS - 1)
                     query_at = time.monotonic() + min(wait, snapshot.next_due_seconds or wait)
                 if await self._have_secrets_changed():
                     return

@@ -195,7 +195,8 @@ async def _load_settings_and_claim_broker(context: Context, broker: RabbitBroker
     await source.load()
     async with context.work.reading() as connection:
         installation = await get_installation_id(connection)
-    await broker.claim(installation)
+    if installation:  # there is none while release 0.1 still runs, because it stores no settings
+        await broker.claim(installation)
 
 
 def _root_cause(error: BaseException) -> str:
