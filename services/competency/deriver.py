@@ -15,7 +15,7 @@ from services.competency import queue, store
 from services.competency.compliance import store as compliance
 from services.competency.compliance.holdings import Holding, compute_holdings
 from services.competency.decision_events import line_outcome, publish_decision, publish_ended_mirror, publish_history
-from services.competency.domain import Catalogue, Decision, decide
+from services.competency.domain import Catalogue, Decision, PersonState, decide
 from services.competency.sharing.exporter import export_training
 from services.competency.sharing.store import note_updates
 from services.competency.store import PersonKey, StoredDecision
@@ -35,6 +35,9 @@ from shared.facts import Fact, newest
 
 LMS_ENTITIES: Final = ("completion", "certification")
 """Entities whose files are numbered separately from ESR's."""
+
+PEOPLE_IN_MEMORY: Final = 500
+"""People whose whole histories are loaded at once. A batch may concern a different person in each message."""
 
 
 Mappings = Dictionary[str, MappingSet]
@@ -72,11 +75,27 @@ class DecisionDeriver:
         if not affected:
             return
         states = await store.lock_people(uow.connection, affected)
+        trusts = sorted({vpd for vpd, _ in states})
+        catalogues = {vpd: await self.load_catalogue(uow, vpd, mappings[vpd]) for vpd in trusts}
+        locked, unmapped = list(states.items()), dict[tuple[str, str], Cause]()
+        for start in range(0, len(locked), PEOPLE_IN_MEMORY):
+            part = dict(locked[start : start + PEOPLE_IN_MEMORY])
+            unmapped = await self._derive_locked(uow, mappings, catalogues, part, affected) | unmapped
+        await note_updates(uow.connection, [key for key, known in locked if known.awaits_file])
+        await _publish_missing_mappings(uow, unmapped)
+
+    async def _derive_locked(
+        self,
+        uow: UnitOfWork,
+        mappings: Mappings,
+        catalogues: Dictionary[str, Catalogue],
+        states: Dictionary[PersonKey, PersonState],
+        affected: Dictionary[PersonKey, Cause],
+    ) -> dict[tuple[str, str], Cause]:
+        """Derive and store the decisions of locked people. Return the competences that no mapping covers."""
         facts = await self._facts.load_live(uow.connection, states)
         before = await store.load_decisions(uow.connection, states)
-        trusts, day = sorted({vpd for vpd, _ in states}), self._clock.today()
-        catalogues = {vpd: await self.load_catalogue(uow, vpd, mappings[vpd]) for vpd in trusts}
-        changes = _Changes()
+        changes, day = _Changes(), self._clock.today()
         for key, known in states.items():
             stored, person_facts = before.get(key, {}), facts.get(key, ())
             if not stored and not person_facts:  # no training facts now or in the past
@@ -91,7 +110,6 @@ class DecisionDeriver:
                 ).live
                 source = TrainingSource("-".join(key), list(decided.values()), completions, catalogues[key[0]])
                 await export_training(uow, self._config, key, known, source)
-        await note_updates(uow.connection, [key for key, known in states.items() if known.awaits_file])
         await store.save_decisions(uow.connection, changes.changed)
         await store.mark_removed(uow.connection, changes.removed)
         await store.schedule_reviews(uow.connection, changes.reviews)
@@ -99,7 +117,7 @@ class DecisionDeriver:
             history, cause = changes.histories[key]
             publish_history(uow, key, history, revision, cause)
         await compliance.replace_holdings(uow.connection, changes.holdings)
-        await _publish_missing_mappings(uow, changes.unmapped)
+        return changes.unmapped
 
 
 @dataclass(slots=True)

@@ -16,12 +16,13 @@ from shared.messaging.broker import Broker, Subscription
 from shared.messaging.message import Message, trace_id
 from shared.messaging.tracing.tracer import TRACER
 
-BATCH: Final = 1_000
+BATCH: Final = 2_000
 BATCH_WAIT: Final = 0.01
 """Seconds to wait for more messages after the first one arrives."""
 
+BUSY_MESSAGES: Final = 1_000
 BUSY_WAIT: Final = 0.1
-"""The wait used when more than one batch arrived in the last second.
+"""The wait used when more than ``BUSY_MESSAGES`` arrived in the last second.
 
 Each batch has a high fixed cost, so fewer, larger ones use less of the machine. A full batch is handled at once.
 """
@@ -177,7 +178,7 @@ class Consumer:
         lane.end()  # clear the error now, since the next message may not arrive for a long time
         while True:
             lane.oldest = 0
-            wait = max(self._wait(), BUSY_WAIT) if self._arrival_rate.exceeds(self._batch) else self._wait()
+            wait = max(self._wait(), BUSY_WAIT) if self._arrival_rate.exceeds(BUSY_MESSAGES) else self._wait()
             batch = await subscription.next(self._batch, wait)
             self._arrival_rate.add(len(batch))
             # A replayed message keeps its original timestamp, so it is excluded.

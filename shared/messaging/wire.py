@@ -4,7 +4,9 @@ CloudEvents defines no binding for AMQP 0-9-1, so its binary mode for AMQP 1.0 i
 headers with the prefix ``cloudEvents:``, and the body is the data alone. See ``docs/messaging.md``.
 """
 
+import functools
 import struct
+from collections.abc import Mapping
 from typing import Any, Final
 
 from pamqp.commands import Basic
@@ -34,6 +36,7 @@ _OPTIONAL_FLAGS: Final = HAS_CORRELATION_ID | HAS_MESSAGE_ID | HAS_TYPE
 
 _TEXTS: Final = {name.encode(): name for name in TEXTS}
 _NUMBERS: Final = {name.encode(): name for name in NUMBERS}
+_FIRST_OWN_HEADER: Final = b"\x0btraceparentS"
 _DEATH_HEADER: Final = b"x-first-death-queue"
 _TEXT, _INTEGER_64, _INTEGER_32 = b"SlI"
 _MAX_TIMESTAMP_SECONDS: Final = 0xFFFF_FFFF
@@ -73,10 +76,11 @@ def _decode_own_properties(content: bytes) -> dict[str, Any] | None:
     (flags,) = _FLAGS.unpack_from(content, 12)
     if flags & ~_OPTIONAL_FLAGS != _REQUIRED_FLAGS:
         return None
-    attributes: dict[str, Any] = {"vpd": "", "message_id": ""}
-    offset = 15 + content[14]
-    end = offset + 4 + _SIZE.unpack_from(content, offset)[0]
-    if not _decode_headers(content, offset + 4, end, attributes):
+    offset = 19 + content[14]
+    end = offset + _SIZE.unpack_from(content, offset - 4)[0]
+    own_start = max(offset, content.find(_FIRST_OWN_HEADER, offset, end))
+    shared = _decode_shared_headers(content[offset:own_start])
+    if shared is None or not _decode_headers(content, own_start, end, attributes := dict(shared)):
         return None
     offset = end + 1  # skip the delivery mode
     if flags & HAS_CORRELATION_ID:
@@ -87,6 +91,13 @@ def _decode_own_properties(content: bytes) -> dict[str, Any] | None:
     if flags & HAS_TYPE:
         attributes["type"], _ = _read_short_string(content, offset + 8)
     return attributes if attributes["timestamp"] <= _MAX_TIMESTAMP_SECONDS else None
+
+
+@functools.lru_cache(maxsize=256)
+def _decode_shared_headers(headers: bytes) -> Mapping[str, Any] | None:
+    """Decode the headers that come first, which are the same in all messages of one type and file."""
+    attributes = {"vpd": "", "message_id": ""}
+    return attributes if _decode_headers(headers, 0, len(headers), attributes) else None
 
 
 def _decode_headers(content: bytes, offset: int, end: int, attributes: dict[str, Any]) -> bool:
@@ -109,7 +120,7 @@ def _decode_headers(content: bytes, offset: int, end: int, attributes: dict[str,
                 (attributes[_NUMBERS[name]],) = number.unpack_from(content, after + 1)
         else:
             return False
-    return True
+    return offset == end
 
 
 def _read_short_string(data: bytes, offset: int) -> tuple[str, int]:

@@ -4,7 +4,7 @@ Nothing is written if the LMS already has it, has something newer, or would be h
 upload and expires it again within the hour, every night.
 """
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date, timedelta
 
@@ -227,8 +227,10 @@ def _repeat(before: Decision, decision: Decision, esr_expiry: Expiry, lms_expiry
     )
 
 
-def _matching_day(day: date, days: Iterable[date], context: PersonContext) -> date | None:
+def _matching_day(day: date, days: Collection[date], context: PersonContext) -> date | None:
     """Return the date of a completion close enough to ``day`` to be the same training, or None."""
+    if not days:
+        return None
     tolerance = timedelta(days=context.catalogue.mapping_set.dates.same_within_days)
     return max((other for other in days if abs(other - day) <= tolerance), default=None)
 

@@ -40,7 +40,7 @@ MAX_RECORDS_PER_TURN: Final = 4_000
 MAX_INVALID_PER_TURN: Final = 1_000
 """Invalid records that end a turn. They are written with the checkpoint, which must stay bounded."""
 
-MAX_IN_FLIGHT: Final = 6_000
+MAX_IN_FLIGHT: Final = 12_000
 """The most records of one file that may be sent but have no outcome yet. This keeps every consumer's batches full."""
 
 MAX_IN_FLIGHT_SHARED: Final = 500

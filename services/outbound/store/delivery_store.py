@@ -108,6 +108,10 @@ def _is_retry(event: DeliveryEvent, content: Mapping[str, Any]) -> bool:
     return all(getattr(event, name) == content.get(name, "") for name in names)
 
 
+def _encode_copies(copies: Copies) -> str:
+    return to_json(sorted(copies)) if copies else "[]"
+
+
 def _to_columns(
     deliveries: Mapping[DeliveryKey, Delivery], causes: Mapping[DeliveryKey, DeliveryEvent]
 ) -> dict[str, list[Any]]:
@@ -117,7 +121,7 @@ def _to_columns(
     return (
         to_columns(_KEY, keys)
         | {name: [getattr(row, name) for row in rows] for name in ("revision", "kind", "state", "code", "ended")}
-        | {name: [to_json(sorted(getattr(row, name))) for row in rows] for name in _COPY_COLUMNS}
+        | {name: [_encode_copies(getattr(row, name)) for row in rows] for name in _COPY_COLUMNS}
         | {
             "there": [bool(row.written) for row in rows],
             "file_no": [event and event.cause.file_no for event in sources],

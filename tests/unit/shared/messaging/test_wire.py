@@ -290,3 +290,9 @@ def test_garbled_file_name_too_long_for_amqp_is_truncated() -> None:
     message = over_the_wire(record(file="x" + "\ufffd" * 255))
     assert message.file == "x" + "\ufffd" * 84
     assert message.message_id == "m"
+
+
+def test_text_that_looks_like_the_start_of_a_header_is_read_as_text() -> None:
+    properties = properties_of(record(reason="a\x0btraceparentSb", traceparent="00-1", timestamp=1))
+    decoded = delivered(RECORDS, "person.upsert", properties)
+    assert (decoded.reason, decoded.traceparent) == ("a\x0btraceparentSb", "00-1")

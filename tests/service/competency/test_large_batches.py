@@ -1,0 +1,20 @@
+"""A batch may concern more people than fit in memory with their histories."""
+
+from shared.db.facts import FactStore
+from tests.service.competency.compliance_rig import FIRE, achieved, person, running_rig
+
+
+async def test_everyone_in_a_batch_is_decided_with_a_few_loaded_at_a_time(database, passwords, monkeypatch):
+    people, loaded, load_live = list("12345"), [], FactStore.load_live
+
+    async def record_load(self, connection, owners):
+        loaded.append(len(owners))
+        return await load_live(self, connection, owners)
+
+    monkeypatch.setattr("services.competency.deriver.PEOPLE_IN_MEMORY", 2)
+    async with running_rig(database, passwords) as rig:
+        await rig.deliver_people(*map(person, people))
+        monkeypatch.setattr(FactStore, "load_live", record_load)
+        await rig.deliver_records(*(achieved(key, FIRE, "2025-01-10", key=key) for key in people))
+        assert await rig.rows("decisions", "person_id, verdict") == [(key, "certification") for key in people]
+    assert loaded == [2, 2, 1]
