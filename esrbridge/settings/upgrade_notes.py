@@ -3,11 +3,13 @@
 Each release replaces these. Their SQL runs on the last release's tables, and must also work after the migration.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
-from typing import Final
+from typing import Any, Final
 
 from shared.config import TrustConfig
+from shared.lms.product import Capability, Driver
+from shared.lms.registry import list_drivers
 
 LAST_RELEASE: Final = "0.2.0"
 LAST_RELEASE_REVISION: Final = "outbound_0035"
@@ -30,13 +32,16 @@ class UpgradeNote:
     """What those rows are, if their number is worth saying."""
 
 
-def _uses(*drivers: str) -> Callable[[TrustConfig], object]:
-    return lambda trust: trust.lms.drivers & set(drivers)
+def _uses(drivers: Iterable[Driver[Any]]) -> Callable[[TrustConfig], object]:
+    names = {driver.name for driver in drivers}
+    return lambda trust: trust.lms.drivers & names
 
 
-def _can_read_lms(trust: TrustConfig) -> bool:
-    return bool(trust.lms.drivers - {"files", "totara-hr-import", "totara-completion-upload"})
+def _uses_any(capabilities: Capability) -> Callable[[TrustConfig], object]:
+    return _uses(driver for driver in list_drivers() if driver.capabilities & capabilities)
 
+
+_can_read_lms: Final = _uses_any(Capability.NEEDS_URL)
 
 _ACTIVE_MAPPINGS: Final = """competency.mapping_state s
 LEFT JOIN competency.mapping_versions v ON (v.vpd, v.version) = (s.vpd, s.version)
@@ -59,24 +64,16 @@ FROM_FIRST_RELEASE: Final = UpgradeNote(
 )
 
 TRUST_NOTES: Final = (
-    UpgradeNote(
-        "moodle-plugin",
-        "the trust needs attention until Moodle has plugin 4.0.0, because release 2.0 deletes learners' work. The new "
-        "one also tells a deleted account from a lost one",
-        "Install it first (lms-plugins/moodle/README.md). Give 0 months to any mapped course that must never expire.",
-        concerns=_uses("moodle-plugin"),
-    ),
-    UpgradeNote(
-        "totara-plugin",
-        "the bridge needs Totara's plugin 5.0.0 to tell a deleted account from a lost one",
-        "Install it first (lms-plugins/totara/README.md), and give its service account moodle/site:viewfullnames.",
-        concerns=_uses("totara-plugin"),
+    *(
+        UpgradeNote(driver.name, *driver.upgrade_note, concerns=_uses([driver]))
+        for driver in list_drivers()
+        if driver.upgrade_note
     ),
     UpgradeNote(
         "drop-folders",
         "the bridge's files in Totara's drop folders are deleted on the first night if older than archive_days",
         "Copy any that you want to keep.",
-        concerns=_uses("totara-hr-import", "totara-completion-upload"),
+        concerns=_uses_any(Capability.IMPORTS | Capability.MANUAL_UPLOAD),
     ),
     UpgradeNote(
         "holds",

@@ -70,6 +70,8 @@ class Driver(ABC, Generic[SettingsT]):
     capabilities: Capability
     companion: str = ""
     """The driver to use for accounts and jobs if this one is ``lms.driver`` but supports neither."""
+    upgrade_note: tuple[str, str] | None = None
+    """What the upgrade from the last release changes for this driver's trusts, and what they should do."""
 
     @abstractmethod
     async def create_writer(self, context: "WriterContext[SettingsT]") -> "Channel":

@@ -68,6 +68,10 @@ class PluginDriver(Driver[TotaraSiteSettings]):
     name = "totara-plugin"
     capabilities = Capability.LEARNING | Capability.LINKS | _HTTPS
     companion = GraphqlDriver.name
+    upgrade_note = (
+        "the bridge needs Totara's plugin 5.0.0 to tell a deleted account from a lost one",
+        "Install it first (lms-plugins/totara/README.md), and give its service account moodle/site:viewfullnames.",
+    )
 
     async def create_writer(self, context: "WriterContext[TotaraSiteSettings]") -> "Channel":
         from shared.lms.products.totara.writers import create_plugin_writer
