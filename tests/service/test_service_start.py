@@ -138,6 +138,24 @@ def test_service_runs_until_sigterm_and_shuts_down_cleanly(
         assert secret not in log
 
 
+@pytest.mark.system
+def test_service_that_waits_for_its_broker_says_what_to_check_and_obeys_sigterm(
+    tmp_path: Path, secrets: Path, database: str, passwords: Mapping[str, str]
+) -> None:
+    login = {"ESRBRIDGE_DATABASE_URL": as_role(database, "people", passwords["people"])}
+    settings = VALID_SETTINGS | write_config(tmp_path) | login | {"ESRBRIDGE_PORT": str(free_ports(1)[0])}
+    arguments, environment = command(settings, secrets)
+    with subprocess.Popen(arguments, env=environment, stderr=subprocess.PIPE, text=True) as process:
+        try:
+            warning = next(line for line in process.stderr if "waiting for database and broker" in line)
+            process.terminate()
+            retries = sum("waiting for database and broker" in line for line in process.stderr)
+        finally:
+            process.kill()
+    assert "virtual host" in warning
+    assert retries < 30, "it gives up by itself only after about 120"
+
+
 def is_ready(port: int) -> bool:
     try:
         return httpx2.get(f"http://127.0.0.1:{port}/health/ready", timeout=TIMEOUT_SECONDS).status_code == 200

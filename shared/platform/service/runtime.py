@@ -2,7 +2,7 @@
 
 import asyncio
 import gc
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from typing import Final
 
@@ -22,6 +22,7 @@ from shared.db.idle_connections import close_idle_connections
 from shared.db.releases import SERVICES
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import (
+    BrokerUnavailableError,
     ConfigurationError,
     DatabaseRefusedError,
     StorageUnavailableError,
@@ -53,6 +54,10 @@ CONSUMER_CONCURRENCY: Final = 2
 ALLOCATIONS_PER_COLLECTION: Final = 10_000
 """At Python's default, the garbage collector scans a batch's objects many times while they are still in use."""
 
+BROKER_ADVICE: Final = (
+    ". Check that the broker runs, that its virtual host exists, and that the user has permissions there"
+)
+
 log = structlog.get_logger(__name__)
 
 
@@ -65,6 +70,7 @@ def serve(name: str, build: Build) -> None:
         require_usable_config(settings)
         app = make_app(name, build, settings)
         server = uvicorn.Server(uvicorn.Config(app, log_config=None, access_log=False))
+        app.state.is_stopping = lambda: server.should_exit
         freeze_loaded_code()
         with bind_ports(settings.host, filter(None, (settings.port, settings.public_port))) as sockets:
             server.run(sockets)
@@ -126,7 +132,7 @@ def make_app(name: str, build: Build, settings: Settings, config: BridgeConfig |
     @asynccontextmanager
     async def lifespan(_: FastAPI) -> AsyncIterator[None]:
         try:
-            await _wait_for_backends(context)
+            await _wait_for_backends(context, app.state.is_stopping)
             if config is None:  # a fixed configuration is not stored, so it identifies no installation
                 await _load_settings_and_claim_broker(context, broker, follower)
             async with reloader.running():
@@ -141,6 +147,7 @@ def make_app(name: str, build: Build, settings: Settings, config: BridgeConfig |
             await asyncio.to_thread(TRACER.stop)
 
     app = FastAPI(title=f"ESR Bridge: {name}", lifespan=lifespan, openapi_url=None)
+    app.state.is_stopping = lambda: False
     app.add_middleware(WakeTasksMiddleware, wake=reloader.wake)
     if settings.public_port is not None:
         app.add_middleware(
@@ -165,8 +172,11 @@ async def _handle_backend_error(_: Request, error: Exception) -> Response:
     raise error
 
 
-async def _wait_for_backends(context: Context) -> None:
-    """Wait for the database and broker, so that a slow dependency does not crash the service."""
+async def _wait_for_backends(context: Context, is_stopping: Callable[[], bool]) -> None:
+    """Wait for the database and broker, so that a slow dependency does not crash the service.
+
+    The server does not interrupt its start-up for a signal, so ``is_stopping`` says whether one has come.
+    """
     deadline = asyncio.get_running_loop().time() + STARTUP_TIMEOUT_SECONDS
     while True:
         try:
@@ -176,10 +186,11 @@ async def _wait_for_backends(context: Context) -> None:
         except Exception as error:
             # Fail fast on bad credentials, while the person starting the service is still watching.
             is_permanent = classify_error(error) in {None, DatabaseRefusedError}
-            if is_permanent or asyncio.get_running_loop().time() > deadline:
+            if is_permanent or is_stopping() or asyncio.get_running_loop().time() > deadline:
                 log.exception("startup failed", code=_root_cause(error))
                 raise
-            log.warning("waiting for database and broker", code=get_error_code(error), error=describe_failure(error))
+            cause = describe_failure(error) + (BROKER_ADVICE if isinstance(error, BrokerUnavailableError) else "")
+            log.warning("waiting for database and broker", code=get_error_code(error), error=cause)
             await asyncio.sleep(1)
         else:
             return
