@@ -60,12 +60,13 @@ def status(
     json_: JsonOption = False,
     now: Now = None,
 ) -> None:
-    """Show the current status and what needs attention, without changing anything.
+    """Show the current status and what needs attention, without doing any work.
 
     For a folder, prints the report of the last `once`, without files that have arrived since. It needs attention
     if no run has finished for 26 hours and a scheduled step has waited that long. For a URL, lists the
     issues of all services; the exit code is 1 if any needs attention or a service does not respond. A URL without
     --trust needs the shared token, and also lists trusts that are not served and the installation's own issues.
+    Like other commands, it first migrates a folder from an earlier release.
     """
     from esrbridge.targets.address import is_url
 

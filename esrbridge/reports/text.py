@@ -53,7 +53,8 @@ def print_report(report: dict[str, Any], screen: Console, target: str) -> None:
         screen.print()
         for file in trust["files"]:
             if file["status"] not in ("complete", "discarded"):
-                screen.print(f"  {file['name']}: {file['status']}, {file['code']}: {file['reason']}", style="yellow")
+                cause = f"{file['code']}: {file['reason']}" if file["code"] else "the next run continues with it"
+                screen.print(f"  {file['name']}: {file['status']}, {cause}", style="yellow")
             for reason, number in file["reasons"].items():
                 screen.print(f"  {file['name']}: {number} {reason}", style="cyan")
         if trust.get("mode") == "plan":

@@ -77,9 +77,10 @@ TRUST_NOTES: Final = (
     ),
     UpgradeNote(
         "holds",
-        "what is on hold stays on hold until someone decides, even if its list shrinks or a day passes",
-        "Decide it with `esrbridge approvals`. A command with --expected is refused if other changes have replaced "
-        "those last shown.",
+        "what is on hold stays on hold until someone decides, even if its list shrinks or a day passes. A list that "
+        "was refused before the upgrade appears undecided, because only its length was recorded",
+        "Decide it, or reject it again, with `esrbridge approvals`. A command with --expected is refused if other "
+        "changes have replaced those last shown.",
         rows="""(
             SELECT vpd FROM outbound.accounts a WHERE NOT CAST(seen->>'suspended' AS boolean) AND NOT released
                 AND NOT lms_suspends
@@ -89,6 +90,12 @@ TRUST_NOTES: Final = (
             UNION ALL SELECT vpd FROM outbound.differences WHERE state = 'held'
         ) held WHERE vpd = :vpd""",
         counts="changes on hold",
+    ),
+    UpgradeNote(
+        "changes-overdue",
+        "work on the LMS that is pending for more than a day will need attention, also when the LMS is only busy",
+        "If it appears, follow the runbook (docs/runbook.md).",
+        rows="outbound.deliveries WHERE vpd = :vpd AND state IN ('wanted', 'withdrawing')",
     ),
     UpgradeNote(
         "new-comparisons",

@@ -68,7 +68,7 @@ class RemoteSession(Session):
         if error.status == HTTPStatus.NOT_FOUND and error.detail in (None, "Not Found"):
             return BridgeError(
                 "the service returned HTTP 404: it does not offer this request. Use the console's address and, if "
-                "that is public, your own token"
+                "that is public, your own token. During an upgrade, try again when the console has been replaced"
             )
         if error.status:
             return BridgeError(f"the service returned HTTP {error.status}: {error.detail or 'no reason given'}")

@@ -57,10 +57,13 @@ class PluginDriver(_TokenDriver):
     capabilities = _TokenDriver.capabilities | Capability.LINKS | Capability.REWRITES_TRAINING
     upgrade_note = (
         (
-            "the trust needs attention until Moodle has plugin 4.0.0, because release 2.0 deletes learners' work. The "
-            "new one also tells a deleted account from a lost one"
+            "unusually many course resets wait for approval. A plugin before 4.0.0 needs attention, because release "
+            "2.0 deletes learners' work"
         ),
-        "Install it first (lms-plugins/moodle/README.md). Give 0 months to any mapped course that must never expire.",
+        (
+            "If the site has one, upgrade it first (lms-plugins/moodle/README.md). Give 0 months to any mapped course "
+            "that must never expire."
+        ),
     )
 
     async def create_writer(self, context: "WriterContext[MoodleSiteSettings]") -> "Channel":

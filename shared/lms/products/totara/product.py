@@ -69,8 +69,14 @@ class PluginDriver(Driver[TotaraSiteSettings]):
     capabilities = Capability.LEARNING | Capability.LINKS | _HTTPS
     companion = GraphqlDriver.name
     upgrade_note = (
-        "the bridge needs Totara's plugin 5.0.0 to tell a deleted account from a lost one",
-        "Install it first (lms-plugins/totara/README.md), and give its service account moodle/site:viewfullnames.",
+        (
+            "a purge in Totara no longer withdraws training from ESR, and an extension no longer lengthens ESR's "
+            "expiry. The bridge needs plugin 5.0.0 to tell a deleted account from a lost one"
+        ),
+        (
+            "If the site has an earlier plugin, upgrade it first (lms-plugins/totara/README.md), and give its service "
+            "account moodle/site:viewfullnames."
+        ),
     )
 
     async def create_writer(self, context: "WriterContext[TotaraSiteSettings]") -> "Channel":
