@@ -32,9 +32,10 @@ from tests.support.waiting import TIMEOUT_SECONDS, is_listening
 
 # Scripts that start a backend, use it, print "ready" and wait to be killed.
 POSTGRES_OWNER = """
-import asyncio, asyncpg, sys, time
+import asyncio, asyncpg, signal, sys, time
 from pathlib import Path
 from esrbridge.local import postgres
+signal.signal(signal.SIGHUP, signal.SIG_DFL)  # the tests may run under nohup
 async def insert(url):
     connection = await asyncpg.connect(url)
     await connection.execute("create table kept (line integer); insert into kept values (7)")
