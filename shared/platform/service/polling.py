@@ -72,7 +72,7 @@ class TaskPoller:
                 continue
             # The tasks take turns, so that they share one connection.
             is_turn = (number + position) % UNCONDITIONAL_POLL_FACTOR == 0
-            condition = task.get_condition() if is_slow_poll or not task.seldom else NEVER
+            condition = _get_condition(task) if is_slow_poll or not task.seldom else NEVER
             if is_turn or condition == ALWAYS:
                 self._wakes[task.name].set()
             elif condition != NEVER and (is_slow_poll or self._quiet_polls <= INFREQUENT_POLL_FACTOR):
@@ -92,3 +92,10 @@ class TaskPoller:
             if has_work or name in self._had_work:
                 self._wakes[name].set()
             (self._had_work.add if has_work else self._had_work.discard)(name)
+
+
+def _get_condition(task: BackgroundTask) -> str:
+    try:
+        return task.get_condition()
+    except OSError:  # a condition may look at files; the task then runs, and reports the storage as unavailable
+        return ALWAYS

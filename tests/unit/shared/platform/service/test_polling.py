@@ -99,3 +99,12 @@ async def test_tasks_take_turns_to_run_regardless_of_their_conditions():
     async with start_quiet_service(one={"when": "a"}, two={"when": "b"}) as service:
         await service.poll_until(UNCONDITIONAL_POLL_FACTOR)
         assert service.runs == {"one": [UNCONDITIONAL_POLL_FACTOR], "two": [UNCONDITIONAL_POLL_FACTOR - 1]}
+
+
+async def test_task_runs_if_its_condition_cannot_be_built_and_the_others_go_on():
+    def read_unavailable_folder():
+        raise OSError("stale file handle")
+
+    async with start_quiet_service(one={"when": read_unavailable_folder}, scan={}) as service:
+        await service.poll_until(11)
+        assert service.runs == {"one": [11], "scan": [11]}
