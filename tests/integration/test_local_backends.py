@@ -30,12 +30,13 @@ from shared.errors import BackendUnavailableError
 from tests.support.brokers import require_installed_rabbitmq
 from tests.support.waiting import TIMEOUT_SECONDS, is_listening
 
+SET_HANG_UP = "import signal; signal.signal(signal.SIGHUP, signal.{})"
+
 # Scripts that start a backend, use it, print "ready" and wait to be killed.
 POSTGRES_OWNER = """
-import asyncio, asyncpg, signal, sys, time
+import asyncio, asyncpg, sys, time
 from pathlib import Path
 from esrbridge.local import postgres
-signal.signal(signal.SIGHUP, signal.SIG_DFL)  # the tests may run under nohup
 async def insert(url):
     connection = await asyncpg.connect(url)
     await connection.execute("create table kept (line integer); insert into kept values (7)")
@@ -137,7 +138,8 @@ async def test_private_folder_works_and_stays_private(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGHUP, signal.SIGKILL])
 async def test_postgres_stops_with_its_signalled_owner_and_keeps_the_rows(tmp_path: Path, number: int) -> None:
-    with start_owner(POSTGRES_OWNER, tmp_path) as owner:
+    # The tests themselves may run under nohup.
+    with start_owner(SET_HANG_UP.format("SIG_DFL") + POSTGRES_OWNER, tmp_path) as owner:
         assert owner.stdout.readline() == "ready\n"
         server = postmaster_pid(tmp_path)
         os.killpg(owner.pid, number)
@@ -174,7 +176,7 @@ async def test_postgres_outlives_a_terminated_owner_while_another_process_uses_i
 
 
 def test_a_hang_up_is_still_ignored_under_nohup(tmp_path: Path) -> None:
-    with start_owner("import signal; signal.signal(signal.SIGHUP, signal.SIG_IGN)" + POSTGRES_OWNER, tmp_path) as owner:
+    with start_owner(SET_HANG_UP.format("SIG_IGN") + POSTGRES_OWNER, tmp_path) as owner:
         assert owner.stdout.readline() == "ready\n"
         owner.send_signal(signal.SIGHUP)
         owner.terminate()
