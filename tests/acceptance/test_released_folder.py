@@ -17,7 +17,7 @@ HELD = {
 EXPECTED_CHANGES = {
     "0.2.0": {
         **{(vpd, "totara-plugin"): None for vpd in ("901", "902", "903")},
-        **{(vpd, "new-comparisons"): None for vpd in ("901", "902")},
+        **{(vpd, code): None for vpd in ("901", "902") for code in ("changes-overdue", "new-comparisons")},
         ("901", "holds"): 4,
         ("901", "link-review"): 1,
         ("901", "cannot-sign-in"): 1,
