@@ -9,6 +9,7 @@ import sys
 import tempfile
 from collections.abc import Iterable
 from pathlib import Path
+from unittest.mock import patch
 
 from tests.acceptance.trust import open_trust
 from tests.released.folder import dump_folder, open_released_folder
@@ -21,6 +22,12 @@ from tests.support.embedded import keep_database_running
 
 TESTS = ("tests/e2e/test_loop_embedded.py", "tests/e2e/test_file_lifecycle.py", "tests/service", "tests/integration/db")
 PARTS = ("interface", "folder", "outputs", "statements")
+ABOUT_TABLES = re.compile(r"\s*(SELECT|INSERT|UPDATE|DELETE|WITH)\b")
+TESTS_OWN = re.compile(r"SELECT \* FROM (\w+\.(alembic_version|outbox)|pg_temp\.\w+)$")
+"""What tests send under a service's role, to see it refused or to restore a table."""
+
+as_operator = patch.dict(os.environ, LOGNAME="operator")
+"""The audit trail names whoever runs a command. The tests keep the real name, with which they log in to SFTP."""
 
 
 def record_interface(release: str) -> None:
@@ -30,6 +37,7 @@ def record_interface(release: str) -> None:
     add_offered_names()
 
 
+@as_operator
 def record_folder(release: str, place: Path) -> None:
     """Run the story, and store the folder that it leaves."""
     with open_trust(place, simulated=True) as trust, keep_database_running(trust.folder) as server:
@@ -42,6 +50,7 @@ def record_folder(release: str, place: Path) -> None:
     _write_portable(release, "folder.json", folder, place)
 
 
+@as_operator
 def record_outputs(release: str, place: Path) -> None:
     """Store what commands print on the stored folder, opened just as the tests open it."""
     with open_released_folder(release, place) as folder:
@@ -64,11 +73,10 @@ def record_statements(release: str, folder: Path | None, place: Path) -> None:
 
 
 def select_statements(lines: Iterable[str]) -> str:
-    """Sort the plugin's lines, and leave out settings, which are no statements about tables."""
+    """Sort the plugin's lines, and leave out settings and the tests' own statements."""
+    statements = {line: json.loads(line)[1] for line in sorted(lines)}
     return "".join(
-        f"{line}\n"
-        for line in sorted(set(lines))
-        if re.match(r"\s*(SELECT|INSERT|UPDATE|DELETE|WITH)\b", json.loads(line)[1])
+        f"{line}\n" for line, sql in statements.items() if ABOUT_TABLES.match(sql) and not TESTS_OWN.search(sql)
     )
 
 
@@ -84,7 +92,6 @@ def main() -> None:
     parser.add_argument("--only", nargs="+", choices=PARTS, default=PARTS, help="record only these parts")
     parser.add_argument("--statements-from", type=Path, help="the folder that the plugin has already written to")
     arguments = parser.parse_args()
-    os.environ["LOGNAME"] = "operator"  # the audit trail names whoever runs a command
     recorders = {
         "interface": lambda release, _: record_interface(release),
         "folder": record_folder,
