@@ -97,8 +97,9 @@ def _lms_folder(bridge: Deployment) -> Path:
 
 
 def _count_lms_rows(bridge: Deployment) -> int:
-    """Count the rows written for the LMS, excluding each file's header."""
-    return sum(path.read_bytes().count(b"\n") - 1 for path in _lms_folder(bridge).glob("*.csv"))
+    """Count the rows written for the LMS, without headers and the withdrawals that precede a new date."""
+    paths = (path for path in _lms_folder(bridge).glob("*.csv") if not path.name.startswith("withdraw_"))
+    return sum(path.read_bytes().count(b"\n") - 1 for path in paths)
 
 
 def _has_status(bridge: Deployment, file: GeneratedFile, *statuses: str) -> bool:
