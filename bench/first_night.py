@@ -29,6 +29,7 @@ from tests.acceptance.site_interface import NewAccount, Site
 from tests.support.serving import serve_app
 
 PEOPLE: Final = 7_000
+CHECKED_PEOPLE: Final = 11
 TIMEOUT_SECONDS: Final = 3 * 3600
 
 _DELIVERED: Final = "SELECT count(*) FROM outbound.deliveries WHERE state = 'delivered'"
@@ -64,6 +65,12 @@ def create_proxy(url: str, usage: SiteUsage) -> FastAPI:
     return app
 
 
+def count_training(site: Site | MoodleSite, idnumber: str) -> int:
+    """Count a person's completions and evidence. Training that has expired by a real Totara's clock is evidence."""
+    completions = sum(len(site.completions(idnumber, subject.certification or "")) for subject in files.MAPPED)
+    return completions + len(site.evidence(idnumber))
+
+
 def run_night(servers: Servers, site: Site | MoodleSite, people: int) -> None:
     """Run the night, check the site, and print the figures."""
     names = invent_names(people)
@@ -83,8 +90,8 @@ def run_night(servers: Servers, site: Site | MoodleSite, people: int) -> None:
         wait_until("the training", TIMEOUT_SECONDS, lambda: bridge.db.fetch_value(_DELIVERED) == records, 2)
         seconds = time.perf_counter() - started
     accounts = site.accounts()
-    is_trained = any(site.certified_on(accounts[-1].idnumber, subject.certification or "") for subject in files.MAPPED)
-    if len(accounts) != existing or not is_trained or site.emails():
+    held = {count_training(site, account.idnumber) for account in accounts[-CHECKED_PEOPLE:]}
+    if len(accounts) != existing or held != {files.COMPETENCES_PER_PERSON} or site.emails():
         raise SystemExit("the site has duplicate accounts, lacks training, or has sent e-mails")
     print(f"{people:,} existing accounts, {file.certifications:,} completions, {file.evidence:,} items of evidence")
     kind, busy_seconds = "real" if site.is_real else "simulated", usage.count_busy_seconds(started)
