@@ -11,6 +11,7 @@ import time
 from collections.abc import AsyncIterator, Awaitable
 from contextlib import asynccontextmanager
 from pathlib import Path
+from unittest.mock import AsyncMock
 
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
@@ -88,6 +89,8 @@ def add_index_migration(folder: Path) -> None:
         return config
 
     migrating.build_alembic_config = config_for
+    # The real check knows only the release's own migrations.
+    migrating.is_schema_current = AsyncMock(side_effect=lambda _, schema: schema != "people")
 
 
 async def roll_back_after_delay(report: AsyncConnection) -> None:
@@ -118,6 +121,9 @@ async def run(url: str, folder: Path) -> None:
         await rollback_task
     add_index_migration(folder)
     await measure(engine, "a new index of the table", migrating.migrate(engine, PASSWORDS, ["people"]))
+    async with engine.connect() as connection:
+        if await connection.scalar(text("SELECT to_regclass('people.facts_by_file')")) is None:
+            raise SystemExit("the index was not built")
     await engine.dispose()
 
 
