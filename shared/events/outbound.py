@@ -103,6 +103,11 @@ class CompletionSent(Event, frozen=True, kw_only=True):
     expires_on: str = ""
     sent_at: str = ""
     """ISO timestamp at which the file was delivered."""
+    file_number: int = 0
+    """The file's place among the trust's completion files, whose names need not sort. 0 before release 0.4.0."""
+    employee_number: str = ""
+    """This field and the competence's name are as sent, for an ESR whose answers repeat them instead of the IDs."""
+    competence_name: str = ""
 
 
 class WithdrawalRejected(Event, frozen=True, kw_only=True):

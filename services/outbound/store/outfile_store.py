@@ -59,6 +59,8 @@ class SentRecord:
     change: Change
     replaces: str
     content: CompletionContent
+    file_number: int
+    person: dict[str, str]
 
 
 async def latest_file(connection: AsyncConnection, vpd: str) -> OutFile | None:
@@ -192,7 +194,7 @@ _FIRST: Final = text(
 _TAKE: Final = text(
     "UPDATE outbound.items SET sent_at = :moment, state = CASE WHEN state = 'written' THEN 'sent' ELSE state END "
     "WHERE vpd = :vpd AND sent_file = :file AND position >= :first AND position < :end AND sent_at IS NULL "
-    "RETURNING position, reference, person_id, key, change, replaces, content"
+    "RETURNING position, reference, person_id, key, change, replaces, content, file_number, person"
 )
 """Selects by a range of positions, because a join would be planned badly before the table is analysed."""
 

@@ -169,6 +169,9 @@ def publish_sent(uow: UnitOfWork, vpd: str, file: str, sent: SentRecord, deliver
         change=sent.change,
         replaces=sent.replaces,
         sent_at=delivered_at.astimezone(UTC).isoformat(),
+        file_number=sent.file_number,
+        employee_number=sent.person.get("employee_number", ""),
+        competence_name=sent.content.competence_name,
     )
     uow.emit(event, sent.reference, file)
 
