@@ -46,12 +46,13 @@ def check_vpd(profile: Profile, vpd: str) -> None:
     Raises ConfigurationError naming what does not fit.
     """
     for code in sorted(profile.kinds):
+        names = profile.for_kind(code).names
         try:
-            profile.file_name(vpd, code, _SAMPLE_DATE, profile.names.lowest[code])
+            profile.build_sample_name(vpd, code, _SAMPLE_DATE, names.lowest[code])
         except ValueError as error:
             raise ConfigurationError(
                 f"VPD {vpd!r} does not match profile {profile.name}: {code} file names have the format "
-                f"{profile.names.form} (pattern {profile.names.pattern.pattern})."
+                f"{names.form} (pattern {names.pattern.pattern})."
             ) from error
     for name, layout in profile.records.items():
         for column in layout.columns:

@@ -282,6 +282,11 @@ class RecordCode(Code):
         "No completion with this reference has been loaded",
         "Check whether the completion was ever confirmed. If it was not, there is nothing to withdraw.",
     )
+    X200 = (
+        "X200",
+        "ESR gave a reason that the profile does not know",
+        "Read ESR's text and correct the cause, then send again. Add the text to `messages` in the profile.",
+    )
 
     @property
     def warning(self) -> bool:

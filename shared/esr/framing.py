@@ -8,7 +8,8 @@ TIS-ESR lost whole batches to a single character).
 """
 
 import re
-from collections.abc import Iterator, Sequence
+from codecs import BOM_UTF8
+from collections.abc import Iterable, Iterator, Sequence
 from enum import Enum, auto
 from typing import NamedTuple
 
@@ -70,14 +71,37 @@ class Frame:
     """The framing rules for one kind of file. Safe to share."""
 
     def __init__(self, profile: Profile, kind: Kind) -> None:
-        self.delimiter = profile.delimiter.encode("ascii")
-        self.by_record = profile.syntax.column_count == "record"
-        self.widths = {code.encode("ascii"): len(profile.records[code].columns) for code in kind.records}
-        self.controls = {profile.records[kind.header].code.encode("ascii"): Form.HEADER}
+        self._syntax = profile.for_kind(kind.code).syntax
+        self.delimiter = self._syntax.separator.encode("ascii")
+        self.byte_order_mark = BOM_UTF8 if self._syntax.encoding == "utf-8" else b""
+        self.by_record = self._syntax.column_count == "record"
+        self.layout_names = {profile.records[name].code.encode("ascii"): name for name in kind.records}
+        self.widths = {code: len(profile.records[name].columns) for code, name in self.layout_names.items()}
+        self._header_prefix = self._find_missing_prefix(profile, [kind.header] if kind.header else [])
+        self._record_prefix = self._find_missing_prefix(profile, kind.records)
+        self.is_plain = self._syntax.quoting == "none" and not (self._header_prefix or self._record_prefix)
+        """Whether lines are rows as they stand, without ``normalise``."""
+        self.controls: dict[bytes, Form] = {}
+        if kind.header:
+            self.controls[profile.records[kind.header].code.encode("ascii")] = Form.HEADER
         if kind.trailer is not None:
             self.controls[profile.records[kind.trailer].code.encode("ascii")] = Form.TRAILER
         self.starts = {*self.widths, *self.controls, *(code.encode("ascii") for code in profile.ignored_types)}
         self._type = _type_pattern({*profile.ignored_types, *(layout.code for layout in profile.records.values())})
+
+    def _find_missing_prefix(self, profile: Profile, names: Iterable[str]) -> bytes:
+        untyped = [profile.records[name] for name in names if not profile.records[name].is_typed]
+        return untyped[0].code.encode("ascii") + self.delimiter if untyped else b""
+
+    def normalise(self, line: bytes, number: int) -> bytes:
+        """Return a line without quotes, and with its record type in front if the file leaves that out."""
+        if not line.strip() or len(line) >= MAX_LINE_BYTES:
+            return line
+        row = self._syntax.unquote(line)
+        if number == 1 and self._header_prefix:
+            return self._header_prefix + row
+        is_control = row.partition(self.delimiter)[0] in self.controls
+        return row if is_control else self._record_prefix + row
 
     def typed(self, code: bytes) -> bool:
         """Whether a first column looks like a record type, known or not.
@@ -94,7 +118,8 @@ class Frame:
 def _type_pattern(known: set[str]) -> re.Pattern[bytes]:
     """Build a pattern for record types: upper-case letters and digits, with the lengths used in the profile."""
     lengths = sorted({len(code) for code in known})
-    return re.compile("|".join(rf"[A-Z][A-Z0-9]{{{length - 1}}}" for length in lengths).encode("ascii"))
+    first = "[A-Z0-9]" if any(code[0].isdigit() for code in known) else "[A-Z]"
+    return re.compile("|".join(rf"{first}[A-Z0-9]{{{length - 1}}}" for length in lengths).encode("ascii"))
 
 
 def read_rows(file: Readable, frame: Frame, start: Position = START) -> Iterator[Row]:
@@ -104,14 +129,15 @@ def read_rows(file: Readable, frame: Frame, start: Position = START) -> Iterator
     """
     delimiter, delimiters = frame.delimiter, {code: width - 1 for code, width in frame.widths.items()}
     record, end, number = Form.RECORD, start.offset, start.line
+    is_plain = frame.is_plain
     complete_row: Row | None = None  # buffered: a record with the right number of columns (the usual case)
     parts: list[_BufferedLine] = []  # buffered: any other row, with its likely continuation lines
-    for lines, dropped_bytes in read_blocks(file):
+    for lines, dropped_bytes in _read_without_mark(file, frame, start):
         end += dropped_bytes
         for raw in lines:
             number += 1
             end += len(raw) + 1
-            line = raw.removesuffix(b"\r")
+            line = raw.removesuffix(b"\r") if is_plain else frame.normalise(raw.removesuffix(b"\r"), number)
             code = line.partition(delimiter)[0]
             if delimiters.get(code) == line.count(delimiter) and len(raw) < MAX_LINE_BYTES:
                 if complete_row is not None:
@@ -139,6 +165,16 @@ def read_rows(file: Readable, frame: Frame, start: Position = START) -> Iterator
     if complete_row is not None:
         yield complete_row
     yield from _assemble_rows(frame, parts)
+
+
+def _read_without_mark(file: Readable, frame: Frame, start: Position) -> Iterator[tuple[list[bytes], int]]:
+    """Yield the blocks of ``read_blocks``, counting a byte order mark among the dropped bytes."""
+    mark = frame.byte_order_mark if start == START else b""
+    for lines, dropped_bytes in read_blocks(file):
+        skipped = len(mark) if lines[0].startswith(mark) else 0
+        lines[0] = lines[0][skipped:]
+        mark = b""
+        yield lines, dropped_bytes + skipped
 
 
 def _is_continuation(frame: Frame, parts: Sequence[_BufferedLine], line: _BufferedLine) -> bool:

@@ -1,15 +1,18 @@
-"""Parses a file's header line: its sender, its name and the period it covers."""
+"""Parses a file's header and trailer: its sender, its name and the period it covers."""
 
 import re
-from collections.abc import Mapping
-from dataclasses import dataclass
-from datetime import datetime
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+from datetime import datetime, time
+from pathlib import PurePath
 
 from shared.esr.faults import Fault, FaultList, FileCode
 from shared.esr.profile import Profile
-from shared.esr.specification.layout import FileName, Kind
+from shared.esr.specification.layout import Column, FileName, Kind, RecordLayout
+from shared.esr.specification.syntax import Syntax
 
 _SHORT_VPD = re.compile(r"[0-9]{1,6}")
+_NUMBER = re.compile(r"0*[0-9]{1,9}")
 _TIMESTAMP_COLUMNS = ("created", "previous_run", "current_run", "as_at")
 
 
@@ -17,8 +20,8 @@ _TIMESTAMP_COLUMNS = ("created", "previous_run", "current_run", "as_at")
 class Header:
     """The header line. Times are naive and local; ``previous_run`` is None in a full file.
 
-    A request's short header has one time, stored in both ``created`` and ``current_run``. Its VPD comes from the file
-    name and its ``interface_version`` is empty.
+    A header may lack any of these. One time then stands for the other, or else the start of the day in the file's name
+    does. The VPD and the name come from the file's name, and ``interface_version`` is empty.
     """
 
     file_name: str
@@ -27,6 +30,8 @@ class Header:
     previous_run: datetime | None
     current_run: datetime
     interface_version: str
+    values: Mapping[str, str] = field(default_factory=dict, compare=False)
+    """Every retained column, with dates in ISO form."""
 
 
 def read_header(
@@ -36,52 +41,87 @@ def read_header(
 
     A full file that is named after its request may use either name in its header.
     """
+    profile = profile.for_kind(kind.code)
     layout = profile.records[kind.header]
-    parts = body.decode(profile.encoding, "replace").split(profile.delimiter)
+    parts = body.decode(profile.encoding, "replace").split(profile.syntax.separator)
     if len(parts) != len(layout.columns):
         text = f"Header has {len(parts)} columns, {len(layout.columns)} expected"
         faults.add(Fault(FileCode.F002, line, None, text))
         return None
-    values = {column.name: part for column, part in zip(layout.columns, parts, strict=True)}
-    names = {name.name.upper(), profile.file_name(name.vpd, kind.code, name.date, name.seq).upper()}
-    for code, column, text in _identity_errors(profile, name, names, values):
-        faults.add(Fault(code, line, column, text))
-    times = {
-        column: profile.syntax.timestamp_to_iso(values[column]) for column in _TIMESTAMP_COLUMNS if column in values
-    }
-    invalid_columns = [
-        column for column, iso in times.items() if iso is None or (iso == "" and column != "previous_run")
-    ]
-    for column in invalid_columns:
-        faults.add(Fault(FileCode.F002, line, column, f"{column} in the header is not a valid time"))
-    if invalid_columns:
-        return None
-    timestamps = {column: datetime.fromisoformat(iso) for column, iso in times.items() if iso}
-    as_at = timestamps.get("as_at")
+    values = {column.name: part for column, part in zip(layout.columns, parts, strict=True) if column.kept}
+    for fault in _check_identity(profile, name, kind, values, line):
+        faults.add(fault)
+    invalid = _convert_values(profile.syntax, layout, values)
+    for column, expected in invalid.items():
+        faults.add(Fault(FileCode.F002, line, column, f"{column} in the header is not {expected}"))
+    return None if invalid else build_header(name, values)
+
+
+def build_header(name: FileName, values: Mapping[str, str]) -> Header:
+    """Return what is known of a file from its name and the values of its header, if it has one."""
+    times = {column: datetime.fromisoformat(values[column]) for column in _TIMESTAMP_COLUMNS if values.get(column)}
+    created = times.get("created") or times.get("as_at") or times.get("current_run")
+    created = created or datetime.combine(name.date, time())
     return Header(
-        file_name=values["file_name"],
-        created=as_at or timestamps["created"],
+        file_name=values.get("file_name", name.name),
+        created=created,
         vpd=values.get("vpd", name.vpd),
-        previous_run=timestamps.get("previous_run"),
-        current_run=as_at or timestamps["current_run"],
+        previous_run=times.get("previous_run"),
+        current_run=times.get("current_run") or times.get("as_at") or created,
         interface_version=values.get("interface_version", ""),
+        values=values,
     )
 
 
-def _identity_errors(
-    profile: Profile, name: FileName, names: set[str], values: Mapping[str, str]
-) -> list[tuple[FileCode, str, str]]:
-    errors = []
-    if values["file_name"].upper() not in names:
+def read_trailer(syntax: Syntax, layout: RecordLayout, body: bytes) -> dict[str, str] | None:
+    """Return the trailer's retained columns, or None if it is unreadable."""
+    parts = body.decode(syntax.encoding, "replace").split(syntax.separator)
+    if len(parts) != len(layout.columns):
+        return None
+    values = {column.name: part for column, part in zip(layout.columns, parts, strict=True) if column.kept}
+    return None if _convert_values(syntax, layout, values) else values
+
+
+def _convert_values(syntax: Syntax, layout: RecordLayout, values: dict[str, str]) -> dict[str, str]:
+    """Convert dates to ISO form in place. Return the invalid columns, each with what was expected."""
+    invalid = {}
+    for name, column in layout.kept_columns.items():
+        if column.constant and values[name] != column.constant:
+            invalid[name] = column.constant
+        elif name in ("record_count", "sequence") and not _NUMBER.fullmatch(values[name]):
+            invalid[name] = "a number"
+        elif column.is_date or name in _TIMESTAMP_COLUMNS:
+            iso = _read_time(syntax, column, values[name])
+            values[name] = iso or ""
+            if iso is None:
+                invalid[name] = "a valid time"
+    return invalid
+
+
+def _read_time(syntax: Syntax, column: Column, text: str) -> str | None:
+    if not text and not column.required:
+        return ""
+    if text == syntax.null_timestamp:
+        return "" if column.name == "previous_run" or not column.required else None
+    day = syntax.dates.to_iso(text) if column.type in ("D", "DT") else None
+    return day or syntax.timestamps.to_iso(text)
+
+
+def _check_identity(
+    profile: Profile, name: FileName, kind: Kind, values: Mapping[str, str], line: int
+) -> Iterator[Fault]:
+    names = {name.name.upper(), PurePath(name.name).stem.upper()}
+    if kind.code != name.kind:
+        names.add(profile.file_name(name.vpd, kind.code, name.date, name.seq, name.parts).upper())
+    if values.get("file_name", name.name).upper() not in names:
         text = f"File name in the header differs from the file's name {name.name}"
-        errors.append((FileCode.F003, "file_name", text))
+        yield Fault(FileCode.F003, line, "file_name", text)
     vpd = values.get("vpd", name.vpd)
-    if vpd != name.vpd:
+    if name.vpd and vpd != name.vpd:
         shown = f" {vpd}" if _SHORT_VPD.fullmatch(vpd) else ""
-        text = f"VPD{shown} in the header differs from VPD {name.vpd} in the file's name"
-        errors.append((FileCode.F004, "vpd", text))
+        yield Fault(FileCode.F004, line, "vpd", f"VPD{shown} in the header differs from the file's VPD {name.vpd}")
     versions = profile.interface_versions
-    if "interface_version" in values and values["interface_version"] not in versions:
+    column = profile.records[kind.header].kept_columns.get("interface_version")
+    if column and not column.constant and values[column.name] not in versions:
         text = f"Interface version is not supported; expected {' or '.join(versions)}"
-        errors.append((FileCode.F009, "interface_version", text))
-    return errors
+        yield Fault(FileCode.F009, line, column.name, text)

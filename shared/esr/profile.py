@@ -1,28 +1,36 @@
 """Profiles: the details of one ESR file specification, loaded from YAML.
 
-A trust's real specification needs only another YAML file, never different code. The built-in profiles are this
-project's reconstruction from public material, not the official interface specification.
+A profile states the syntax of the files, the meaning of their lines and ESR's abilities (docs/your-esr.md). The
+built-in profiles are this project's reconstruction from public material, not the official interface specification.
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
 from datetime import date
 from functools import lru_cache
 from importlib import resources
 from importlib.resources.abc import Traversable
 from pathlib import Path
+from typing import cast, get_args
 
-from shared.errors import ConfigurationError
+from shared.errors import ConfigurationError, FileRefusedError
+from shared.esr.abilities import Abilities
+from shared.esr.faults import FileCode
 from shared.esr.rows import RowFormat
-from shared.esr.specification.control import Control, TrailerCount, read_control
-from shared.esr.specification.extension import EXTENDS, require_complete
+from shared.esr.specification.control import ConfirmDetail, Control, TrailerCount, read_control
+from shared.esr.specification.defaults import DEFAULTS
+from shared.esr.specification.extension import EXTENDS, merge_settings, require_complete
 from shared.esr.specification.file_names import FileNames, read_file_names
 from shared.esr.specification.kinds import read_kinds
-from shared.esr.specification.layout import Column, FileName, Kind, RecordLayout, ValueList
+from shared.esr.specification.layout import Column, FileName, Kind, RecordLayout, Role, ValueList
+from shared.esr.specification.name_templates import NameTemplate
 from shared.esr.specification.parts import read_lists, read_records
 from shared.esr.specification.record_edits import extend_profile
 from shared.esr.specification.syntax import Syntax, read_syntax
 from shared.esr.specification.yaml_source import Section, parse_yaml
+from shared.esr.translation.dialect import Dialect, read_dialect
+from shared.esr.translation.needs import Gap, find_gaps
 from shared.formats.file_snapshot import read_snapshot_or_file
 from shared.formats.parsing.text import NotTextError
 from shared.formats.parsing.yaml_reader import read_built_in_yaml
@@ -31,7 +39,7 @@ __all__ = ["Column", "FileName", "Kind", "Profile", "RecordLayout", "ValueList",
 
 _SETTINGS = (
     "profile", "profile_version", "standing", "borrowed_from", "physical", "file_name", "kinds", "control", "records",
-    "kinds_records", "lists", "routing", EXTENDS,
+    "kinds_records", "lists", "routing", "meaning", "abilities", "messages", EXTENDS,
 )  # fmt: skip
 
 
@@ -39,8 +47,9 @@ _SETTINGS = (
 class Profile:
     """One parsed specification, created by ``load_profile``. Safe to share.
 
-    ``standing`` and ``borrowed_from`` describe its provenance. ``routing`` maps each forwarded record type to its
-    routing key; an unused record type has a layout but no routing.
+    ``standing`` and ``borrowed_from`` describe its provenance. ``routing`` has the routing key of each layout that is
+    forwarded as it stands; ``dialect`` also covers those that are translated. A kind of file may have its own
+    ``syntax``, ``names``, ``control`` and ``rows``, which ``for_kind`` gives.
     """
 
     name: str
@@ -48,7 +57,7 @@ class Profile:
     standing: str
     borrowed_from: Mapping[str, str]
     syntax: Syntax
-    names: FileNames
+    names: FileNames | NameTemplate
     control: Control
     kinds: Mapping[str, Kind]
     records: Mapping[str, RecordLayout]
@@ -56,6 +65,41 @@ class Profile:
     ignored_types: frozenset[str]
     lists: Mapping[str, ValueList]
     routing: Mapping[str, str]
+    dialect: Dialect = field(default_factory=Dialect)
+    gaps: tuple[Gap, ...] = ()
+    """What the bridge needs and this profile lacks."""
+    _by_kind: dict[str, "Profile"] = field(default_factory=dict, repr=False, compare=False)
+
+    @property
+    def abilities(self) -> Abilities:
+        """What this ESR can do."""
+        return self.dialect.abilities
+
+    @property
+    def completion_kind(self) -> Kind | None:
+        """The kind of file that takes completions to ESR, or None if there is none that can be written."""
+        return self.find_usable_kind("completions")
+
+    @property
+    def completion_facts(self) -> frozenset[str]:
+        """The facts that ESR is sent about a completion."""
+        return self.dialect.list_sent_facts("completion.upsert")
+
+    def find_usable_kind(self, role: Role) -> Kind | None:
+        """Return the kind of file with a role, or None if there is none or it lacks something."""
+        if any(gap.role == role for gap in self.gaps):
+            return None
+        return next((kind for kind in self.kinds.values() if kind.role == role), None)
+
+    def for_kind(self, code: str) -> "Profile":
+        """Return the profile with the name and syntax of one kind of file."""
+        return self._by_kind.get(code, self)
+
+    def count_lines(self, kind: Kind, records: int) -> int:
+        """Return the count that the trailer or header of a file with this many records should have."""
+        header, trailer = int(bool(kind.header)), int(bool(kind.trailer))
+        extra = {"all_lines": header + trailer, "all_but_trailer": header}
+        return records + extra.get(self.for_kind(kind.code).trailer_count, 0)
 
     @property
     def encoding(self) -> str:
@@ -79,11 +123,21 @@ class Profile:
 
     def parse_file_name(self, name: str) -> FileName:
         """Parse a file name. Raises FileRefusedError (F001) if it does not follow the profile."""
-        return self.names.parse(name)
+        conventions = [self.for_kind(code).names for code in self.kinds]
+        for names in conventions:
+            with suppress(FileRefusedError):
+                return names.parse(name)
+        forms = " or ".join(dict.fromkeys(names.form for names in conventions))
+        raise FileRefusedError(FileCode.F001, f"The file's name does not follow {forms}.")
 
-    def file_name(self, vpd: str, kind: str, day: date, seq: int) -> str:
-        """Format a file name. Raises ValueError if the profile has none for these parts."""
-        return self.names.spell(vpd, kind, day, seq)
+    def file_name(self, vpd: str, kind: str, day: date, seq: int, parts: Mapping[str, str] | None = None) -> str:
+        """Format a file name. ``day`` may have a time. Raises ValueError if the profile has none for these parts."""
+        return self.for_kind(kind).names.spell(vpd, kind, day, seq, parts)
+
+    def build_sample_name(self, vpd: str, kind: str, day: date, seq: int) -> str:
+        """Format a file name, with invented values for any further parts."""
+        parts = dict.fromkeys(self.for_kind(kind).names.part_names - {"time"}, "1")
+        return self.file_name(vpd, kind, day, seq, parts | {"confirmed_date": day.isoformat()[:10]})
 
 
 def load_profile(name_or_path: str | Path) -> Profile:
@@ -136,22 +190,24 @@ def _read_built_in(name: str) -> str:
 
 def _build_profile(source: Section) -> Profile:
     source.only(_SETTINGS)
+    source = Section(source.place, merge_settings(DEFAULTS, source))
     syntax = read_syntax(source.section("physical"))
-    lists, routing = read_lists(source.section("lists")), source.section("routing")
+    lists, routing = read_lists(source.section("lists")), _read_routing(source)
     records = read_records(source.section("records"), routing, lists)
     kinds, ignored = read_kinds(source.section("kinds"), source.section("kinds_records"), routing, records)
-    control = read_control(source.section("control"), kinds)
-    # Request files have no sequence; they all use the same number.
-    lowest = {code: 1 if kind.mode == "request" else control.sequence.start for code, kind in kinds.items()}
-    origins = source.section("borrowed_from") if "borrowed_from" in source else Section("borrowed_from", {})
-    vpd_digits = [column.length for layout in records.values() for column in layout.columns if column.name == "vpd"]
-    return Profile(
+    control = _read_control(source, kinds)
+    names = _read_names(source, kinds, records, control)
+    name_parts = {code: names[code].part_names for code in kinds}
+    dialect = read_dialect(source, kinds, records, name_parts, control.confirm_detail)
+    origins = source.optional_section("borrowed_from")
+    by_kind: dict[str, Profile] = {}
+    profile = Profile(
         name=source.text("profile"),
         version=source.text("profile_version"),
         standing=source.text("standing"),
         borrowed_from={name: origins.text(name) for name in origins},
         syntax=syntax,
-        names=read_file_names(source.section("file_name"), lowest, vpd_digits[0] if vpd_digits else 3),
+        names=next(iter(names.values())),
         control=control,
         kinds=kinds,
         records=records,
@@ -159,4 +215,66 @@ def _build_profile(source: Section) -> Profile:
         ignored_types=ignored,
         lists=lists,
         routing={name: layout.routing for name, layout in records.items() if layout.routing},
+        dialect=dialect,
+        gaps=tuple(find_gaps(dialect, kinds, records, name_parts)),
+        _by_kind=by_kind,
     )
+    variants = {code: _apply_own_syntax(replace(profile, names=names[code]), source, code) for code in kinds}
+    if any(variant != profile for variant in variants.values()):
+        by_kind.update(variants)
+    return profile
+
+
+def _read_routing(source: Section) -> Section:
+    """Return the layouts' routing keys. A layout with a meaning has none, because its lines are translated."""
+    routing, meaning = source.section("routing"), source.optional_section("meaning")
+    for name in meaning:
+        if name not in source.section("records"):
+            raise ConfigurationError(f"{meaning.place}: {name} is not a record in this profile.")
+    return Section(routing.place, routing.to_dict() | dict.fromkeys(meaning, "none"))
+
+
+def _read_control(source: Section, kinds: Mapping[str, Kind]) -> Control:
+    control = read_control(source.section("control"), kinds)
+    details = {}
+    for code, detail in control.confirm_detail.items():
+        stated = source.section("kinds").section(code).one_of("detail", get_args(ConfirmDetail), detail)
+        details[code] = cast("ConfirmDetail", stated)
+    return replace(control, confirm_detail=details)
+
+
+def _read_names(
+    source: Section, kinds: Mapping[str, Kind], records: Mapping[str, RecordLayout], control: Control
+) -> dict[str, FileNames | NameTemplate]:
+    """Return each kind's naming convention: its own ``name``, or else the profile's ``file_name``."""
+    if not kinds:
+        raise ConfigurationError(f"{source.place}: kinds must list at least one kind of file.")
+    names: dict[str, FileNames | NameTemplate] = {}
+    unnamed: dict[str, int] = {}
+    for code, kind in kinds.items():
+        entry = source.section("kinds").section(code)
+        lowest = 1 if kind.mode == "request" else control.sequence.start  # requests all have the same number
+        if "name" in entry or "file_name" not in source:
+            names[code] = NameTemplate(
+                entry.place, entry.text("name"), code, lowest if kind.is_feed else min(lowest, 1)
+            )
+        else:
+            unnamed[code] = lowest
+    if unnamed:
+        digits = [column.length for layout in records.values() for column in layout.columns if column.name == "vpd"]
+        names |= dict.fromkeys(
+            unnamed, read_file_names(source.section("file_name"), unnamed, digits[0] if digits else 3)
+        )
+    return names
+
+
+def _apply_own_syntax(profile: Profile, source: Section, code: str) -> Profile:
+    entry = source.section("kinds").section(code)
+    count = cast("TrailerCount", entry.one_of("trailer_count", get_args(TrailerCount), profile.trailer_count))
+    profile = replace(profile, control=replace(profile.control, trailer_count=count))
+    if "physical" not in entry:
+        return profile
+    own = entry.section("physical")
+    syntax = read_syntax(Section(own.place, merge_settings(source.section("physical").to_dict(), own)))
+    rows = {name: RowFormat(layout, syntax) for name, layout in profile.records.items()}
+    return replace(profile, syntax=syntax, rows=rows)

@@ -1,23 +1,29 @@
 """Streams the records of a file in the form that the services use.
 
 Fields contain only retained, non-empty values, with dates as ISO text. The record type and columns marked I or U are
-omitted. See ``shared.esr.structure`` for the check that must come first.
+omitted, and lines from ESR are translated by the profile's meaning. See ``shared.esr.structure`` for the check that
+must come first.
 """
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Container, Iterator, Mapping
+from contextlib import suppress
 from pathlib import Path
 
 import msgspec
 
 from shared.errors import FileRefusedError
-from shared.esr.faults import Fault, FileCode, RecordCode
+from shared.esr.faults import Fault, FaultList, FileCode, RecordCode
 from shared.esr.framing import START, Form, Frame, Position, Row, read_rows
-from shared.esr.header import Header
+from shared.esr.header import Header, read_header
 from shared.esr.lines import open_content
 from shared.esr.profile import Profile
 from shared.esr.seeds import kind_of
-from shared.esr.specification.layout import Kind
+from shared.esr.specification.layout import FileName, Kind
 from shared.esr.structure import Structure, check_structure, miscounted
+from shared.esr.translation.answers import count_answers
+from shared.esr.translation.incoming import LineTranslator
+from shared.esr.translation.meaning import list_layouts
+from shared.esr.translation.vocabulary import ANSWER, SUMMARY, UNTRANSLATED
 
 __all__ = [
     "START",
@@ -69,28 +75,123 @@ def read_records(
     start: Position = START,
     name: str | None = None,
     leave_out_broken: bool = False,
+    layouts: Container[str] | None = None,
 ) -> Iterator[Record]:
     """Yield the data records after ``start``, without header, trailer and blank lines.
 
     The file should have passed ``check_structure``. If it is broken anyway, FileRefusedError is raised at the broken
     line (F001, F010, F012); ``leave_out_broken`` skips such lines instead, for callers that have already reported them.
-    ``content`` is a path or bytes. ``name`` is the delivered file name, if different from the path's. OSError
-    propagates.
+    ``content`` is a path or bytes. ``name`` is the delivered file name, if different from the path's. ``layouts``
+    limits the records that are parsed. OSError propagates.
     """
-    code_in_name = profile.parse_file_name(name or (content.name if isinstance(content, Path) else "")).kind
-    kind = kind_of(profile, code_in_name, content)
+    file_name = profile.parse_file_name(name or (content.name if isinstance(content, Path) else ""))
+    kind = kind_of(profile, file_name.kind, content)
+    profile = profile.for_kind(kind.code)
+    if kind.role == "answers":
+        answers = _read_answers(content, profile, file_name, kind, leave_out_broken=leave_out_broken)
+        yield from (record for record in answers if record.position > start.position)
+        return
+    records = _read_columns(content, profile, kind, start, layouts, leave_out_broken=leave_out_broken)
+    if kind.is_feed:
+        records = _translate_records(records, profile, kind, _read_context(content, profile, file_name, kind))
+    yield from records
+
+
+def has_summary_header(profile: Profile, kind: Kind) -> bool:
+    """Return whether the header of a kind of file is read as a record too."""
+    return kind.role == "answers" and kind.header in profile.dialect.incoming
+
+
+def _read_context(content: Path | bytes, profile: Profile, name: FileName, kind: Kind) -> dict[str, str]:
+    """Return the values that every line has from its file's name and header."""
+    parts = {**name.parts, "vpd": name.vpd, "kind": kind.code, "date": name.date.isoformat(), "seq": str(name.seq)}
+    if profile.completion_kind:
+        with suppress(ValueError):
+            answered = profile.completion_kind.code
+            parts["answered_name"] = profile.file_name(name.vpd, answered, name.date, name.seq, name.parts)
+    context = {f"file.{part}": value for part, value in parts.items()}
+    with open_content(content) as file:
+        first = next(read_rows(file, Frame(profile, kind)), None)
+    if first and first[0] is Form.HEADER and (header := read_header(profile, name, kind, first[2], 1, FaultList(0))):
+        context |= {f"header.{column}": value for column, value in header.values.items()}
+    return {name: value for name, value in context.items() if value}
+
+
+def _translate_records(
+    records: Iterator[Record], profile: Profile, kind: Kind, context: Mapping[str, str]
+) -> Iterator[Record]:
+    translators = {name: LineTranslator(profile, name) for name in list_layouts(kind, profile.dialect.incoming)}
+    translators = {name: translator for name, translator in translators.items() if not translator.changes_nothing}
+    return _apply_translators(records, translators, dict(context)) if translators else records
+
+
+def _apply_translators(
+    records: Iterator[Record], translators: Mapping[str, LineTranslator], context: dict[str, str]
+) -> Iterator[Record]:
+    answers = 0
+    for record in records:
+        translator = None if record.ignored else translators.get(record.code)
+        if translator:
+            if translator.context_names:
+                context["line.position"] = str(answers + 1)
+                record.fields |= {name: context[name] for name in translator.context_names if name in context}
+            record.routing, record.fields, record.faults = translator.translate(
+                record.fields, record.faults, record.line
+            )
+        if record.routing == SUMMARY:
+            answers = 0
+        elif record.routing == ANSWER or record.faults:
+            answers += 1
+        yield record
+
+
+def _read_answers(
+    content: Path | bytes, profile: Profile, name: FileName, kind: Kind, *, leave_out_broken: bool
+) -> Iterator[Record]:
+    """Yield all of a file's answers. A summary that ESR left incomplete needs a second pass over the file."""
+    context = _read_context(content, profile, name, kind)
+
+    def read_all() -> Iterator[Record]:
+        records = _read_columns(content, profile, kind, START, None, leave_out_broken=leave_out_broken)
+        return _translate_records(records, profile, kind, context)
+
+    counts, summaries = None, 0
+    for record in read_all():
+        if record.routing == SUMMARY:
+            if not {"file_status", "records_failed"} <= record.fields.keys() or UNTRANSLATED in record.fields:
+                lines = ((line.routing, line.fields) for line in read_all() if line.routing or line.faults)
+                counts = counts or count_answers(lines)
+                record.fields = counts[summaries].complete(record.fields)
+            summaries += 1
+        yield record
+
+
+def _read_columns(
+    content: Path | bytes,
+    profile: Profile,
+    kind: Kind,
+    start: Position,
+    layouts: Container[str] | None,
+    *,
+    leave_out_broken: bool,
+) -> Iterator[Record]:
     frame = Frame(profile, kind)
-    formats = {code.encode("ascii"): (profile.rows[code], code, profile.records[code].routing) for code in kind.records}
+    formats = {
+        code: (profile.rows[name], name, profile.records[name].routing)
+        for code, name in frame.layout_names.items()
+        if layouts is None or name in layouts
+    }
     encoding, ordinary, position = profile.encoding, Form.RECORD, start.position
     with open_content(content) as file:
         file.seek(start.offset)
         for row in read_rows(file, frame, start):
             form, code, body, line, end_line, end = row
             if form is ordinary or form is Form.BROKEN or (form is Form.MISCOUNTED and frame.by_record):
-                row_format, text, routing = formats[code]
-                fields, faults = row_format.read(body.decode(encoding, "replace"), line)
                 position += 1
-                yield Record(line, position, text, routing, fields, faults, end, end_line)
+                if code in formats:
+                    row_format, text, routing = formats[code]
+                    fields, faults = row_format.read(body.decode(encoding, "replace"), line)
+                    yield Record(line, position, text, routing, fields, faults, end, end_line)
             elif form is Form.TRAILER:
                 return
             elif form is Form.OTHER:
@@ -100,6 +201,10 @@ def read_records(
                 position += 1
                 if not leave_out_broken:
                     raise _refused_error(frame, row)
+            elif has_summary_header(profile, kind):
+                position += 1
+                fields, _ = profile.rows[kind.header].read(body.decode(encoding, "replace"), line)
+                yield Record(line, position, kind.header, "", fields, (), end, end_line)
 
 
 def _ignored_record(profile: Profile, kind: Kind, row: Row, position: int) -> Record:

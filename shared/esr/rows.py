@@ -29,7 +29,7 @@ class RowFormat:
     def __init__(self, layout: RecordLayout, syntax: Syntax) -> None:
         self.layout = layout
         self.width = len(layout.columns)
-        self._delimiter = syntax.delimiter
+        self._delimiter = syntax.separator
         self._encoding = syntax.encoding
         self._signs = syntax.signs
         kept = [(index, column) for index, column in enumerate(layout.columns) if column.kept]

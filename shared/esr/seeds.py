@@ -25,5 +25,5 @@ def kind_of(profile: Profile, code: str, content: Path | bytes) -> Kind:
         lines = (line for line, _ in read_lines(file) if line is None or line.strip())
         first = next(lines, b"")
         has_second_line = next(lines, b"") != b""
-    long_header = first is not None and first.count(profile.delimiter.encode("ascii")) == delimiters
+    long_header = first is not None and first.count(profile.for_kind(seed.code).delimiter.encode("ascii")) == delimiters
     return seed if has_second_line or long_header else kind

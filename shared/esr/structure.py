@@ -1,21 +1,18 @@
 """Checks a file's structure (name, header, columns, trailer) before its records are read."""
 
-import re
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 from shared.common.atomic_files import MOST_BYTES
 from shared.errors import FileRefusedError
 from shared.esr.faults import Fault, FaultList, FileCode
 from shared.esr.framing import Form, Frame, Row, read_rows
-from shared.esr.header import Header, read_header
+from shared.esr.header import Header, build_header, read_header, read_trailer
 from shared.esr.lines import READ_BYTES, Content
 from shared.esr.profile import Profile
 from shared.esr.seeds import kind_of
-from shared.esr.specification.layout import FileName, Flow, Kind
-
-_COUNT = re.compile(r"[0-9]{1,9}")
+from shared.esr.specification.layout import NO_DATE, SEQUENCE_SPAN, FileName, Flow, Kind
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,9 +72,11 @@ def check_structure(
             while source.read(READ_BYTES):
                 pass
         else:
+            file_name = replace(file_name, vpd=file_name.vpd or vpd or "")
             _check_vpd_and_flow(file_name, kind, vpd, flow, faults)
-            scan = _StructureScanner(profile, file_name, kind, faults)
+            scan = _StructureScanner(profile.for_kind(kind.code), file_name, kind, faults)
             scan.run(source)
+            file_name = _complete_name(file_name, scan.header)
         return Structure(
             name=file_name,
             kind=kind,
@@ -89,6 +88,15 @@ def check_structure(
             faults=tuple(faults.listed),
             fault_counts=dict(faults.counts),
         )
+
+
+def _complete_name(name: FileName, header: Header | None) -> FileName:
+    """Take a date or number that the name lacks from the header. Without a number, the time of day orders the files."""
+    if header is None:
+        return name
+    day = header.created.date() if name.date == NO_DATE else name.date
+    seq = name.seq or int(header.values.get("sequence") or name.parts.get("time") or 0) % SEQUENCE_SPAN
+    return replace(name, date=day, seq=seq)
 
 
 def _parse_name(profile: Profile, name: str, faults: FaultList) -> FileName | None:
@@ -112,7 +120,7 @@ _DIRECTIONS = {"esr_to_lms": "from ESR to the LMS", "lms_to_esr": "from the LMS 
 
 
 class _StructureScanner:
-    """Scans one file's rows, expecting a header, records and an optional final trailer."""
+    """Scans one file's rows, expecting its kind's header, records and trailer."""
 
     def __init__(self, profile: Profile, name: FileName, kind: Kind, faults: FaultList) -> None:
         self._profile = profile
@@ -120,12 +128,12 @@ class _StructureScanner:
         self._kind = kind
         self._faults = faults
         self._frame = Frame(profile, kind)
-        self._started = False
+        self._started = not kind.header
         self._trailer_line = 0
         self._trailer_count: int | None = None
         self._counts: dict[bytes, int] = {}
         self._uncounted = 0  # data rows with no record type
-        self.header: Header | None = None
+        self.header: Header | None = None if kind.header else build_header(name, {})
 
     @property
     def by_type(self) -> dict[str, int]:
@@ -170,11 +178,11 @@ class _StructureScanner:
 
     def _handle_trailer(self, line: int, body: bytes) -> None:
         self._trailer_line = line
-        parts = body.decode(self._profile.encoding, "replace").split(self._profile.delimiter)
-        if len(parts) != 2 or not _COUNT.fullmatch(parts[1]):
+        values = read_trailer(self._profile.syntax, self._profile.records[self._kind.trailer or ""], body)
+        if values is None:
             self._add_error(FileCode.F005, line, "Trailer is not readable")
-            return
-        self._trailer_count = int(parts[1])
+        elif "record_count" in values:
+            self._trailer_count = int(values["record_count"])
 
     def _handle_data_row(self, row: Row) -> None:
         form, code, body, line, _, _ = row
@@ -192,20 +200,22 @@ class _StructureScanner:
         if not self._started:
             self._add_error(FileCode.F013, 0, "The file is empty")
         elif self._kind.trailer is None:
-            if self.data_records:
+            if self.data_records and not self._kind.records:
                 text = f"A {self._kind.code} file is a single header line, but {self.data_records} lines follow"
                 self._add_error(FileCode.F005, 0, text)
         elif not self._trailer_line:
             self._add_error(FileCode.F005, 0, f"Trailer is missing after {self.data_records} records")
-        elif self._trailer_count is not None and self._profile.trailer_count != "ignore":
-            self._check_count(self._trailer_count)
+        elif self._trailer_count is not None:
+            self._check_count("Trailer", self._trailer_line, self._trailer_count)
+        if self.header and "record_count" in self.header.values:
+            self._check_count("Header", 1, int(self.header.values["record_count"]))
 
-    def _check_count(self, count: int) -> None:
-        records = self.data_records
-        expected = records if self._profile.trailer_count == "data_records" else records + 2
-        if count != expected:
-            text = f"Trailer count is {count}, but the file has {expected}"
-            self._add_error(FileCode.F005, self._trailer_line, text, "record_count")
+    def _check_count(self, place: str, line: int, count: int) -> None:
+        expected = self._profile.count_lines(self._kind, self.data_records)
+        if count != expected and self._profile.trailer_count != "ignore":
+            self._add_error(
+                FileCode.F005, line, f"{place} count is {count}, but the file has {expected}", "record_count"
+            )
 
     def _add_error(self, code: FileCode, line: int, text: str, column: str | None = None) -> None:
         self._faults.add(Fault(code, line, column, text))

@@ -6,7 +6,10 @@ from datetime import date, datetime, time
 
 # Bounds a cache's memory for any input; it fits 90 years of dates, more than a real file has.
 _MAX_CACHE_ENTRIES = 32_768
-_TOKEN = re.compile(r"YYYY|MM|DD|HH|SS")
+_TOKEN = re.compile(r"YYYY|MON|Mon|MM|MI|DD|HH24|HH|SS")
+_SYNONYMS = {"MON": "MM", "Mon": "MM", "HH24": "HH"}
+_MONTH_NAMES = ("Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec")
+_MONTH_NUMBERS = {name.upper(): f"{number:02d}" for number, name in enumerate(_MONTH_NAMES, start=1)}
 _ISO_ORDER = ("YYYY", "MM", "DD", "HH", "MI", "SS")
 _ISO_DATE_LENGTH = 10
 _ISO_MINUTE_LENGTH = len("2026-03-02T03:15")
@@ -16,8 +19,8 @@ _ISO_TIMESTAMP_LENGTH = 19
 class TimeFormat:
     """A date or timestamp format, such as ``YYYYMMDD`` or ``YYYYMMDD HHMMSS``.
 
-    ``MM`` means the month before ``HH`` and the minute after it. Raises ValueError unless the pattern describes a
-    complete date or a complete date and time.
+    ``MM`` means the month before ``HH`` and the minute after it. Oracle's ``MON``, ``Mon``, ``HH24`` and ``MI`` work
+    too. Raises ValueError unless the pattern describes a complete date, with or without a time.
     """
 
     def __init__(self, pattern: str) -> None:
@@ -25,15 +28,18 @@ class TimeFormat:
         expression, template, last = "", "", 0
         offsets: dict[str, int] = {}
         for match in _TOKEN.finditer(pattern):
-            token = "MI" if match[0] == "MM" and "HH" in tokens else match[0]
+            token = "MI" if match[0] == "MM" and "HH" in tokens else _SYNONYMS.get(match[0], match[0])
             tokens.append(token)
             literal = pattern[last : match.start()]
-            width = len(match[0])
-            offsets[token] = last
-            expression += f"{re.escape(literal)}(?P<{token}>[0-9]{{{width}}})"
-            template += f"{_escape_braces(literal)}{{{token}:0{width}d}}"
+            offsets[token] = len(pattern[:last].replace("HH24", "HH"))
+            if match[0] in ("MON", "Mon"):
+                expression += f"{re.escape(literal)}(?P<MM>[A-Za-z]{{3}})"
+                template += f"{_escape_braces(literal)}{{{match[0]}}}"
+            else:
+                expression += f"{re.escape(literal)}(?P<{token}>[0-9]{{{len(token)}}})"
+                template += f"{_escape_braces(literal)}{{{token}:0{len(token)}d}}"
             last = match.end()
-        if sorted(tokens) not in (["DD", "MM", "YYYY"], ["DD", "HH", "MI", "MM", "SS", "YYYY"]):
+        if sorted(tokens) not in [sorted(_ISO_ORDER[:count]) for count in (3, 5, 6)]:
             raise ValueError(f"{pattern!r} must contain YYYY, MM and DD (and optionally HH, MM and SS) once each")
         self.pattern = pattern
         self.has_time = "HH" in tokens
@@ -42,14 +48,15 @@ class TimeFormat:
         self._expression = re.compile(expression + re.escape(pattern[last:]))
         self._template = template + _escape_braces(pattern[last:])
         self._iso_order = tuple(token for token in _ISO_ORDER if token in tokens)
-        self._iso = "{}-{}-{}T{}:{}:{}" if self.has_time else "{}-{}-{}"
+        self._iso = {3: "{}-{}-{}", 5: "{}-{}-{}T{}:{}:00", 6: "{}-{}-{}T{}:{}:{}"}[len(tokens)]
 
     def to_iso(self, text: str) -> str | None:
         """Convert to ``YYYY-MM-DD`` or ``YYYY-MM-DDTHH:MM:SS``. Return None if the text is invalid in this format."""
         match = self._expression.fullmatch(text)
         if match is None:
             return None
-        iso = self._iso.format(*match.group(*self._iso_order))
+        year, month, *rest = match.group(*self._iso_order)
+        iso = self._iso.format(year, _MONTH_NUMBERS.get(month.upper(), month), *rest)
         try:
             parsed = datetime.fromisoformat(iso)
         except ValueError:
@@ -74,9 +81,11 @@ class TimeFormat:
         clock = moment if isinstance(moment, datetime) else datetime.combine(moment, time())
         if clock.tzinfo is not None:
             raise ValueError("times in files must be naive local times")
+        month = _MONTH_NAMES[clock.month - 1]
         return self._template.format(
-            YYYY=clock.year, MM=clock.month, DD=clock.day, HH=clock.hour, MI=clock.minute, SS=clock.second
-        )
+            YYYY=clock.year, MM=clock.month, MON=month.upper(), Mon=month, DD=clock.day,
+            HH=clock.hour, MI=clock.minute, SS=clock.second,
+        )  # fmt: skip
 
 
 def _cache_put(table: MutableMapping[str, str] | MutableMapping[str, str | None], key: str, value: str) -> None:

@@ -4,6 +4,7 @@ from dataclasses import dataclass
 from typing import Literal
 
 DifferenceKind = Literal[
+    "quoting", "other",
     "file_name", "delimiter", "header", "trailer_count", "unknown_record_type", "unidentified_lines", "column_count",
     "too_long", "date_form", "number_form", "code_form", "missing_value", "forbidden_character", "value_shape",
 ]  # fmt: skip

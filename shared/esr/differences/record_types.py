@@ -38,7 +38,7 @@ class UnknownTypes:
         """Take the next row of the file, of any form."""
         shape = None
         if form is Form.OTHER:
-            shape = code.decode("ascii"), body.count(self._profile.delimiter.encode("ascii")) + 1
+            shape = code.decode("ascii"), body.count(self._profile.syntax.separator.encode("ascii")) + 1
             self._add_unknown(shape)
         elif form in (Form.UNTYPED, Form.TOO_LONG):
             self._untyped += 1

@@ -12,7 +12,7 @@ from shared.esr.differences.record_types import UnknownTypes
 from shared.esr.differences.shapes import SAMPLE_ROWS, list_wrong_shapes, sample_columns
 from shared.esr.differences.values import VALUE_CODES, InvalidValues
 from shared.esr.differences.widths import ColumnCounts
-from shared.esr.faults import FaultList, FileCode, RecordCode
+from shared.esr.faults import FaultList, FileCode, RecordCode, is_warning
 from shared.esr.framing import DATA, Form, Frame, read_rows
 from shared.esr.header import read_header
 from shared.esr.lines import open_content
@@ -32,30 +32,37 @@ def find_differences(path: Path, profile: Profile, structure: Structure, codes: 
     if FileCode.F020 in codes:
         return []
     if _LAYOUT_CODES.isdisjoint(codes):  # even valid values can be in the wrong columns
-        return _check_shapes_only(path, profile, structure.kind) if structure.kind else []
+        return _check_shapes_only(path, profile.for_kind(structure.kind.code), structure.kind) if structure.kind else []
     built_in = [load_profile(name) for name in list_profiles()]
     differences = []
     if structure.name is None:
-        misnamed = Difference("file_name", 1, profile.names.form, "another name", advice="Set file_name in a profile.")
+        forms = " or ".join(dict.fromkeys(profile.for_kind(code).names.form for code in profile.kinds))
+        misnamed = Difference("file_name", 1, forms, "another name", advice="Set the kind's name in a profile.")
         if other := next((candidate for candidate in built_in if _accepts_name(candidate, path.name)), None):
             return [replace(misnamed, found=other.names.form, advice=f"Use --profile {other.name}.")]
         differences.append(misnamed)
     # A misnamed file is still compared, as the kind that allows the most record types.
     kind = structure.kind or max(profile.kinds.values(), key=lambda candidate: len(candidate.records))
-    if delimiter := _find_other_delimiter(path, profile, kind):
-        change = ProfileChange(("physical", "delimiter"), delimiter)
-        return [*differences, Difference("delimiter", 1, repr(profile.delimiter), repr(delimiter), changes=(change,))]
+    profile = profile.for_kind(kind.code)
+    if other_syntax := list(_compare_separators(path, profile, kind)):
+        return [*differences, *other_syntax]
     scan = _Scan(profile, kind, {code for candidate in built_in for code in candidate.records})
     scan.read(path)
-    return [*differences, *scan.compare_control_lines(structure), *scan.compare_records()]
+    differences += [*scan.compare_control_lines(structure), *scan.compare_records()]
+    if not differences and (
+        errors := sorted(code for code in _LAYOUT_CODES.intersection(codes) if not is_warning(code))
+    ):
+        advice = "Run validate without --summary for the lines and columns."
+        return [Difference("other", 1, "what the profile describes", f"errors {', '.join(errors)}", advice=advice)]
+    return differences
 
 
 def _check_shapes_only(path: Path, profile: Profile, kind: Kind) -> list[Difference]:
-    samples = _Samples(profile)
+    samples, frame = _Samples(profile), Frame(profile, kind)
     with open_content(path) as file:
-        for form, code, body, _, _, _ in read_rows(file, Frame(profile, kind)):
+        for form, code, body, _, _, _ in read_rows(file, frame):
             if form is Form.RECORD:
-                samples.add(code, body)
+                samples.add(frame.layout_names[code], body)
     return [difference for name in profile.records for difference in samples.list_differences(name)]
 
 
@@ -67,11 +74,17 @@ def _accepts_name(profile: Profile, name: str) -> bool:
     return True
 
 
-def _find_other_delimiter(path: Path, profile: Profile, kind: Kind) -> str:
+def _compare_separators(path: Path, profile: Profile, kind: Kind) -> Iterator[Difference]:
     with open_content(path) as file:
         start = file.read(_START_BYTES).decode("iso-8859-1")
-    header = profile.records[kind.header].code
-    return next((sign for sign in _DELIMITERS if sign != profile.delimiter and start.startswith(header + sign)), "")
+    if profile.syntax.quoting == "none" and start.startswith('"'):
+        change = ProfileChange(("physical", "quoting"), "always")
+        yield Difference("quoting", 1, "plain values", "values in quotes", changes=(change,))
+    header = profile.records[kind.header].code if kind.header else ""
+    for sign in _DELIMITERS.replace(profile.delimiter, ""):
+        if header and start.replace('"', "").startswith(header + sign):
+            change = ProfileChange(("physical", "delimiter"), sign)
+            yield Difference("delimiter", 1, repr(profile.delimiter), repr(sign), changes=(change,))
 
 
 class _Samples:
@@ -79,16 +92,16 @@ class _Samples:
 
     def __init__(self, profile: Profile) -> None:
         self._profile = profile
-        self._rows: dict[bytes, list[bytes]] = defaultdict(list)
+        self._rows: dict[str, list[bytes]] = defaultdict(list)
 
-    def add(self, code: bytes, body: bytes) -> None:
-        if len(rows := self._rows[code]) < SAMPLE_ROWS:
+    def add(self, name: str, body: bytes) -> None:
+        if len(rows := self._rows[name]) < SAMPLE_ROWS:
             rows.append(body)
 
     def list_differences(self, name: str) -> Iterator[Difference]:
         profile = self._profile
-        if bodies := self._rows.get(name.encode("ascii")):
-            rows = [body.decode(profile.encoding, "replace").split(profile.delimiter) for body in bodies]
+        if bodies := self._rows.get(name):
+            rows = [body.decode(profile.encoding, "replace").split(profile.syntax.separator) for body in bodies]
             yield from list_wrong_shapes(profile.records[name], name, sample_columns(rows, profile.syntax))
 
 
@@ -99,36 +112,43 @@ class _Scan:
         self._unknown = UnknownTypes(profile, kind, public_codes)
         self._values = InvalidValues(profile)
         self._samples = _Samples(profile)
-        self._widths = {name: ColumnCounts(profile, name) for name in (*kind.records, kind.header)}
+        self._widths = {name: ColumnCounts(profile, name) for name in (*kind.records, kind.header) if name}
         self._totals: Counter[str] = Counter()
         self._checked_rows = 0
         self._data_rows = 0
         self._controls: dict[Form, bytes] = {}
 
     def read(self, path: Path) -> None:
-        profile = self._profile
+        profile, frame = self._profile, Frame(self._profile, self._kind)
         with open_content(path) as file:
-            for form, code, body, line, _, _ in read_rows(file, Frame(profile, self._kind)):
+            for form, code, body, line, _, _ in read_rows(file, frame):
                 self._unknown.add(form, code, body)
                 if form not in DATA:
                     self._controls.setdefault(form, body)
                     continue
                 self._data_rows += 1
                 if form in (Form.RECORD, Form.BROKEN, Form.MISCOUNTED):
-                    name, row = code.decode("ascii"), body.decode(profile.encoding, "replace")
+                    name, row = frame.layout_names[code], body.decode(profile.encoding, "replace")
                     self._totals[name] += 1
                     if form is Form.MISCOUNTED:
                         self._widths[name].add(row)
                         continue
                     self._checked_rows += 1
-                    self._samples.add(code, body)
+                    self._samples.add(name, body)
                     fields, faults = profile.rows[name].read(row, line)
                     if faults:
                         self._values.add(name, fields, faults)
 
     def compare_control_lines(self, structure: Structure) -> Iterator[Difference]:
-        yield from self._compare_header(structure)
-        _, _, count = self._controls.get(Form.TRAILER, b"").partition(self._profile.delimiter.encode("ascii"))
+        if self._kind.header:
+            yield from self._compare_header(structure)
+        separator = self._profile.syntax.separator.encode("ascii")
+        if self._kind.trailer and Form.TRAILER in self._controls:
+            expected = len(self._profile.records[self._kind.trailer].columns)
+            found = self._controls[Form.TRAILER].count(separator) + 1
+            if found != expected:
+                yield Difference("column_count", 1, f"{expected} columns", str(found), self._kind.trailer)
+        _, _, count = self._controls.get(Form.TRAILER, b"").partition(separator)
         counted = self._profile.trailer_count
         for other, number in (("data_records", self._data_rows), ("all_lines", self._data_rows + 2)):
             if (
@@ -146,7 +166,7 @@ class _Scan:
             yield Difference("header", 1, f"a line of type {profile.records[name].code}", "none")
             return
         row = body.decode(profile.encoding, "replace")
-        if row.count(profile.delimiter) + 1 != len(profile.records[name].columns):
+        if row.count(profile.syntax.separator) + 1 != len(profile.records[name].columns):
             self._widths[name].add(row)
             yield from self._widths[name].list_differences(1)
         elif structure.name is not None:
@@ -156,6 +176,8 @@ class _Scan:
                 if fault.code == FileCode.F009:
                     versions, advice = " or ".join(profile.interface_versions), "Set control.interface_versions."
                     yield Difference("header", 1, versions, "another version", name, fault.column or "", 1, advice)
+                elif constant := profile.records[name].kept_columns[fault.column or ""].constant:
+                    yield Difference("header", 1, constant, "another value", name, fault.column or "", 1)
                 elif fault.code == FileCode.F002:
                     pattern, advice = profile.syntax.timestamps.pattern, "Check physical.timestamp and null_timestamp."
                     yield Difference("date_form", 1, pattern, "another form", name, fault.column or "", 1, advice)

@@ -62,7 +62,7 @@ class ColumnCounts:
         self._name = name
         self._syntax = profile.syntax
         self._columns = profile.records[name].columns
-        self._delimiter = profile.delimiter
+        self._delimiter = profile.syntax.separator
         self._widths: Counter[int] = Counter()
         self._samples: dict[int, list[list[str]]] = defaultdict(list)
 

@@ -9,14 +9,15 @@ from dataclasses import dataclass
 from typing import Literal, cast, get_args
 
 from shared.errors import ConfigurationError
+from shared.esr.abilities import AnswerDetail
 from shared.esr.specification.layout import Kind
 from shared.esr.specification.yaml_source import Section
 
-TrailerCount = Literal["data_records", "all_lines", "ignore"]
+TrailerCount = Literal["data_records", "all_lines", "all_but_trailer", "ignore"]
 Gap = Literal["hold", "accept"]
 WindowCheck = Literal["previous_run_equals_last_current_run", "none"]
 OnBreak = Literal["hold_and_offer_full", "hold_and_request_full"]
-ConfirmDetail = Literal["exceptions_only", "every_record", "file_only"]
+ConfirmDetail = AnswerDetail
 
 #: These settings are informational: each has only one supported value.
 _SINGLE_VALUE_SETTINGS = {"structural_error": "quarantine_whole_file", "record_error": "reject_record_continue"}
@@ -99,10 +100,12 @@ def _read_window(section: Section) -> Window:
 
 
 def _read_confirm_detail(section: Section, kinds: Mapping[str, Kind]) -> dict[str, ConfirmDetail]:
-    confirming = {code for code, kind in kinds.items() if kind.confirms}
-    if set(section) != confirming:
+    confirming = {code for code, kind in kinds.items() if kind.mode == "confirm"}
+    if not set(section) <= confirming:
         expected = ", ".join(sorted(confirming)) or "none, because no file kind is a confirmation"
         raise ConfigurationError(f"{section.place} must list the confirmation file kinds: {expected}.")
-    # ESR's confirmations are processed per record: a record it omits stays open.
-    allowed = {"lms_to_esr": get_args(ConfirmDetail), "esr_to_lms": ("every_record",)}
-    return {kind: cast("ConfirmDetail", section.one_of(kind, allowed[kinds[kind].flow])) for kind in section}
+    return {
+        code: cast("ConfirmDetail", section.one_of(code, get_args(ConfirmDetail), "every_record"))
+        for code in kinds
+        if code in confirming
+    }

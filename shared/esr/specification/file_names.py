@@ -40,7 +40,7 @@ class FileNames:
         # Do not echo the name, because a stray file may be named after a person.
         raise FileRefusedError(FileCode.F001, f"The file's name does not follow {self.form}.")
 
-    def spell(self, vpd: str, kind: str, day: date, seq: int) -> str:
+    def spell(self, vpd: str, kind: str, day: date, seq: int, _: Mapping[str, str] | None = None) -> str:
         """Format a file name. Raises ValueError if it would not follow the rule."""
         number = f"{seq:0{self.seq_digits}d}"
         name = self.template.format(**self.constants, vpd=vpd, kind=kind, date=_NAME_DATE_FORMAT.write(day), seq=number)
@@ -48,6 +48,11 @@ class FileNames:
         if not known or self.pattern.fullmatch(name) is None:
             raise ValueError(f"the profile cannot form a file name for kind {kind}, number {seq}")
         return name
+
+    @property
+    def part_names(self) -> frozenset[str]:
+        """The parts that vary from one name to the next."""
+        return frozenset(_PARTS)
 
     @property
     def form(self) -> str:

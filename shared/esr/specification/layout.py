@@ -1,11 +1,30 @@
 """The building blocks of a profile: columns, record layouts, file kinds and file names."""
 
-from dataclasses import dataclass
+from collections.abc import Mapping
+from dataclasses import dataclass, field
 from datetime import date
 from typing import Literal
 
 Flow = Literal["esr_to_lms", "lms_to_esr"]
 Mode = Literal["full", "changes", "confirm", "request"]
+Role = Literal["full", "changes", "completions", "answers", "receipts", "request"]
+"""What a kind of file is for. ESR *answers* our completions, and we send it *receipts* for its files."""
+
+ROLES: Mapping[Role, tuple[Flow, Mode]] = {
+    "full": ("esr_to_lms", "full"),
+    "changes": ("esr_to_lms", "changes"),
+    "answers": ("esr_to_lms", "confirm"),
+    "completions": ("lms_to_esr", "changes"),
+    "receipts": ("lms_to_esr", "confirm"),
+    "request": ("lms_to_esr", "request"),
+}
+
+#: The streams in which ESR's files are ordered. These names are stored, and appear in messages.
+FEED_STREAM = "feed"
+ANSWER_STREAM = "cmc"
+
+#: The date of a file whose name has none.
+NO_DATE = date.min
 
 #: Reserves 8 digits for a file's sequence number after the 8 digits of its date.
 SEQUENCE_SPAN = 10**8
@@ -40,6 +59,13 @@ class Column:
     use: Literal["M", "C", "O", "I", "U"]
     list: ValueList | None
     key: bool
+    constant: str = ""
+    """The only value that the column may have. It is always written."""
+
+    @property
+    def is_date(self) -> bool:
+        """Whether the column holds a date, with or without a time."""
+        return self.type in ("D", "T", "DT")
 
     @property
     def kept(self) -> bool:
@@ -54,7 +80,7 @@ class Column:
     @property
     def form(self) -> str:
         """The type in the profile's notation, for use in messages."""
-        if self.type in ("D", "T", "DT"):
+        if self.is_date:
             return self.type
         return f"{self.type}({self.length},{self.scale})" if self.scale else f"{self.type}({self.length})"
 
@@ -71,6 +97,13 @@ class RecordLayout:
     columns: tuple[Column, ...]
     key: tuple[str, ...]
     routing: str
+    is_typed: bool = True
+    """Whether its lines begin with the record type. If not, the reader adds it and the writer leaves it out."""
+
+    @property
+    def kept_columns(self) -> dict[str, Column]:
+        """The columns whose values are retained, by name."""
+        return {column.name: column for column in self.columns if column.kept}
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,22 +119,45 @@ class Kind:
     mode: Mode
     counter: str
     header: str
+    """Empty if the file has none."""
     trailer: str | None
     records: frozenset[str]
     confirmed_by: str | None
     confirms: tuple[str, ...]
     seed: str | None
 
+    @property
+    def role(self) -> Role | None:
+        """What the file is for, or None if the bridge has no use for it."""
+        return next((role for role, use in ROLES.items() if use == (self.flow, self.mode)), None)
+
+    @property
+    def is_feed(self) -> bool:
+        """Whether it carries ESR's people or training."""
+        return self.role in ("full", "changes")
+
+    @property
+    def stream(self) -> str:
+        """The stream in which a file of this kind is ordered when it arrives."""
+        if self.role == "answers":
+            return ANSWER_STREAM
+        return FEED_STREAM if self.is_feed else self.counter
+
 
 @dataclass(frozen=True, slots=True)
 class FileName:
-    """A parsed file name. ``name`` uses the profile's letter case, regardless of the case on disk."""
+    """A parsed file name. ``name`` uses the profile's letter case, regardless of the case on disk.
+
+    A name may lack the VPD (empty), the date (``NO_DATE``) or the number (0).
+    """
 
     name: str
     vpd: str
     kind: str
     date: date
     seq: int
+    parts: Mapping[str, str] = field(default_factory=dict, compare=False)
+    """The other parts of the name."""
 
     @property
     def number(self) -> int:
@@ -109,5 +165,7 @@ class FileName:
 
         It orders the files that share a counter, and serves as the version of every fact in the file.
         """
+        if self.date == NO_DATE:
+            return 0
         day = self.date.year * 10_000 + self.date.month * 100 + self.date.day
         return day * SEQUENCE_SPAN + self.seq

@@ -9,11 +9,11 @@ from shared.esr.specification.yaml_source import Section
 
 _COLUMN = re.compile(
     r"(?P<name>[a-z][a-z0-9_]*) (?P<type>[A-Z]+)(?:\((?P<length>[0-9]+)(?:,(?P<scale>[0-9]+))?\))?"
-    r" (?P<use>[A-Z])(?: @(?P<list>[a-z0-9_]+))?(?P<key> key)?"
+    r" (?P<use>[A-Z])(?: @(?P<list>[a-z0-9_]+))?(?P<key> key)?(?: = ?(?P<constant>.+))?"
 )
 _SIZED_TYPES = frozenset({"X", "F", "N", "L"})
 _DATE_TYPES = frozenset({"D", "T", "DT"})
-RECORD_TYPE = re.compile(r"[A-Z][A-Z0-9]*")
+RECORD_TYPE = re.compile(r"[A-Z0-9]+")
 _ROUTING = re.compile(r"(?P<entity>[a-z][a-z_]*)\.(?P<action>upsert|delete)")
 _NOT_ROUTED = "none"
 
@@ -32,7 +32,7 @@ def read_lists(section: Section) -> dict[str, ValueList]:
 def read_records(section: Section, routing: Section, lists: Mapping[str, ValueList]) -> dict[str, RecordLayout]:
     """Read the record layouts, keyed by name.
 
-    Control records can share a code; for example, ``HDR_SHORT`` is a variant of ``HDR``.
+    Layouts can share a code; for example, ``HDR_SHORT`` is a variant of ``HDR``.
     """
     records = {}
     for name in section:
@@ -41,11 +41,14 @@ def read_records(section: Section, routing: Section, lists: Mapping[str, ValueLi
         code = name.split("_", maxsplit=1)[0]
         if not RECORD_TYPE.fullmatch(code):
             raise ConfigurationError(f"{location}: a record type must contain only capital letters and digits.")
+        is_typed = any(column.name == "record_type" for column in columns)
+        if not is_typed:
+            columns = (Column("record_type", "F", len(code), 0, "M", None, key=False), *columns)
         first = columns[0]
-        if (first.name, first.type, first.length) != ("record_type", "F", len(code)):
+        if first.name != "record_type" or first.length < len(code):
             raise ConfigurationError(f"{location}: the first column must be record_type F({len(code)}) M.")
         key = tuple(column.name for column in columns if column.key)
-        records[name] = RecordLayout(code, columns, key, _read_routing(routing, name))
+        records[name] = RecordLayout(code, columns, key, _read_routing(routing, name), is_typed)
     for name in routing:
         if name not in records:
             raise ConfigurationError(f"{routing.place}: {name} is not a record in this profile.")
@@ -75,8 +78,8 @@ def _check_deletes(location: str, records: Mapping[str, RecordLayout]) -> None:
     keys = {layout.routing: layout.key for layout in records.values() if layout.routing}
     for routing, key in keys.items():
         entity, _, action = routing.partition(".")
-        upsert = keys.get(f"{entity}.upsert", ())
-        if action == "delete" and (len(key) != 1 or upsert[:1] != key):
+        upsert = keys.get(f"{entity}.upsert", key)
+        if action == "delete" and entity != "completion" and (len(key) != 1 or upsert[:1] != key):
             raise ConfigurationError(
                 f"{location}: the record for {routing} must have exactly one key column, which is the first key of "
                 f"{entity}.upsert. A delete gives one ID and removes all its date slices."
@@ -103,9 +106,9 @@ def _parse_columns(location: str, lines: tuple[str, ...], lists: Mapping[str, Va
 
 
 def _parse_column(location: str, line: str, lists: Mapping[str, ValueList]) -> Column:
-    match = _COLUMN.fullmatch(line)
+    match = _COLUMN.fullmatch(" ".join(line.split()))
     if match is None:
-        raise ConfigurationError(f'{location}: {line!r} is not in the format "name TYPE USE [@list] [key]".')
+        raise ConfigurationError(f'{location}: {line!r} is not in the format "name TYPE USE [@list] [key] [= VALUE]".')
     form, use, list_name = match["type"], match["use"], match["list"]
     length, scale = int(match["length"] or 0), int(match["scale"] or 0)
     if form not in _SIZED_TYPES | _DATE_TYPES:
@@ -121,5 +124,10 @@ def _parse_column(location: str, line: str, lists: Mapping[str, ValueList]) -> C
             f"{location}: @{list_name} is not a list in this profile, or is used on a date column."
         )
     values = lists[list_name] if list_name is not None else None
+    constant = match["constant"] or ""
+    if constant:
+        if use in ("I", "U") or len(constant) > length:
+            raise ConfigurationError(f"{location}: a constant needs a column of use M, with a length that fits it.")
+        values = ValueList(f"[{constant}]", frozenset({constant}), closed=True)
     # The regular expressions above guarantee valid literal values for Column.
-    return Column(match["name"], form, length, scale, use, values, bool(match["key"]))  # type: ignore[arg-type]
+    return Column(match["name"], form, length, scale, use, values, bool(match["key"]), constant)  # type: ignore[arg-type]

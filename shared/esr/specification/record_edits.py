@@ -10,6 +10,7 @@ from shared.esr.specification.yaml_source import Section
 
 _PARTS: Final = re.compile(
     r"(?P<name>[a-z][a-z0-9_]*)(?P<type> (?:[A-Z]\([0-9,]+\)|DT|D|T))?(?P<use> [MCOIU])?(?P<list> @\w+)?(?P<key> key)?"
+    r"(?P<constant> =.+)?"
 )
 
 
@@ -20,6 +21,7 @@ def extend_profile(source: Section, built_in: Mapping[str, str]) -> Section:
     merged = merge_settings(base, source, skip=(EXTENDS, "records"))
     if "records" in source:
         merged["records"] = _edit_records(base["records"], source.section("records"))
+    _forget_removed_kinds(Section(source.place, merged), base)
     _update_references(Section(source.place, merged), base, source)
     return Section(source.place, merged)
 
@@ -85,6 +87,22 @@ def _change_column(place: str, old: str, new: str) -> str:
     return "".join(after[part] or before[part] or "" for part in _PARTS.groupindex)
 
 
+def _forget_removed_kinds(profile: Section, base: Mapping[str, Any]) -> None:
+    """Drop what the inherited settings say about the kinds of file that were removed."""
+    kinds = profile.section("kinds")
+    removed = [code for code in base["kinds"] if code not in kinds]
+    for code in removed:
+        profile.section("kinds_records").to_dict().pop(code, None)
+        profile.section("control").optional_section("confirm_detail").to_dict().pop(code, None)
+    for code in kinds:
+        kind = kinds.section(code)
+        settings = kind.to_dict()
+        settings["confirms"] = [other for other in kind.texts("confirms", ()) if other not in removed]
+        for key in ("confirmed_by", "seed"):
+            if settings.get(key) in removed:
+                del settings[key]
+
+
 def _update_references(profile: Section, base: Mapping[str, Any], source: Section) -> None:
     """Bring the inherited routing, kinds and lists in line with the records, so that they need not be restated."""
     records, kinds, contents = (profile.section(key) for key in ("records", "kinds", "kinds_records"))
@@ -96,6 +114,7 @@ def _update_references(profile: Section, base: Mapping[str, Any], source: Sectio
         if kind in contents:
             contents.to_dict()[kind] = [name for name in contents.texts(kind) if name not in removed]
     in_files = {name for kind in contents for name in contents.texts(kind)}
+    in_files |= {name for kind in kinds for name in read_entries(kinds.section(kind), "records")}
     controls = {kinds.section(kind).text(key) for kind in kinds for key in ("header", "trailer")}
     for name in records:
         if name not in base["records"] and name not in controls:

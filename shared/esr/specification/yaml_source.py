@@ -54,6 +54,18 @@ class Section:
         """Return the nested mapping under ``key``."""
         return Section(f"{self.place}, {key}", self.raw(key))
 
+    def optional_section(self, key: str) -> "Section":
+        """Return the nested mapping under ``key``, or an empty one."""
+        return Section(f"{self.place}, {key}", self._values.get(key, {}))
+
+    def word(self, key: str) -> str:
+        """Return a string that may be empty."""
+        return "" if self.raw(key) == "" else self.text(key)
+
+    def words(self, key: str) -> tuple[str, ...]:
+        """Return a list of strings, which may be written as a single one."""
+        return (self.word(key),) if isinstance(self.raw(key), str) else self.texts(key)
+
     def text(self, key: str, default: str | None = None) -> str:
         """Return a non-empty string."""
         value = self._values.get(key, default)

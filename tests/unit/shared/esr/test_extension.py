@@ -99,7 +99,7 @@ def test_removals_take_their_references_with_them(extend):
         ("records: {PRA: {add: a X(9) O after titel}}", "Did you mean title"),
         ("records: {PRA: {add: a X(9)}}", "PRA, column 45: 'a X.9.' is not in the format"),
         ("records: {PRA: {last_name: X(200)}}", "valid settings are add, change, remove"),
-        ("records: {PRA: {remove: record_type}}", "the first column must be record_type"),
+        ("records: {PRA: {remove: record_type}}", "the first column of PRA must be record_type"),
         ("records: {PRB: {change: title M}}", "PRB is not in the profile .* list all its columns"),
         ("records: {XYA: [record_type F(3) M]}", "XYA is in no kind of file"),
         ("records: {XYA: remove}", "XYA is not in the profile"),
@@ -109,7 +109,7 @@ def test_removals_take_their_references_with_them(extend):
         ("lists: {ours: {values: [A]}}", "list ours is not used"),
         ("physical: {delimeter: ','}", "physical: unknown setting delimeter"),
         ("physical:\ndelimiter: ','", "physical has no value"),
-        ("physical: remove", "physical is missing"),
+        ("kinds: remove", "kinds is missing"),
         ("recrods: {}", "unknown setting recrods"),
     ],
 )
