@@ -84,6 +84,7 @@ COMMANDS: Final = {
     "acknowledge": "attention.acknowledge",
     "files validate": "folders.validate",
     "reconciliation run": "reconciliation.reconcile",
+    "completions worklist": "worklist.worklist",
     "reports compliance": "compliance.compliance",
     "reports starters": "starters.starters",
     "admin serve": "running.serve",

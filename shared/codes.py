@@ -303,6 +303,16 @@ class CompletionCode(Code):
         "it is from before go-live, and the person has a newer completion of the same competence",
         "No action is needed. It will be sent if the newer one is withdrawn, or if 'completions.history' is 'all'.",
     )
+    O107 = (
+        "O107",
+        "it waits for ESR's ID of a record, or for the answer to another completion of the same competence",
+        "No action is needed. If the ID or the answer does not arrive, that will need attention.",
+    )
+    O108 = (
+        "O108",
+        "ESR keeps one record for each person and competence, and has one that is at least as new",
+        "No action is needed. It will be sent if that record is removed.",
+    )
     O201 = (
         "O201",
         "ESR has not confirmed the completion, and the trust's limit on resends has been reached",
@@ -317,6 +327,29 @@ class CompletionCode(Code):
         "O203",
         "an operator withdrew it",
         "No action is needed. To reinstate it, run 'esrbridge completions withdraw --undo'.",
+    )
+    O204 = (
+        "O204",
+        "ESR has not answered, and the record is not resent automatically because ESR could load it twice",
+        (
+            "Look at the person's competences in ESR. If the change is missing, resend the reference. If it is there, "
+            "ask ESR to send its answer again, or settle the completion."
+        ),
+    )
+    O301 = (
+        "O301",
+        "ESR's interface cannot make this change",
+        "Ask ESR's administrator to make it. See 'esrbridge completions worklist'.",
+    )
+    O302 = (
+        "O302",
+        "the change needs ESR's ID of the record, and neither its answer nor its feed has given one",
+        "Ask ESR's administrator to make it. See 'esrbridge completions worklist'.",
+    )
+    O303 = (
+        "O303",
+        "the completion renewed a record that ESR had from another source, which a withdrawal would remove",
+        "Ask ESR's administrator to restore the earlier dates. See 'esrbridge completions worklist'.",
     )
 
 

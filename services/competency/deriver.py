@@ -7,6 +7,7 @@ from collections.abc import Iterable, Sequence
 from collections.abc import Mapping as Dictionary
 from dataclasses import dataclass, field
 from datetime import date
+from itertools import chain
 from typing import Final
 
 from msgspec.structs import replace
@@ -19,7 +20,7 @@ from services.competency.domain import Catalogue, Decision, PersonState, decide
 from services.competency.sharing.exporter import export_training
 from services.competency.sharing.store import note_updates
 from services.competency.store import PersonKey, StoredDecision
-from services.competency.translation.history import TrainingHistory, summarise_history
+from services.competency.translation.history import TrainingHistory, list_sent_competences, summarise_history
 from services.competency.translation.lms_records import read_lms_records
 from services.competency.translation.shared_exports import TrainingSource
 from services.competency.translation.spelling import respell_certifications
@@ -30,6 +31,7 @@ from shared.config import BridgeConfig
 from shared.config.mappings import MappingSet, mappings_from_config
 from shared.db.facts import FactStore
 from shared.db.unit_of_work import UnitOfWork
+from shared.esr.profile import list_profiles
 from shared.events import Cause, MappingMissing
 from shared.facts import Fact, newest
 
@@ -51,6 +53,13 @@ class DecisionDeriver:
         self._config = config
         self._facts = facts
         self._clock = clock
+        built_in = list_profiles()
+        self.with_own_profile = {trust.vpd for trust in config.trusts if trust.profile not in built_in}
+        """The trusts whose ESR may not know our references, so that ``outbound`` needs to see its records."""
+
+    def summarise(self, vpd: str, active: Iterable[Decision], ever: Iterable[Decision]) -> TrainingHistory:
+        """Return a person's training history. ``ever`` includes the removed decisions."""
+        return summarise_history(active, list_sent_competences(ever) if vpd in self.with_own_profile else ())
 
     def configured_mappings(self, vpd: str) -> MappingSet:
         """Return the mappings currently in ``bridge.yaml``."""
@@ -100,10 +109,15 @@ class DecisionDeriver:
             stored, person_facts = before.get(key, {}), facts.get(key, ())
             if not stored and not person_facts:  # no training facts now or in the past
                 continue
-            decided = decide(known, person_facts, catalogues[key[0]], all_decisions(stored), day, list_refusals(stored))
+            earlier = all_decisions(stored)
+            decided = decide(known, person_facts, catalogues[key[0]], earlier, day, list_refusals(stored))
             changes.holdings[key] = compute_holdings(catalogues[key[0]], decided)
             withdraws = mappings[key[0]].on_removal == "withdraw"
-            _apply_decisions(uow, key, decided, stored, _latest_cause(affected[key], person_facts), withdraws, changes)
+            cause = _latest_cause(affected[key], person_facts)
+            _apply_decisions(uow, key, decided, stored, cause, withdraws, changes)
+            history = self.summarise(key[0], decided.values(), chain(earlier.values(), decided.values()))
+            if history != self.summarise(key[0], active_decisions(stored).values(), earlier.values()):
+                changes.histories[key] = (history, cause)
             if known.links.links or known.shared_with:
                 completions = read_lms_records(
                     respell_certifications(person_facts, catalogues[key[0]], decided), day
@@ -183,8 +197,6 @@ def _apply_decisions(
             _supersede_parked_line(uow, key[0], decision)
     if (review_on := _next_review(decided.values())) != _next_review(active.values()):
         changes.reviews[key] = review_on
-    if (history := summarise_history(decided.values())) != summarise_history(active.values()):
-        changes.histories[key] = (history, cause)
 
 
 def _next_review(decisions: Iterable[Decision]) -> date | None:

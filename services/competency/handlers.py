@@ -5,7 +5,7 @@ all.
 """
 
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 from datetime import date
 from functools import partial
 from typing import Final
@@ -211,7 +211,16 @@ class CompetencyHandlers:
         deleted_owners = await self._facts.find_owners(uow.connection, [deletion for _, deletion in batch.deletions])
         for owner in set[PersonKey]().union(*deleted_owners.values()):
             affected[owner] = _cause([record for record, _ in batch.deletions])
+        self._publish_unseen_deletions(uow, batch, deleted_owners)
         return affected
+
+    def _publish_unseen_deletions(self, uow: UnitOfWork, batch: Batch, known: Container[tuple[str, str, str]]) -> None:
+        """An ESR that does not echo what the bridge loaded may still report that its administrator deleted it."""
+        for record, deletion in batch.deletions:
+            is_followed = deletion.entity == "competency_element" and deletion.vpd in self.deriver.with_own_profile
+            if is_followed and (deletion.vpd, deletion.entity, deletion.key) not in known:
+                event = events.UnseenRecordDeleted(vpd=deletion.vpd, cause=_cause([record]), record_id=deletion.key)
+                uow.emit(event, deletion.key, record.version.file_no)
 
 
 def _trusts(batch: Batch) -> set[str]:

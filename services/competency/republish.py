@@ -1,6 +1,7 @@
 """Republishes the current training decisions."""
 
 from collections.abc import Sequence
+from functools import partial
 from typing import Final
 
 import msgspec
@@ -8,11 +9,10 @@ from sqlalchemy import select, tuple_
 
 from services.competency import store
 from services.competency.decision_events import publish_decision, publish_ended_mirror, publish_history
-from services.competency.deriver import DecisionDeriver, active_decisions
+from services.competency.deriver import DecisionDeriver, active_decisions, all_decisions
 from services.competency.domain import Decision
 from services.competency.schema import DECISIONS, METADATA, PEOPLE
 from services.competency.translation.decision import Verdict
-from services.competency.translation.history import summarise_history
 from shared.db.unit_of_work import UnitOfWork
 from shared.events import Cause
 from shared.platform.republish.outcomes import create_outcome_publisher
@@ -45,17 +45,18 @@ def build_publishers(deriver: DecisionDeriver) -> dict[str, StatePublisher]:
         return _CURSOR_SEPARATOR.join((rows[-1].person_id, rows[-1].source, rows[-1].key)) if len(rows) == limit else ""
 
     outcomes = create_outcome_publisher("competency", METADATA)
-    return {"decisions": publish_decisions, "histories": _publish_histories, "fates": outcomes}
+    return {"decisions": publish_decisions, "histories": partial(_publish_histories, deriver), "fates": outcomes}
 
 
-async def _publish_histories(uow: UnitOfWork, vpd: str, after: str, limit: int) -> str:
+async def _publish_histories(deriver: DecisionDeriver, uow: UnitOfWork, vpd: str, after: str, limit: int) -> str:
     """Publish a page of training histories, ordered by person."""
     condition = (PEOPLE.c.vpd == vpd) & (PEOPLE.c.person_id > after) & (PEOPLE.c.history_revision > 0)
     query = select(PEOPLE.c.person_id, PEOPLE.c.history_revision).where(condition).order_by(PEOPLE.c.person_id)
     rows = (await uow.connection.execute(query.limit(limit).with_for_update(read=True))).all()
     stored = await store.load_decisions(uow.connection, [(vpd, row.person_id) for row in rows])
     for row in rows:
-        history = summarise_history(active_decisions(stored.get((vpd, row.person_id), {})).values())
+        own = stored.get((vpd, row.person_id), {})
+        history = deriver.summarise(vpd, active_decisions(own).values(), all_decisions(own).values())
         publish_history(uow, (vpd, row.person_id), history, row.history_revision, Cause("feed", "", 0))
     return str(rows[-1].person_id) if len(rows) == limit else ""
 

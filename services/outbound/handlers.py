@@ -5,7 +5,7 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Final, TypeVar
 
 from services.outbound.model.copies import DeliveryEvent
-from services.outbound.store import confirmation_store, delivery_store, desired_store
+from services.outbound.store import confirmation_store, delivery_store, desired_store, esr_record_store
 from services.outbound.store.confirmation_store import COMPLETION_EVENTS
 from services.outbound.store.schema import SCHEMA
 from shared import events
@@ -27,6 +27,7 @@ _SEPARATE_WRITERS: Final[tuple[tuple[Callable[..., Awaitable[None]], tuple[type[
     (confirmation_store.save_file_confirmations, (events.CompletionFileAnswered,)),
     (confirmation_store.save_files_read, (events.FilesRead,)),  # after the confirmations that it vouches for
     (desired_store.upsert_mirrors, (events.CompetenceMirrored,)),
+    (esr_record_store.save_deletions, (events.UnseenRecordDeleted,)),
 )
 """Writers that run first, each in its own transaction.
 
@@ -48,6 +49,10 @@ class OutboundHandlers:
         received = [events.decode(message.type, message.body) for message in messages if message.type in events.TYPES]
         completed, people = _of_type(received, events.FileCompleted), _of_type(received, events.PersonEvent)
         achievements = [event for event in received if isinstance(event, DeliveryEvent)]
+        histories = _of_type(received, events.TrainingHistoryChanged)
+        if with_records := [history for history in histories if history.esr_records is not None]:
+            async with self._work.engine.begin() as connection:
+                await esr_record_store.save_shown(connection, with_records)
         for write, kinds in _SEPARATE_WRITERS:
             if matching := _of_type(received, *kinds):
                 async with self._work.engine.begin() as connection:
@@ -58,7 +63,7 @@ class OutboundHandlers:
             await desired_store.upsert_hierarchies(connection, _of_type(received, events.HierarchyChanged))
             await delivery_store.upsert_achievements(connection, achievements)
             # In the same transaction, because a new history releases deliveries that these events may cancel.
-            await desired_store.upsert_training_history(connection, _of_type(received, events.TrainingHistoryChanged))
+            await desired_store.upsert_training_history(connection, histories)
             await confirmation_store.requeue_for_people(connection, people)
             await self.barrier.record_received(connection, messages, completed)
         if completed:

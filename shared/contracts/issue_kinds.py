@@ -460,6 +460,22 @@ class IssueKind(StrEnum):
         `completions settle` only for a completion that is not wanted.
         """,
     )
+    ESR_WORKLIST = Declaration(
+        "esr-worklist",
+        meaning="ESR holds a wrong training record that only its administrator can change",
+        advice="Give the worklist to the trust's ESR administrator.",
+        page="worklist",
+        section="sent",
+        command=Command("completions worklist"),
+        alert=Alert("EsrWorklistOpen"),
+        topic=Topic.COMPLETIONS,
+        runbook="""
+        A completion was corrected or withdrawn, and ESR's interface cannot make the change. Give
+        [the worklist](corrections.md#the-worklist) to ESR's administrator. An entry closes when ESR's feed shows the
+        change. If the feed does not show it, close the entry with `completions done`.
+        """,
+        since="0.4.0",
+    )
     ANSWERS_OVERDUE = Declaration(
         "answers-overdue",
         meaning="a confirmation from ESR is overdue",

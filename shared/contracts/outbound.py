@@ -6,6 +6,7 @@ from typing import Final, Literal, Self
 from pydantic import ConfigDict, Field, NaiveDatetime, model_validator
 
 from shared.contracts.base import STORABLE, TRUST, Counts, Identifier, Limit, NoParameters, RequestModel, ResponseModel
+from shared.contracts.choices import MAX_ROWS
 from shared.contracts.command import Argument, Command, Each, Option
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.rights import Right
@@ -72,6 +73,38 @@ class CaseQuery(RequestModel):
     person_id: Identifier = ""
     key: Identifier = ""
     limit: Limit = 100
+
+
+class WorklistQuery(RequestModel):
+    """Query parameters for a page of the worklist. The cursor is the last reference on the previous page."""
+
+    after: Identifier = ""
+    limit: Limit = MAX_ROWS
+
+
+class WorklistClosure(CompletionReason):
+    """An operator's word that ESR's administrator has carried out an entry of the worklist."""
+
+    reference: Identifier = Field(min_length=1)
+
+
+class WorklistEntry(ResponseModel):
+    """A record that ESR's administrator has to delete, or give the new dates. Dates are ISO, and empty if not set."""
+
+    reference: str
+    person_id: str
+    employee_number: str
+    competence_id: str
+    competence_name: str
+    esr_record_id: str
+    date_from: str
+    date_to: str
+    action: Literal["delete", "change"]
+    new_date_from: str
+    new_date_to: str
+    instruction: str
+    code: str
+    meaning: str
 
 
 class OutboundSummary(ResponseModel):
@@ -157,6 +190,25 @@ DECIDE_COMPLETION: Final = Operation(
     Audit("completions: {decision}", "{reference}{file}{code}", people=("person_id",)),
     right=Right.RESOLVE,
 )
+LIST_WORKLIST: Final = Operation(
+    "outbound",
+    "GET",
+    f"{TRUST}/completion-worklist",
+    WorklistQuery,
+    list[WorklistEntry],
+    right=Right.RESOLVE,
+    since="0.4.0",
+)
+CLOSE_WORKLIST_ENTRY: Final = Operation(
+    "outbound",
+    "POST",
+    f"{TRUST}/completion-worklist/done",
+    WorklistClosure,
+    CompletionResult,
+    Audit("completions: done", "{reference}"),
+    right=Right.RESOLVE,
+    since="0.4.0",
+)
 
 _REFERENCE: Final = Option("reference", "Any of the completion's references, as returned by ESR.")
 _COMPLETION: Final = (
@@ -232,6 +284,13 @@ COMMANDS: Final = (
             empty="No completions need a decision.",
             more="--person {person_id} --key '{key}'",
         ),
+    ),
+    Command(
+        "completions done",
+        CLOSE_WORKLIST_ENTRY,
+        "Close an entry of the worklist that has been carried out, if ESR's feed does not show the change.",
+        (Option("reference", "The entry's reference."),),
+        text="Closed the entry {request.reference} for person {person_id}.",
     ),
     Command(
         "completions write",

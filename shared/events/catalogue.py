@@ -15,6 +15,7 @@ from shared.events.competency import (
     EvidenceRecorded,
     MappingMissing,
     TrainingHistoryChanged,
+    UnseenRecordDeleted,
 )
 from shared.events.confirmations import (
     CompletionConfirmed,
@@ -107,6 +108,7 @@ _EVENTS_BY_SERVICE: Final = {
         CompetenceSuperseded,
         CompetenceMirrored,
         TrainingHistoryChanged,
+        UnseenRecordDeleted,
         CertificationCompleted,
         CertificationWithdrawn,
         AchievementMissing,

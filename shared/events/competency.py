@@ -24,6 +24,20 @@ class LmsCompletion(msgspec.Struct, frozen=True, order=True, gc=False):
     mapped: bool = False
 
 
+class EsrRecord(msgspec.Struct, frozen=True, order=True, gc=False):
+    """An achievement as ESR's feed shows it."""
+
+    record_id: str
+    competence_id: str
+    achieved_on: str
+    expires_on: str = ""
+
+    @property
+    def training(self) -> tuple[str, str]:
+        """The competence and the day."""
+        return (self.competence_id, self.achieved_on)
+
+
 class ConflictCode(StrEnum):
     """The kinds of ``TrainingConflict``. A later release may add others."""
 
@@ -113,6 +127,14 @@ class TrainingHistoryChanged(Event, frozen=True, kw_only=True):
     removed: tuple[LmsCompletion, ...] = ()
     """Its own completions that the LMS has removed, or has since given another date."""
     conflicts: tuple[TrainingConflict, ...] = ()
+    esr_records: tuple[EsrRecord, ...] | None = None
+    """ESR's records of each competence that the LMS has had to send. None under a built-in profile."""
+
+
+class UnseenRecordDeleted(Event, frozen=True, kw_only=True):
+    """ESR deleted an achievement that its feed never showed, perhaps one that the bridge had sent."""
+
+    record_id: str
 
 
 class CompetenceMirrored(Event, frozen=True, kw_only=True):

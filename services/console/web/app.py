@@ -30,6 +30,7 @@ from services.console.web.pages.people import duplicates, training
 from services.console.web.pages.privacy import erasure, subject_access
 from services.console.web.pages.requirements import versions as requirements
 from services.console.web.pages.starters import report as starters
+from services.console.web.pages.worklist import entries as worklist
 from services.console.web.templates import WEB_DIR
 from shared.common.transient_errors import get_error_code, get_sqlstate, is_transient
 from shared.errors import TransientError
@@ -41,7 +42,7 @@ PAGES: Final[Mapping[tuple[str, str], Page]] = {
     route: page
     for module in (
         *(sign_in, tonight, acknowledge, resync, audit, settings),
-        *(arrivals, full_file, upload, letters, runs, completions),
+        *(arrivals, full_file, upload, letters, runs, completions, worklist),
         *(training, duplicates, subject_access, erasure),
         *(inbox, upcoming, task_list, plan, matches, reconciliation, lms),
         *(compliance, starters, mappings, requirements),

@@ -2,7 +2,7 @@
 
 from fastapi import APIRouter
 
-from services.outbound.store import case_store, report_store
+from services.outbound.store import case_store, report_store, worklist_store
 from services.outbound.store.case_store import CompletionCommands
 from services.outbound.to_esr.completions import CompletionFileService
 from shared.config import BridgeConfig
@@ -52,5 +52,17 @@ def make_router(
     async def decide_completion(vpd: Vpd, body: contract.CompletionDecision) -> contract.CompletionResult:
         """Resend, withdraw or abandon a completion in the next file. Returns 409 if its state does not allow it."""
         return await CompletionCommands(work, body.who).apply(vpd, body)
+
+    @handle(router, contract.LIST_WORKLIST)
+    async def list_worklist(vpd: Vpd, query: contract.WorklistQuery) -> list[contract.WorklistEntry]:
+        """List the records that only ESR's administrator can change or delete, ordered by reference."""
+        async with reader.trust(vpd) as connection:
+            return await worklist_store.list_entries(connection, vpd, query.after, query.limit)
+
+    @handle(router, contract.CLOSE_WORKLIST_ENTRY)
+    async def close_worklist_entry(vpd: Vpd, body: contract.WorklistClosure) -> contract.CompletionResult:
+        """Record that an entry has been carried out. Returns 409 if it is not open."""
+        async with work.engine.begin() as connection:
+            return await worklist_store.close_entry(connection, vpd, body, work.clock.now())
 
     return router

@@ -6,9 +6,10 @@ from sys import maxsize
 from typing import Final
 
 from services.outbound.model.copies import RESTORE_KEY_PREFIX, Delivery, keep_copies
+from services.outbound.model.esr_interface import describe_interface
 from services.outbound.model.holds import HeldChange, HoldKind, Verdict
 from services.outbound.rules.admission import compute_suspension_limit
-from services.outbound.rules.completions import decide_next_step, needs_approval
+from services.outbound.rules.completions import decide_case, needs_approval
 from services.outbound.store import (
     account_store,
     completion_store,
@@ -25,6 +26,7 @@ from shared import events
 from shared.common.json_types import Json
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWork
+from shared.esr.profile import load_profile
 from shared.events.terms import NO_CAUSE
 
 
@@ -114,9 +116,10 @@ class EsrWithdrawals(LmsWithdrawals):
         changes = await withdrawal_store.load_esr_withdrawals(self.connection, self.trust, day)
         keys = [key for key, change in changes.items() if change.state == "new"]
         for first in range(0, len(keys), PAGE_SIZE):
+            esr = describe_interface(load_profile(self.trust.profile))
             page = keys[first : first + PAGE_SIZE]
-            for case in await completion_store.load_cases(self.connection, self.trust, day, page):
-                step = decide_next_step(case.desired, case.items, case.person_summary, policy, day)
+            for case in await completion_store.load_cases(self.connection, self.trust, day, page, esr):
+                step = decide_case(case, policy, day, esr)
                 if not needs_approval(case, step):
                     del changes[case.person_id, case.key]
         return changes.values()

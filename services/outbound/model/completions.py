@@ -5,8 +5,10 @@ from dataclasses import dataclass, field
 from datetime import date
 from typing import Any, Final, Literal
 
-from services.outbound.model.esr_records import CompletionContent, person_columns
+from services.outbound.model.esr_holdings import Amendments, EsrFeed, SentCompletion
+from services.outbound.model.esr_records import NO_CONTEXT, CompletionContent, ItemContext, person_columns
 from services.outbound.model.esr_state import CompletionItem
+from shared.esr.abilities import Abilities
 from shared.events import Change, Person, PersonState
 
 NO_CONTENT: Final = CompletionContent()
@@ -23,10 +25,62 @@ CompletionState = Literal[
     "withdrawn",
     "overdue",
     "settled",
+    "worklist",
 ]
-"""A completion's state. ``settled`` means that an operator abandoned it."""
+"""A completion's state. ``settled``: an operator abandoned it. ``worklist``: it waits for ESR's administrator."""
 
-WaitsFor = Literal["", "answer", "person", "content", "day", "operator", "approval"]
+WaitsFor = Literal["", "answer", "person", "content", "day", "operator", "approval", "administrator"]
+
+
+@dataclass(frozen=True, slots=True)
+class EsrInterface:
+    """ESR's abilities, and what follows from the facts that it takes. The defaults are the built-in profile's."""
+
+    abilities: Abilities = field(default_factory=Abilities)
+    tracks_references: bool = True
+    """Our reference alone replaces or withdraws a record, so neither can reach any other record."""
+    renews_in_place: bool = False
+    """The profile shows that ESR keeps one record for each person and competence."""
+    takes_held_record_id: bool = False
+    takes_expiry: bool = True
+
+
+@dataclass(frozen=True, slots=True)
+class EsrTask:
+    """A record that ESR's administrator has to change to ``wanted``, or else to delete. ``code`` says why."""
+
+    reference: str
+    record_id: str
+    held: CompletionContent
+    code: str
+    wanted: CompletionContent | None = None
+
+    @property
+    def instruction(self) -> str:
+        """The task in words."""
+        if self.wanted is None:
+            return "Delete the record."
+        return f"Set Date From to {self.wanted.achieved_on} and Date To to {self.wanted.expires_on or 'blank'}."
+
+    @property
+    def amendment(self) -> CompletionContent | None:
+        """What is left of the completion afterwards. A record that is changed back to other training is not ours."""
+        return self.wanted if self.wanted and self.wanted.training == self.held.training else None
+
+
+@dataclass(frozen=True, slots=True)
+class EsrKnowledge:
+    """What is known of a completion's records in ESR, apart from its own items."""
+
+    feed: EsrFeed = field(default_factory=EsrFeed)
+    others: tuple[SentCompletion, ...] = ()
+    """The person's other completions that were sent as the same competence."""
+    tasks: tuple[EsrTask, ...] = ()
+    amendments: Amendments = field(default_factory=dict)
+
+
+BUILT_IN_INTERFACE: Final = EsrInterface()
+NO_KNOWLEDGE: Final = EsrKnowledge()
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,6 +130,22 @@ class NextStep:
     replaces: str = ""
     fault_column: str = ""
     """The invalid column that prevents the record from being sent."""
+    context: ItemContext = NO_CONTEXT
+    tasks: tuple[EsrTask, ...] = ()
+    amendments: Amendments = field(default_factory=dict)
+
+    @classmethod
+    def repeat(cls, item: CompletionItem) -> "NextStep":
+        """Return the step that repeats an item. A completion is marked as a resend; a withdrawal has no such mark."""
+        change: Change = "resend" if item.is_load else "withdrawal"
+        return cls(
+            "waiting",
+            change,
+            content=item.content,
+            reference=item.reference,
+            replaces=item.replaces,
+            context=item.context,
+        )
 
 
 CompletionKey = tuple[str, str]
@@ -101,6 +171,8 @@ class CompletionCase:
     is_rolling_back: bool = False
     """Whether it must leave ESR because the completions stage is being rolled back."""
     fault_column: str = ""
+    waits_for: str = ""
+    known: EsrKnowledge = NO_KNOWLEDGE
 
     @property
     def person_summary(self) -> PersonSummary | None:

@@ -1,11 +1,11 @@
 """The content of a completion record: the achievement and the person."""
 
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, Final
 
 import msgspec
 
-from shared.events import Person
+from shared.events import EsrRecord, Person
 from shared.formats.parsing.transliteration import transliterate
 
 LOAD, WITHDRAW = "TCA", "TCD"
@@ -30,6 +30,11 @@ class CompletionContent(msgspec.Struct, frozen=True, omit_defaults=True):
     course: str = ""
 
     @property
+    def training(self) -> tuple[str, str]:
+        """The competence and the day."""
+        return (self.competence_id, self.achieved_on)
+
+    @property
     def achievement(self) -> tuple[str, ...]:
         """The fields that identify an achievement to ESR: competence, date and expiry."""
         return (self.competence_id, self.achieved_on, self.expires_on)
@@ -38,6 +43,26 @@ class CompletionContent(msgspec.Struct, frozen=True, omit_defaults=True):
     def validated_fields(self) -> tuple[str, ...]:
         """Every field that ESR validates, which excludes the last update time."""
         return (*self.achievement, self.competence_name, self.method, self.course)
+
+
+class ItemContext(msgspec.Struct, frozen=True, omit_defaults=True):
+    """What was known of ESR's records when an item was written. Empty if ESR tracks them by our references."""
+
+    record_id: str = ""
+    """ESR's ID of the record that the item corrects or withdraws."""
+    previous: CompletionContent | None = None
+    """The content of the record that it corrects."""
+    held_record_id: str = ""
+    """ESR's ID of the record that it renews in place."""
+    feed_revision: int = 0
+    shown: tuple[EsrRecord, ...] = ()
+    """The feed's records of the competence. Like ``deleted_unseen``, they cannot be news of this item."""
+    deleted_unseen: frozenset[str] = frozenset()
+    removals: int = 0
+    """Rises whenever one of the person's records of the competence leaves ESR."""
+
+
+NO_CONTEXT: Final = ItemContext()
 
 
 def parse_content(stored: Mapping[str, Any]) -> CompletionContent:

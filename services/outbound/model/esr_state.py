@@ -4,11 +4,12 @@ Confirmations may be missing, late or duplicated, so this is recomputed from all
 """
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import date
+from itertools import takewhile
 from typing import Final, Literal
 
-from services.outbound.model.esr_records import CompletionContent
+from services.outbound.model.esr_records import NO_CONTEXT, CompletionContent, ItemContext
 from shared.events import Change
 
 ItemState = Literal["written", "sent", "confirmed", "rejected"]
@@ -35,6 +36,9 @@ class CompletionItem:
     person_revision: int = 0
     person: Mapping[str, str] = field(default_factory=dict)
     """The columns that identified the person, or empty if they were not stored."""
+    order: tuple[int, int] = (0, 0)
+    """Its file's number and its position in that file."""
+    context: ItemContext = NO_CONTEXT
 
     @property
     def is_open(self) -> bool:
@@ -45,6 +49,27 @@ class CompletionItem:
     def is_load(self) -> bool:
         """Whether the item loads a completion into ESR rather than withdrawing one."""
         return self.change != "withdrawal"
+
+
+def is_repeat(item: CompletionItem, earlier: Sequence[CompletionItem]) -> bool:
+    """Whether ESR may have loaded the same training from an unanswered item, and did not have it before that."""
+    since_withdrawal = takewhile(lambda other: other.is_load, reversed(earlier))
+    return any(
+        other.is_open
+        and other.content.achievement == item.content.achievement
+        and (other.replaces or all(shown.training != item.content.training for shown in other.context.shown))
+        for other in since_withdrawal
+    )
+
+
+def accept_repeats(items: Sequence[CompletionItem]) -> list[CompletionItem]:
+    """Count a repeat as confirmed if it failed only because ESR had loaded the original."""
+    return [
+        replace(item, state="confirmed")
+        if item.code == SAME_HELD and item.is_load and is_repeat(item, items[:index])
+        else item
+        for index, item in enumerate(items)
+    ]
 
 
 def loaded_references(items: Sequence[CompletionItem]) -> dict[str, CompletionContent]:

@@ -173,7 +173,7 @@ async def preview_completions(work: UnitOfWorkFactory, trust: TrustConfig) -> As
             keys = await completion_store.list_undecided(connection, trust.vpd, after, PAGE_SIZE)
             if not keys:
                 return
-            cases = await completion_store.load_cases(connection, trust, today, keys)
+            cases = await completion_store.load_cases(connection, trust, today, keys, builder.esr)
         yield [change for case in cases if (change := _to_change(case, builder.preview(case, today)))]
         after = keys[-1]
 

@@ -1,14 +1,26 @@
 """Decides the next step for a completion. Everything sent to ESR follows from this."""
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from datetime import date, timedelta
 from typing import Final
 
-from services.outbound.model.completions import CompletionCase, DesiredCompletion, NextStep, PersonSummary
+from services.outbound.model.completions import (
+    BUILT_IN_INTERFACE,
+    NO_KNOWLEDGE,
+    CompletionCase,
+    DesiredCompletion,
+    EsrInterface,
+    EsrKnowledge,
+    NextStep,
+    PersonSummary,
+)
 from services.outbound.model.esr_records import CompletionContent
 from services.outbound.model.esr_state import (
     NEWER_HELD,
+    SAME_HELD,
     CompletionItem,
+    accept_repeats,
     are_distinct_records,
     count_unconfirmed_sends,
     has_own_record,
@@ -16,9 +28,9 @@ from services.outbound.model.esr_state import (
     possibly_loaded,
     possibly_removed,
 )
+from services.outbound.rules.esr_limits import LimitedEsrPlan
 from shared.config import CompletionPolicy
 from shared.contracts.confirmation_codes.remedies import get_remedy
-from shared.events import Change
 
 LEAVER_STATES: Final = ("leaver", "out_of_scope")
 
@@ -29,22 +41,52 @@ def decide_next_step(
     person: PersonSummary | None,
     policy: CompletionPolicy,
     day: date,
+    esr: EsrInterface = BUILT_IN_INTERFACE,
+    known: EsrKnowledge = NO_KNOWLEDGE,
 ) -> NextStep:
     """Decide the next step, given all of a completion's items in the order they were sent.
 
     ``person`` is None until ESR has sent the person. At most one item is ever unconfirmed: it is awaited or resent
     before anything else is sent.
     """
+    items = accept_repeats(items)
+    if esr.tracks_references:
+        return _decide(desired, items, person, policy, day, esr, None)
+    plan = LimitedEsrPlan(desired, items, esr, known, day)
+    step = _decide(desired, items, person, policy, day, esr, plan)
+    tasks = () if desired.abandoned else plan.list_tasks()
+    if step.change or count_unconfirmed_sends(items):  # the answer may show that ESR has overwritten the record
+        tasks = tuple(task for task in tasks if task in known.tasks)
+    return replace(step, tasks=tasks, amendments=plan.amendments)
+
+
+def decide_case(case: CompletionCase, policy: CompletionPolicy, day: date, esr: EsrInterface) -> NextStep:
+    """Decide the next step of a stored completion."""
+    return decide_next_step(case.desired, case.items, case.person_summary, policy, day, esr, case.known)
+
+
+def _decide(
+    desired: DesiredCompletion,
+    items: Sequence[CompletionItem],
+    person: PersonSummary | None,
+    policy: CompletionPolicy,
+    day: date,
+    esr: EsrInterface,
+    plan: LimitedEsrPlan | None,
+) -> NextStep:
     if send_count := count_unconfirmed_sends(items):
-        step = _step_for_unconfirmed(desired, items[-1], send_count, policy, day)
+        step = _step_for_unconfirmed(desired, items[-1], send_count, policy, day, esr)
     else:
-        step = _step_towards_desired(desired, items)
-        if _has_newer_gone(desired, items):
+        step = plan.choose_step() if plan else _step_towards_desired(desired, items)
+        if not plan and _has_newer_gone(desired, items):
             step = step if step.change else NextStep("waiting", "new", content=desired.content)
-        elif step.change and items and items[-1].state == "rejected" and _repeats_item(step, items[-1]):
-            step = _step_for_refused(desired, items[-1], person, day)
+        elif step.change and items and _is_refused(items[-1], esr) and _repeats_item(step, items[-1]):
+            step = replace(_step_for_refused(desired, items[-1], person, day), context=step.context)
         if desired.abandoned and (step.change or step.waits_for):
             return NextStep("settled", code="O202")
+        is_first_half = plan and desired.is_active and step.change == "withdrawal"
+        if is_first_half and person and (code := _withholding_code(person, policy)):  # the right one could not follow
+            return NextStep("withheld", code=code, waits_for="person")
     if step.change == "new" and desired.is_outdated_history and not _is_known_to_esr(desired, items):
         return NextStep("withheld", code="O106")
     return _apply_policy(step, desired, items, person, policy, day) if step.change else step
@@ -68,18 +110,25 @@ def _has_newer_gone(desired: DesiredCompletion, items: Sequence[CompletionItem])
 
 
 def _step_for_unconfirmed(
-    desired: DesiredCompletion, last: CompletionItem, send_count: int, policy: CompletionPolicy, day: date
+    desired: DesiredCompletion,
+    last: CompletionItem,
+    send_count: int,
+    policy: CompletionPolicy,
+    day: date,
+    esr: EsrInterface,
 ) -> NextStep:
     if desired.resend_requested:
-        return _resend_step(last)
+        return NextStep.repeat(last)
     if desired.abandoned:
         return NextStep("settled", code="O202")
     if last.overdue_since is None:
         return NextStep("written" if last.state == "written" else "sent", waits_for="answer")
+    if not esr.abilities.detects_repeats:
+        return NextStep("overdue", code="O204", waits_for="operator")
     if not policy.resend_after_days or send_count > policy.resends:
         return NextStep("overdue", code="O201", waits_for="operator")
     resend_on = last.overdue_since + timedelta(days=policy.resend_after_days)
-    return _resend_step(last) if day >= resend_on else NextStep("overdue", waits_for="answer", look_on=resend_on)
+    return NextStep.repeat(last) if day >= resend_on else NextStep("overdue", waits_for="answer", look_on=resend_on)
 
 
 def _step_towards_desired(desired: DesiredCompletion, items: Sequence[CompletionItem]) -> NextStep:
@@ -108,7 +157,7 @@ def _step_towards_desired(desired: DesiredCompletion, items: Sequence[Completion
             else NextStep("confirmed", code=_last_warning_code(items))
         )
     if matching:
-        return _resend_step(possibly_held[matching[-1]])
+        return NextStep.repeat(possibly_held[matching[-1]])
     if others:
         return NextStep("waiting", "correction", content=desired.content, replaces=_newest_reference(others, items))
     resolved = [item for item in items if not item.is_open]
@@ -125,12 +174,6 @@ def _withdrawal_step(reference: str, in_esr: Mapping[str, CompletionContent]) ->
     return NextStep("waiting", "withdrawal", content=in_esr[reference], reference=reference)
 
 
-def _resend_step(last: CompletionItem) -> NextStep:
-    """Return the step that repeats an item. A completion is marked as a resend; a withdrawal has no such mark."""
-    change: Change = "resend" if last.is_load else "withdrawal"
-    return NextStep("waiting", change, content=last.content, reference=last.reference, replaces=last.replaces)
-
-
 def _last_warning_code(items: Sequence[CompletionItem]) -> str:
     return next((item.code for item in reversed(items) if item.is_load and item.state == "confirmed"), "")
 
@@ -138,6 +181,12 @@ def _last_warning_code(items: Sequence[CompletionItem]) -> str:
 def _is_already_held(last: CompletionItem, content: CompletionContent) -> bool:
     """Whether ESR confirmed that it already holds the achievement, in a record that is not ours."""
     return last.is_load and last.state == "confirmed" and last.content.achievement == content.achievement
+
+
+def _is_refused(item: CompletionItem, esr: EsrInterface) -> bool:
+    """Whether ESR rejected the item. ``LimitedEsrPlan`` knows by itself when another record is no longer in the way."""
+    is_planned_for = not esr.tracks_references and item.is_load and item.code in (SAME_HELD, NEWER_HELD)
+    return item.state == "rejected" and not is_planned_for
 
 
 def _repeats_item(step: NextStep, last: CompletionItem) -> bool:
@@ -161,14 +210,14 @@ def _step_for_refused(
     """
     fix = get_remedy(last.code)
     if desired.resend_requested:
-        return _resend_step(last)
+        return NextStep.repeat(last)
     if fix == "settled":
         return NextStep("rejected" if desired.is_active else "withdrawn", code=last.code)
     if fix == "content":
         return NextStep("rejected", code=last.code, waits_for="content")
     if fix == "person":
         has_changed = person is not None and _has_person_changed(person, last)
-        return _resend_step(last) if has_changed else NextStep("rejected", code=last.code, waits_for="person")
+        return NextStep.repeat(last) if has_changed else NextStep("rejected", code=last.code, waits_for="person")
     if fix == "day":
         return _step_for_future_date(last, day)
     return NextStep("rejected", code=last.code, waits_for="operator")
@@ -184,7 +233,7 @@ def _step_for_future_date(last: CompletionItem, day: date) -> NextStep:
     if last.written_on > achieved:
         return NextStep("rejected", code=last.code, waits_for="operator")
     if day > achieved:
-        return _resend_step(last)
+        return NextStep.repeat(last)
     return NextStep("rejected", code=last.code, waits_for="day", look_on=achieved + timedelta(days=1))
 
 
@@ -223,8 +272,9 @@ def _withholding_code(person: PersonSummary, policy: CompletionPolicy) -> str:
 def needs_approval(case: CompletionCase, step: NextStep) -> bool:
     """Whether the step withdraws a completion that the LMS removed, and that has not been admitted.
 
-    An operator's own withdrawal, a rollback and the resend of a withdrawal need no approval.
+    A task for ESR's administrator counts as a withdrawal. An operator's own withdrawal, a rollback and the resend of a
+    withdrawal need no approval.
     """
-    if step.change != "withdrawal" or case.desired.is_active or case.barred or case.is_approved:
+    if (step.change != "withdrawal" and not step.tasks) or case.desired.is_active or case.barred or case.is_approved:
         return False
     return case.items[-1].is_load and not case.is_rolling_back

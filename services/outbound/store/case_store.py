@@ -130,7 +130,7 @@ WHERE (vpd, person_id, key) = (:vpd, :person_id, :key) AND barred RETURNING stat
 """),
     "settle": text("""
 UPDATE outbound.completions SET given_up = revision, state = 'settled', code = 'O202', waits_for = '', asked = false,
-    look_on = NULL
+    look_on = NULL, tasks = '[]'
 WHERE (vpd, person_id, key) = (:vpd, :person_id, :key)
     AND state NOT IN ('confirmed', 'withdrawn', 'held_by_esr', 'written', 'settled') RETURNING state
 """),

@@ -3,7 +3,9 @@
 A trust may limit what is sent from before its go-live day: the business day on which it could first send completions.
 """
 
+from collections import defaultdict
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from datetime import date, datetime
 from typing import Any, Final
 
@@ -11,14 +13,24 @@ import msgspec
 from sqlalchemy import Row, select, text, tuple_
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.model.completions import CompletionCase, CompletionKey, DesiredCompletion, NextStep
-from services.outbound.model.esr_records import CompletionContent, parse_content
+from services.outbound.model.completions import (
+    CompletionCase,
+    CompletionKey,
+    DesiredCompletion,
+    EsrInterface,
+    EsrKnowledge,
+    EsrTask,
+    NextStep,
+)
+from services.outbound.model.esr_holdings import Amendments, SentCompletion
+from services.outbound.model.esr_records import CompletionContent, ItemContext, parse_content
 from services.outbound.model.esr_state import CompletionItem
+from services.outbound.store import esr_record_store
 from services.outbound.store.conditions import build_stage_condition
 from services.outbound.store.schema import COMPLETIONS
 from shared.common.clock import LONDON
 from shared.config import TrustConfig
-from shared.db.bulk import build_unnest, execute_bulk
+from shared.db.bulk import build_unnest, execute_bulk, to_json
 from shared.events import Person
 
 WITHHELD_CODE: Final = "O106"
@@ -56,11 +68,38 @@ async def list_undecided(connection: AsyncConnection, vpd: str, after: Completio
 
 
 async def load_cases(
-    connection: AsyncConnection, trust: TrustConfig, day: date, keys: Sequence[CompletionKey]
+    connection: AsyncConnection, trust: TrustConfig, day: date, keys: Sequence[CompletionKey], esr: EsrInterface
 ) -> list[CompletionCase]:
     """Load the given completions, ordered by key."""
     params = {"vpd": trust.vpd, "is_planning": trust.is_planning} | await _build_history_params(connection, trust, day)
-    return [_row_to_case(row) for row in await execute_bulk(connection, _CASES, _KEY, keys, **params)]
+    rows = await execute_bulk(connection, _CASES, _KEY, keys, **params)
+    if esr.tracks_references:
+        return [_row_to_case(row) for row in rows]
+    feeds = await esr_record_store.load_feeds(connection, trust.vpd, {row.person_id for row in rows})
+    others = await _load_others(connection, trust.vpd, keys)
+    cases = []
+    for row in rows:
+        tasks = msgspec.json.decode(row.tasks, type=tuple[EsrTask, ...])
+        amendments = msgspec.json.decode(row.amendments, type=Amendments)
+        known = EsrKnowledge(feeds[row.person_id], tuple(others[row.person_id, row.key]), tasks, amendments)
+        cases.append(replace(_row_to_case(row), known=known))
+    return cases
+
+
+async def _load_others(
+    connection: AsyncConnection, vpd: str, keys: Sequence[CompletionKey]
+) -> Mapping[CompletionKey, list[SentCompletion]]:
+    others: dict[CompletionKey, list[SentCompletion]] = defaultdict(list)
+    for row in await execute_bulk(connection, _OTHERS, _KEY, keys, vpd=vpd):
+        items = [row_to_item(item) for item in row.items]
+        amendments = msgspec.convert(row.amendments, Amendments)
+        others[row.person_id, row.key].append(SentCompletion(items, amendments, bool(row.abandoned)))
+    return others
+
+
+async def requeue_others(connection: AsyncConnection, vpd: str, keys: Sequence[CompletionKey]) -> int:
+    """Requeue these people's other completions of the same competences, and return how many were at rest."""
+    return len(await execute_bulk(connection, _REQUEUE_OTHERS, _KEY, keys, vpd=vpd))
 
 
 def _row_to_case(row: Row[Any]) -> CompletionCase:
@@ -87,6 +126,7 @@ def _row_to_case(row: Row[Any]) -> CompletionCase:
         code=row.code,
         is_rolling_back=row.is_rolling_back,
         fault_column=row.fault_column,
+        waits_for=row.waits_for,
     )
 
 
@@ -105,6 +145,8 @@ def row_to_item(row: Mapping[str, Any]) -> CompletionItem:
         written_on=datetime.fromisoformat(row["written_at"]).astimezone(LONDON).date(),
         person_revision=row["person_revision"],
         person=row["person"],
+        order=(row["file_number"], row["position"]),
+        context=msgspec.convert(row["context"], ItemContext),
     )
 
 
@@ -115,7 +157,8 @@ async def save_decisions(
     rows = []
     for case, step in decided:
         state, waits_for = ("written", "answer") if step.change else (step.state, step.waits_for)
-        rows.append((case.person_id, case.key, state, step.code, waits_for, step.fault_column, step.look_on))
+        worklist = (to_json(step.tasks), to_json(step.amendments))
+        rows.append((case.person_id, case.key, state, step.code, waits_for, step.fault_column, *worklist, step.look_on))
     await execute_bulk(connection, _SAVE, (*_SAVED_TEXTS, "look_on"), rows, vpd=vpd)
 
 
@@ -188,6 +231,10 @@ IS_ROLLING_BACK: Final = """(CAST(:is_planning AS boolean) AND EXISTS (SELECT FR
         (c.vpd, 'completions', c.person_id, 'completion', c.key)))"""
 """SQL condition: completion ``c`` was sent under the stage, which is being rolled back."""
 
+EMPLOYEE_NUMBER: Final = """(SELECT COALESCE(a.own_person, a.person)->>'employee_number' FROM outbound.accounts a
+    WHERE (a.vpd, a.person_id) = (c.vpd, c.person_id))"""
+"""SQL: the present employee number of the person of completion ``c``."""
+
 MAY_BE_SENT: Final = f"""(NOT CAST(:is_planning AS boolean)
     OR EXISTS (SELECT FROM outbound.stages WHERE vpd = :vpd AND stage = 'completions'))
 AND (NOT CAST(:is_planning AS boolean) OR {IS_ROLLING_BACK} OR EXISTS (
@@ -218,7 +265,8 @@ _UNDECIDED: Final = text(
 # OFFSET 0 forces a lookup by key for each row, even before the table has statistics.
 _CASES: Final = text(f"""
 SELECT c.person_id, c.key, c.revision, c.content, c.withdrawn, c.barred, c.given_up, c.asked, c.state, c.code,
-    c.fault_column, c.approved_revision, COALESCE(a.own_person, a.person) AS person,
+    c.fault_column, c.approved_revision, COALESCE(a.own_person, a.person) AS person, c.waits_for,
+    CAST(c.tasks AS text), CAST(c.amendments AS text),
     {IS_ROLLING_BACK} AS is_rolling_back,
     {IS_OUTDATED_HISTORY} AS is_outdated_history,
     EXISTS (SELECT FROM outbound.mirrors m WHERE (m.vpd, m.person_id, m.competence_id, m.completed_on) =
@@ -239,10 +287,37 @@ LEFT JOIN outbound.accounts a ON (a.vpd, a.person_id) = (c.vpd, c.person_id)
 ORDER BY c.person_id, c.key
 """)
 
-_SAVED_TEXTS: Final = (*_KEY, "state", "code", "waits_for", "fault_column")
+_COMPETENCES: Final = """ARRAY(
+    SELECT content->>'competence_id' FROM outbound.completions WHERE (vpd, person_id, key) = (:vpd, t.person_id, t.key)
+    UNION ALL
+    SELECT content->>'competence_id' FROM outbound.items WHERE (vpd, person_id, key) = (:vpd, t.person_id, t.key))"""
+"""SQL: the competence of completion ``t``, and those that it was sent as."""
+
+_OTHERS: Final = text(f"""
+SELECT t.person_id, t.key, sent.items, o.amendments, o.given_up = o.revision AS abandoned
+FROM {_KEYS} CROSS JOIN LATERAL (
+    SELECT DISTINCT i.key FROM outbound.items i WHERE (i.vpd, i.person_id) = (:vpd, t.person_id) AND i.key <> t.key
+        AND i.content->>'competence_id' = ANY({_COMPETENCES})) other
+CROSS JOIN LATERAL (SELECT * FROM outbound.completions
+    WHERE (vpd, person_id, key) = (:vpd, t.person_id, other.key) OFFSET 0) o
+CROSS JOIN LATERAL (SELECT jsonb_agg(to_jsonb(i) ORDER BY i.file_number, i.position) AS items FROM outbound.items i
+    WHERE (i.vpd, i.person_id, i.key) = (:vpd, t.person_id, other.key)) sent
+""")
+
+_REQUEUE_OTHERS: Final = text(f"""
+UPDATE outbound.completions SET look_on = '0001-01-01' WHERE vpd = :vpd AND (person_id, key) IN (
+    SELECT o.person_id, o.key FROM {_KEYS} CROSS JOIN LATERAL (
+        SELECT * FROM outbound.completions WHERE (vpd, person_id) = (:vpd, t.person_id) AND key <> t.key
+            AND (look_on IS NULL OR code = 'O107') AND content->>'competence_id' = ANY({_COMPETENCES})
+        ORDER BY key FOR UPDATE) o)
+RETURNING key
+""")
+
+_SAVED_TEXTS: Final = (*_KEY, "state", "code", "waits_for", "fault_column", "tasks", "amendments")
 _SAVE: Final = text(f"""
 UPDATE outbound.completions c SET state = t.state, code = t.code, waits_for = t.waits_for, look_on = t.look_on,
-    fault_column = t.fault_column, asked = false
+    fault_column = t.fault_column, asked = false, tasks = CAST(t.tasks AS jsonb),
+    amendments = c.amendments || CAST(t.amendments AS jsonb)
 FROM {build_unnest(*_SAVED_TEXTS, look_on="date")} WHERE (c.vpd, c.person_id, c.key) = (:vpd, t.person_id, t.key)
 """)
 

@@ -147,11 +147,28 @@ WHERE COALESCE(CAST(NULLIF(d.content->>'expires_on', '') AS date) - CAST(d.conte
 A copy is taken to be valid for as long as the delivery's latest content.
 """
 
+_IS_WORKLIST_MATTER: Final = f"""EXISTS (
+    SELECT FROM outbound.completions w WHERE (w.vpd, w.person_id) = (h.vpd, h.person_id) AND CASE c->>'code'
+        WHEN '{ConflictCode.STILL_IN_ESR}' THEN EXISTS (SELECT FROM jsonb_array_elements(w.tasks) task
+            WHERE task->'held'->>'competence_id' = c->>'competence_id'
+                AND task->'held'->>'achieved_on' = c->>'achieved_on')
+        WHEN '{ConflictCode.CHANGED_IN_ESR}' THEN w.key = c->>'key' AND (w.tasks <> '[]'
+            OR w.amendments <> '{{}}' AND (w.state <> 'confirmed' OR NOT EXISTS (
+                SELECT FROM outbound.esr_records r WHERE (r.vpd, r.person_id, r.competence_id, r.achieved_on) =
+                    (w.vpd, w.person_id, c->>'competence_id', c->>'achieved_on')
+                AND r.revision > (SELECT max(COALESCE(CAST(i.context->>'feed_revision' AS bigint), 0))
+                    FROM outbound.items i WHERE (i.vpd, i.person_id, i.key) = (w.vpd, w.person_id, w.key))))) END)"""
+"""SQL condition: conflict ``c`` only repeats an entry of the worklist, or reports that it was carried out.
+
+A completion that is sent again can have a conflict again once ESR has shown it.
+"""
+
 _FROM_COMPETENCY: Final = f"""
 SELECT h.vpd, 'competency', left(md5(concat_ws('/', h.person_id, c->>'code', c->>'key')), 16), md5(CAST(c AS text)),
     h.person_id, c->>'code', 'conflict', 'certification',
     COALESCE(NULLIF(c->>'certification', ''), c->>'competence_id'), c->>'achieved_on', '', '', c->>'message', '', ''
 FROM outbound.training_history h, jsonb_array_elements(h.conflicts) c WHERE h.vpd {_OF_TRUSTS} AND h.conflicts <> '[]'
+    AND NOT {_IS_WORKLIST_MATTER}
 """
 
 _FROM_UPGRADE: Final = f"""

@@ -11,7 +11,7 @@ from sqlalchemy import Row, Update, select, text, tuple_, update
 from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.model.esr_records import CompletionContent
+from services.outbound.model.esr_records import CompletionContent, ItemContext
 from services.outbound.store.schema import DELIVERED, ITEMS, OUTFILES
 from shared.db.bulk import build_unnest, execute_bulk
 from shared.db.conditions import one_of
@@ -46,6 +46,7 @@ class NewRecord:
     content: CompletionContent
     person: dict[str, str]
     person_revision: int
+    context: ItemContext
 
 
 @dataclass(frozen=True, slots=True)

@@ -55,6 +55,7 @@ PERSONAL_DATA: Final = (
     _by_person(schema.COMPLETIONS, "training to be reported to ESR", KEPT_WHILE_CURRENT),
     _by_person(schema.ITEMS, "each record sent to ESR, exactly as sent", KEPT_INDEFINITELY),
     _by_person(schema.MIRRORS, "completions that ESR already has from another source", KEPT_INDEFINITELY),
+    _by_person(schema.ESR_RECORDS, "ESR's records of the competences that were sent to it", KEPT_INDEFINITELY),
     # The candidates are other LMS accounts, which may belong to other people.
     _by_person(
         schema.MATCHES, "how the person's account was matched", KEPT_INDEFINITELY, "candidates", "evidence", "excluded"

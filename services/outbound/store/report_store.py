@@ -13,6 +13,7 @@ from services.outbound.store.reconciliation_report import RECONCILIATION_ISSUES
 from services.outbound.store.schema import (
     CANNOT_SIGN_IN,
     COMPLETION_CASES,
+    HAS_TASKS,
     IS_QUESTION,
     REFUSED_LEARNING,
     WITHDRAWAL_HELD,
@@ -193,6 +194,9 @@ SELECT c.vpd, '{IssueKind.COMPLETIONS}', c.code, count(*)
 FROM outbound.completions c WHERE c.vpd = ANY(CAST(:vpds AS text[])) AND {COMPLETION_CASES}
 GROUP BY c.vpd, c.code
 UNION ALL
+SELECT vpd, '{IssueKind.ESR_WORKLIST}', '', sum(jsonb_array_length(tasks)) FROM outbound.completions
+WHERE vpd = ANY(CAST(:vpds AS text[])) AND {HAS_TASKS} GROUP BY vpd
+UNION ALL
 SELECT vpd, '{IssueKind.VALUES_NOT_CLEARED}', '', count(*) FROM outbound.accounts, jsonb_object_keys(uncleared)
 WHERE vpd = ANY(CAST(:vpds AS text[])) AND uncleared <> '{{}}' GROUP BY vpd
 UNION ALL
@@ -219,7 +223,8 @@ FROM outbound.accounts WHERE {OWN_ROWS}
 """)
 _ERASURE_COMPLETIONS: Final = text(f"""
 SELECT person_id, bool_or(state = 'written') AS is_written FROM outbound.completions WHERE {OWN_ROWS}
-    AND (state IN ('waiting', 'written', 'sent', 'overdue') OR asked OR (withdrawn OR barred) AND state = 'confirmed')
+    AND (state IN ('waiting', 'written', 'sent', 'overdue') OR asked OR (withdrawn OR barred) AND state = 'confirmed'
+        OR {HAS_TASKS})
 GROUP BY person_id
 """)
 

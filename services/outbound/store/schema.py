@@ -189,6 +189,9 @@ records that ESR already holds are excluded.
 WITHDRAWAL_HELD: Final = "(code = 'O105' AND withdrawn AND NOT barred)"
 """SQL condition: a completion's withdrawal from ESR waits for approval."""
 
+HAS_TASKS: Final = "tasks <> '[]'"
+"""SQL condition: a completion is on the worklist for ESR's administrator."""
+
 COMPLETIONS: Final = _define_table(
     "completions",
     *_text_keys("person_id", "key"),
@@ -208,6 +211,9 @@ COMPLETIONS: Final = _define_table(
     Column("look_on", Date, comment="business day from which it has to be decided on again"),
     _defaulted("fault_column", Text, "", comment="that makes it unsendable"),
     _defaulted("approved_revision", BigInteger, "-1", comment="the revision whose withdrawal passed the guard"),
+    _defaulted("tasks", JSONB, "[]", comment="what ESR's administrator has to do"),
+    _defaulted("amendments", JSONB, "{}", comment="what people made of its records in ESR, by reference"),
+    Index("completions_tasks", "vpd", "person_id", "key", postgresql_where=text(HAS_TASKS)),
     Index("completions_held", "vpd", "person_id", postgresql_where=text(WITHDRAWAL_HELD)),
     Index("completions_due", "vpd", "person_id", "key", postgresql_where=text("look_on IS NOT NULL")),
     Index("completions_cases", "vpd", "person_id", "key", postgresql_where=text("waits_for = 'operator'")),
@@ -234,6 +240,7 @@ ITEMS: Final = _define_table(
     Column("overdue_since", DateTime(timezone=True), comment="when its answer was due, once it was told to be late"),
     Column("written_at", DateTime(timezone=True), nullable=False),
     Column("sent_at", DateTime(timezone=True)),
+    _defaulted("context", JSONB, "{}", comment="what was known of ESR's records when it was written"),
     Index("items_by_reference", "vpd", "reference", "sent_file", unique=True),
     Index("items_by_completion", "vpd", "person_id", "key"),
     Index("items_refused", "vpd", "code", postgresql_where=text("state = 'rejected'")),
@@ -247,6 +254,13 @@ MIRRORS: Final = _define_table(
     _defaulted("revision", BigInteger, "0", comment="the newest word that was heard"),
     _flag("ended", comment="ESR holds it no longer"),
 )
+
+ESR_RECORDS: Final = _define_table(
+    "esr_records",
+    *_text_keys("person_id", "record_id", "competence_id", "achieved_on", "expires_on"),
+    Column("revision", BigInteger, nullable=False, comment="the last training history that showed it"),
+)
+"""Each version of a record that ESR's feed has shown. A row without a person is an ``UnseenRecordDeleted``."""
 
 OUTFILES: Final = _define_table(
     "outfiles",

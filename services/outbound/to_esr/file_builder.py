@@ -12,6 +12,7 @@ from typing import Any, Final
 import msgspec
 
 from services.outbound.model.completions import CompletionCase, NextStep
+from services.outbound.model.esr_interface import describe_interface
 from services.outbound.model.esr_records import (
     FREE_TEXT_COLUMNS,
     LOAD,
@@ -21,7 +22,7 @@ from services.outbound.model.esr_records import (
     make_reference,
     person_columns,
 )
-from services.outbound.rules.completions import decide_next_step, is_awaiting_confirmation, needs_approval
+from services.outbound.rules.completions import decide_case, is_awaiting_confirmation, needs_approval
 from services.outbound.store import completion_store, counter_store, outfile_store
 from services.outbound.store.counter_store import FILES_READ_COUNTER
 from services.outbound.store.outfile_store import NewRecord, OutFile
@@ -71,6 +72,7 @@ class CompletionFileBuilder:
     def __init__(self, trust: TrustConfig, profile: Profile) -> None:
         self._trust, self._vpd = trust, trust.vpd
         self._profile = profile
+        self.esr = describe_interface(profile)
 
     async def build_next(self, uow: UnitOfWork, now: datetime, day: int) -> FileDraft:
         """Write the next file if there is anything to send. ``day`` (yyyymmdd) is its cut-off, or 0 on demand."""
@@ -106,7 +108,7 @@ class CompletionFileBuilder:
             keys = await completion_store.lock_pending(uow.connection, self._trust, now.date(), after, PAGE_SIZE)
             if not keys:
                 return
-            cases = await completion_store.load_cases(uow.connection, self._trust, now.date(), keys)
+            cases = await completion_store.load_cases(uow.connection, self._trust, now.date(), keys, self.esr)
             first = draft.written + 1
             decided = self._decide_all(uow, cases, draft, now, may_resend=may_resend)
             await completion_store.save_decisions(
@@ -114,6 +116,9 @@ class CompletionFileBuilder:
             )
             records = [record for _, _, record in decided if record is not None]
             await outfile_store.add_records(uow.connection, file, first, records, now)
+            if not self.esr.tracks_references:
+                finished = [(case.person_id, case.key) for case, step, _ in decided if _concerns_others(case, step)]
+                draft.left_over |= bool(await completion_store.requeue_others(uow.connection, self._vpd, finished))
             if self._trust.is_planning:
                 await self._track_stage(uow, decided)
             after = keys[-1]
@@ -138,7 +143,7 @@ class CompletionFileBuilder:
         return next_step
 
     def _decide(self, case: CompletionCase, today: date) -> NextStep:
-        return decide_next_step(case.desired, case.items, case.person_summary, self._trust.completions, today)
+        return decide_case(case, self._trust.completions, today, self.esr)
 
     def _decide_all(
         self, uow: UnitOfWork, cases: Sequence[CompletionCase], draft: FileDraft, now: datetime, *, may_resend: bool
@@ -152,7 +157,7 @@ class CompletionFileBuilder:
             if needs_approval(case, next_step):
                 if case.code != HELD_CODE:
                     continue  # it arrived after the admission, so it waits for the next file
-                next_step = NextStep("waiting", code=HELD_CODE, waits_for="approval")
+                next_step = NextStep("waiting", code=HELD_CODE, waits_for="approval", amendments=next_step.amendments)
             if next_step.change:
                 if not self._has_room(case, next_step, draft):
                     continue
@@ -167,6 +172,8 @@ class CompletionFileBuilder:
         """Return whether the file has room for another record for this person and competence."""
         policy, same = self._trust.completions, draft.per_achievement[case.person_id, next_step.content.competence_id]
         is_full = draft.written >= policy.rows_per_file or same >= policy.rows_per_achievement
+        if not self.esr.tracks_references and (next_step.change != "new" or self.esr.renews_in_place):
+            is_full |= bool(same)  # it was decided without knowing of that record, which may overwrite its own
         draft.left_over |= is_full
         return not is_full
 
@@ -177,7 +184,9 @@ class CompletionFileBuilder:
         reference = next_step.reference or make_reference(self._vpd, draft.reference + 1)
         named, revision = (person_columns(case.person), case.person.revision) if case.person else ({}, 0)
         replaces, content = next_step.replaces, next_step.content
-        record = NewRecord(case.person_id, case.key, reference, change, replaces, content, named, revision)
+        record = NewRecord(
+            case.person_id, case.key, reference, change, replaces, content, named, revision, next_step.context
+        )
         if change == "withdrawal":
             columns = {"lms_reference": reference}
         else:
@@ -193,7 +202,13 @@ class CompletionFileBuilder:
                 tomorrow = today + timedelta(days=1)  # recheck daily, as profile fixes publish no event
                 code, column = faults[0].code, faults[0].column or ""
                 return None, NextStep(
-                    "unsendable", code=code, waits_for="operator", look_on=tomorrow, fault_column=column
+                    "unsendable",
+                    code=code,
+                    waits_for="operator",
+                    look_on=tomorrow,
+                    fault_column=column,
+                    tasks=next_step.tasks,
+                    amendments=next_step.amendments,
                 )
         draft.written += 1
         draft.reference += not next_step.reference
@@ -203,6 +218,12 @@ class CompletionFileBuilder:
 
     def _find_faults(self, columns: Mapping[str, str]) -> list[Fault]:
         return [error for error in check_fields(self._profile, LOAD, columns) if not error.warning]
+
+
+def _concerns_others(case: CompletionCase, step: NextStep) -> bool:
+    """Whether ESR's records have changed, which may overwrite or make room for another completion of the competence."""
+    is_answered = case.waits_for in ("answer", "operator", "administrator") and step.waits_for != case.waits_for
+    return bool(case.items) and (is_answered or step.amendments != case.known.amendments)
 
 
 def _awaits_resend(case: CompletionCase) -> bool:

@@ -1,0 +1,1 @@
+"""The worklist for ESR's administrator."""

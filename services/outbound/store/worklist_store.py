@@ -1,0 +1,79 @@
+"""Lists the tasks for ESR's administrator, and closes one by hand."""
+
+from datetime import datetime
+from typing import Any, Final
+
+import msgspec
+from sqlalchemy import Row, text
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.outbound.model.completions import EsrTask
+from services.outbound.store import decision_store
+from services.outbound.store.completion_store import EMPLOYEE_NUMBER
+from services.outbound.store.decision_store import AuditedDecision
+from services.outbound.store.schema import HAS_TASKS
+from shared.contracts.confirmation_codes.descriptions import describe_code
+from shared.contracts.outbound import CompletionResult, WorklistClosure, WorklistEntry
+from shared.db.bulk import to_json
+from shared.errors import DecisionError
+
+
+async def list_entries(connection: AsyncConnection, vpd: str, after: str, limit: int) -> list[WorklistEntry]:
+    """Return the entries that follow a reference."""
+    return [_to_entry(row) for row in await connection.execute(_ENTRIES, {"vpd": vpd, "after": after, "limit": limit})]
+
+
+def _to_entry(row: Row[Any]) -> WorklistEntry:
+    task = msgspec.convert(row.task, EsrTask)
+    return WorklistEntry(
+        reference=task.reference,
+        person_id=row.person_id,
+        employee_number=row.employee_number or "",
+        competence_id=task.held.competence_id,
+        competence_name=task.held.competence_name,
+        esr_record_id=task.record_id,
+        date_from=task.held.achieved_on,
+        date_to=task.held.expires_on,
+        action="change" if task.wanted else "delete",
+        new_date_from=task.wanted.achieved_on if task.wanted else "",
+        new_date_to=task.wanted.expires_on if task.wanted else "",
+        instruction=task.instruction,
+        code=task.code,
+        meaning=describe_code(task.code)["meaning"],
+    )
+
+
+async def close_entry(
+    connection: AsyncConnection, vpd: str, closure: WorklistClosure, now: datetime
+) -> CompletionResult:
+    """Take an operator's word that a task is done. Raises DecisionError if it is not open."""
+    row = (await connection.execute(_LOCK, {"vpd": vpd, "reference": closure.reference})).first()
+    tasks = {task.reference: task for task in msgspec.convert(row.tasks if row else [], list[EsrTask])}
+    done = tasks.pop(closure.reference, None)
+    if row is None or done is None:
+        raise DecisionError("the worklist has no entry with this reference. It may have closed already")
+    key = {"person_id": row.person_id, "key": row.key}
+    changes = {"tasks": to_json(list(tasks.values())), "amendment": to_json({done.reference: done.amendment})}
+    await connection.execute(_CLOSE, {"vpd": vpd} | key | changes)
+    decision = AuditedDecision(done.reference, "done", closure.who, closure.why, key)
+    await decision_store.record_decision(connection, vpd, decision, now)
+    return CompletionResult(decision="done", **key)
+
+
+_ENTRIES: Final = text(f"""
+SELECT c.person_id, task, {EMPLOYEE_NUMBER} AS employee_number
+FROM outbound.completions c, jsonb_array_elements(c.tasks) task
+WHERE c.vpd = :vpd AND {HAS_TASKS} AND task->>'reference' > :after ORDER BY task->>'reference' LIMIT :limit
+""")
+
+_LOCK: Final = text("""
+SELECT person_id, key, tasks FROM outbound.completions WHERE (vpd, person_id, key) = (
+    SELECT vpd, person_id, key FROM outbound.items WHERE vpd = :vpd AND reference = :reference LIMIT 1) FOR UPDATE
+""")
+
+_CLOSE: Final = text("""
+UPDATE outbound.completions SET tasks = CAST(:tasks AS jsonb), amendments = amendments || CAST(:amendment AS jsonb),
+    waits_for = 'administrator', look_on = '0001-01-01'
+WHERE (vpd, person_id, key) = (:vpd, :person_id, :key)
+""")
+"""The next decision ends the wait, and so requeues the completions that the record was in the way of."""
