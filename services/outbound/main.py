@@ -91,10 +91,6 @@ def build(context: Context, site: DriverFactory = create_drivers) -> Component:
         add_erasure_route(router, reader, PERSONAL_DATA, report_store.inspect_erasure)
         return add_export_route(router, NAME, reader, PERSONAL_DATA)
 
-    async def write_now() -> int:
-        written = sum([await completions.write(trust.vpd) for trust in trusts])
-        return written + await completions.deliver()
-
     eraser = Eraser(work, PERSONAL_DATA, erase_people)
     on_events = MessageScreen(work, eraser).for_events(outbound.on_events)
     republisher = StateRepublisher(work, context.broker, trusts, PUBLISHERS, METADATA)
@@ -125,7 +121,9 @@ def build(context: Context, site: DriverFactory = create_drivers) -> Component:
         nights=scheduler,
         attention=report_store.find_issues,
         retelling=republisher,
-        on_demand=(BackgroundTask("write-completion-files", write_now, when=completions.get_write_condition),),
+        on_demand=(
+            BackgroundTask("write-completion-files", completions.write_all, when=completions.get_write_condition),
+        ),
         when_idle=(BackgroundTask("check-lms", partial(syncs.run_checks, is_idle=True), when=HAS_OPEN_RUN),),
         leave=syncs.stop,
         build_router=build_router,

@@ -8,7 +8,6 @@ from typing import Final
 from services.outbound.delivery import purge_outgoing
 from services.outbound.store import hold_store, run_store
 from services.outbound.to_esr.completions import CompletionFileService
-from services.outbound.to_esr.file_builder import COMPLETION_FILE_KIND
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.esr.profile import Profile
@@ -21,7 +20,7 @@ POLL_INTERVAL_SECONDS: Final = 1.0
 
 def completion_file_step(trust: TrustConfig, profile: Profile) -> Step | None:
     """Return the schedule of the completion file, or None if the trust's profile has no such file."""
-    return Step("completion-file", trust.completions.cut_off) if COMPLETION_FILE_KIND in profile.kinds else None
+    return Step("completion-file", trust.completions.cut_off) if profile.completion_kind else None
 
 
 def build_completion_task(completions: CompletionFileService, profiles: Mapping[str, Profile]) -> ScheduledTask:

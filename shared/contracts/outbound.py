@@ -311,9 +311,7 @@ COMMANDS: Final = (
         start of its day.
         """,
         (
-            Argument(
-                "last_file", "The last completion file (CMP) or confirmation (CTC) that ESR received.", name="FILE"
-            ),
+            Argument("last_file", "The last completion file or confirmation that ESR received.", name="FILE"),
             Option("until", "End of the file's window, if known. See the file's header."),
         ),
         text="The next file after {last_file} has the number {next_number}.",

@@ -75,10 +75,7 @@ class DeliveryFailed(Event, frozen=True, kw_only=True):
 
 
 Change = Literal["new", "correction", "resend", "withdrawal"]
-"""The action that an item requests from ESR: load, replace an earlier item, reprocess or withdraw.
-
-The first three are ``TCA`` records, the last is a ``TCD``.
-"""
+"""The action that an item requests from ESR: load, replace an earlier item, reprocess or withdraw."""
 
 
 class CompletionSent(Event, frozen=True, kw_only=True):

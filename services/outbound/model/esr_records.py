@@ -6,16 +6,9 @@ from typing import Any, Final
 import msgspec
 
 from shared.events import EsrRecord, Person
-from shared.formats.parsing.transliteration import transliterate
-
-LOAD, WITHDRAW = "TCA", "TCD"
-"""Record types: a completion and a withdrawal."""
-
-CHANGE_REASONS: Mapping[str, str] = {"new": "NEW", "correction": "CORRECTION", "resend": "RESEND"}
-"""The ``change_reason`` of a ``TCA`` record for each kind of change."""
 
 FREE_TEXT_COLUMNS = ("certification_method", "source_course")
-"""Columns containing free text from the LMS. ESR does not match on them, so they are safe to transliterate."""
+"""Columns containing free text from the LMS. ESR does not match on them, so they may be left out."""
 
 
 class CompletionContent(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -71,7 +64,7 @@ def parse_content(stored: Mapping[str, Any]) -> CompletionContent:
 
 
 def person_columns(person: Person) -> dict[str, str]:
-    """Return the non-blank ``TCA`` columns that identify the person."""
+    """Return the non-blank facts that identify the person and are stored with an item."""
     columns = {
         "employee_number": person.employee_number,
         "applicant_number": "" if person.employee_number else person.applicant_number,
@@ -82,35 +75,48 @@ def person_columns(person: Person) -> dict[str, str]:
 
 
 def completion_record(
-    vpd: str, reference: str, person: Person, content: CompletionContent, change: str = "new", replaces: str = ""
+    vpd: str,
+    reference: str,
+    person: Person,
+    content: CompletionContent,
+    change: str = "new",
+    replaces: str = "",
+    context: ItemContext = NO_CONTEXT,
 ) -> dict[str, str]:
-    """Return the non-blank columns of a ``TCA`` record (a completion sent from the LMS to ESR)."""
+    """Return the non-blank facts of a completion or its withdrawal. The profile chooses those that are sent."""
+    original = "correction" if replaces else "new"
+    previous = context.previous or CompletionContent()
     columns = {
         "lms_reference": reference,
         "vpd_code": vpd,
         "person_id": person.person_id,
         **person_columns(person),
+        "title": person.title,
+        "first_name": person.first_name,
+        "middle_names": person.middle_names,
+        "date_of_birth": person.birth_date,
+        "ni_number": person.ni_number,
+        "email": person.email,
+        "hire_date": person.hire_date,
+        "organisation_id": person.organisation_id,
+        "position_id": person.position_id,
         "competence_id": content.competence_id,
         "competence_name": content.competence_name,
         "date_from": content.achieved_on,
         "date_to": content.expires_on,
         "certification_method": content.method,
         "source_course": content.course,
-        "change_reason": CHANGE_REASONS[change],
+        "change": original if change == "resend" else change,
+        "change_reason": change.upper(),
+        "esr_record_id": context.record_id,
+        "held_record_id": context.held_record_id,
+        "previous_competence_id": previous.competence_id,
+        "previous_date_from": previous.achieved_on,
+        "previous_date_to": previous.expires_on,
         "replaces_reference": replaces,
         "last_update": content.completed_at[:19] or f"{content.achieved_on}T00:00:00",
     }
     return {name: value for name, value in columns.items() if value}
-
-
-def fit_free_text(columns: Mapping[str, str], encoding: str, delimiter: str) -> dict[str, str]:
-    """Return the record with its free text restricted to the characters allowed in ESR files."""
-    fitted = {
-        name: transliterate(columns[name], encoding).replace(delimiter, "-").strip()
-        for name in FREE_TEXT_COLUMNS
-        if name in columns
-    }
-    return {name: value for name, value in {**columns, **fitted}.items() if value}
 
 
 def make_reference(vpd: str, number: int) -> str:

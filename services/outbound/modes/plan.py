@@ -19,7 +19,7 @@ from services.outbound.sync.linking import AccountLinker
 from services.outbound.sync.reader import AccountReader
 from services.outbound.sync.survey import SecondAccountFinder
 from services.outbound.sync.training import await_linked_history, find_date_error
-from services.outbound.to_esr.file_builder import COMPLETION_FILE_KIND, WITHHELD_STATES, CompletionFileBuilder
+from services.outbound.to_esr.file_builder import WITHHELD_STATES, CompletionFileBuilder
 from shared.codes import LmsCode
 from shared.common.read_ahead import read_ahead
 from shared.common.transient_errors import get_error_code
@@ -164,9 +164,9 @@ def _describe_candidate(account: Candidate) -> str:
 async def preview_completions(work: UnitOfWorkFactory, trust: TrustConfig) -> AsyncGenerator[list[PlannedChange], None]:
     """Yield pages of the rows for ESR, and of the completions that would be held back."""
     profile, today = load_profiles([trust])[trust.vpd], work.clock.today()
-    if COMPLETION_FILE_KIND not in profile.kinds:
+    if profile.completion_kind is None:
         return
-    builder = CompletionFileBuilder(trust, profile)
+    builder = CompletionFileBuilder(trust, profile, profile.completion_kind)
     after = ("", "")
     while True:
         async with work.reading() as connection:

@@ -15,6 +15,7 @@ from services.outbound.model.completions import (
     NextStep,
     PersonSummary,
 )
+from services.outbound.model.esr_holdings import EsrFeed
 from services.outbound.model.esr_records import CompletionContent
 from services.outbound.model.esr_state import (
     NEWER_HELD,
@@ -52,6 +53,7 @@ def decide_next_step(
     items = accept_repeats(items)
     if esr.tracks_references:
         return _decide(desired, items, person, policy, day, esr, None)
+    items = _accept_echoes(desired, items, known.feed)
     plan = LimitedEsrPlan(desired, items, esr, known, day)
     step = _decide(desired, items, person, policy, day, esr, plan)
     tasks = () if desired.abandoned else plan.list_tasks()
@@ -63,6 +65,18 @@ def decide_next_step(
 def decide_case(case: CompletionCase, policy: CompletionPolicy, day: date, esr: EsrInterface) -> NextStep:
     """Decide the next step of a stored completion."""
     return decide_next_step(case.desired, case.items, case.person_summary, policy, day, esr, case.known)
+
+
+def _accept_echoes(desired: DesiredCompletion, items: Sequence[CompletionItem], feed: EsrFeed) -> list[CompletionItem]:
+    """Let ESR's feed stand in for the overdue answer about a record that has to change, so that no resend is needed."""
+    accepted = []
+    for item in items:
+        is_wanted = item is items[-1] and desired.is_active and item.content.achievement == desired.content.achievement
+        is_overdue = item.is_open and item.is_load and item.overdue_since is not None
+        accepted.append(
+            replace(item, state="confirmed") if is_overdue and not is_wanted and feed.list_echoes(item) else item
+        )
+    return accepted
 
 
 def _decide(

@@ -27,7 +27,7 @@ from services.outbound.model.esr_records import CompletionContent, ItemContext, 
 from services.outbound.model.esr_state import CompletionItem
 from services.outbound.store import esr_record_store
 from services.outbound.store.conditions import build_stage_condition
-from services.outbound.store.schema import COMPLETIONS
+from services.outbound.store.schema import COMPLETIONS, HAS_TASKS
 from shared.common.clock import LONDON
 from shared.config import TrustConfig
 from shared.db.bulk import build_unnest, execute_bulk, to_json
@@ -163,7 +163,7 @@ async def save_decisions(
 
 
 async def requeue_by_state(connection: AsyncConnection, vpd: str, states: Sequence[str]) -> int:
-    """Requeue the completions in these states for the next file, after a change of policy."""
+    """Requeue the completions in these states or on the worklist for the next file, after a change of policy."""
     return (await connection.execute(_REQUEUE, {"vpd": vpd, "state": list(states)})).rowcount
 
 
@@ -322,7 +322,8 @@ FROM {build_unnest(*_SAVED_TEXTS, look_on="date")} WHERE (c.vpd, c.person_id, c.
 """)
 
 _REQUEUE: Final = text(
-    "UPDATE outbound.completions SET look_on = '0001-01-01' WHERE vpd = :vpd AND state = ANY(CAST(:state AS text[]))"
+    "UPDATE outbound.completions SET look_on = '0001-01-01' "
+    f"WHERE vpd = :vpd AND (state = ANY(CAST(:state AS text[])) OR {HAS_TASKS})"
 )
 
 _RECORD: Final = text(

@@ -9,6 +9,7 @@ import zlib
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime
+from itertools import starmap
 from pathlib import Path
 from typing import Final
 
@@ -16,23 +17,26 @@ import structlog
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.holds.trust_holds import TrustHolds
+from services.outbound.model.completions import BUILT_IN_INTERFACE
+from services.outbound.model.esr_interface import describe_interface
 from services.outbound.model.holds import HoldKind
 from services.outbound.store import completion_store, counter_store, decision_store, outfile_store
 from services.outbound.store.completion_store import WITHHELD_CODE
 from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.store.locks import WRITE_LOCK, trust_lock
 from services.outbound.to_esr.delivery import CompletionFileDelivery
-from services.outbound.to_esr.file_builder import COMPLETION_FILE_KIND, CompletionFileBuilder
+from services.outbound.to_esr.file_builder import CompletionFileBuilder
+from shared.common.transient_errors import get_error_code, is_database_error, is_transient
 from shared.config import TrustConfig
 from shared.contracts.outbound import FileNumbering
 from shared.db.conditions import ALWAYS, NEVER, any_of, check_condition, has_rows
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
-from shared.errors import DecisionError, FileRefusedError
+from shared.errors import DecisionError, FileRefusedError, StorageUnavailableError
 from shared.esr.profile import Profile
 from shared.network.transport.sent_files import SentFileMarker, build_sent_marker, find_last_sent_file, record_sent_file
 
 _POLICY_DEPENDENT_STATES: Final = ("waiting", "withheld", "overdue")
-"""States that a change to the trust's policy can affect."""
+"""States that a change to the trust's policy or to ESR's abilities can affect."""
 REFERENCES_SKIPPED_PER_FILE: Final = 1_000_000
 """More than a file can hold (``completions.rows_per_file``), so more than any lost file used."""
 
@@ -48,13 +52,33 @@ class CompletionFileService:
         self._work = work
         self._trusts = {trust.vpd: trust for trust in trusts}
         self._profiles = profiles
-        self._delivery = CompletionFileDelivery(work, trusts, files)
-        self.waiting = self._delivery.waiting
+        self._delivery = CompletionFileDelivery(work, trusts, profiles, files)
+        self._failures: dict[str, str] = {}
+        self._policy_hashes = {trust.vpd: _hash_policy(trust, profiles[trust.vpd]) for trust in trusts}
         self.numbers = SequenceGuard(work, trusts, profiles, files)
+
+    @property
+    def waiting(self) -> dict[str, str]:
+        """The error code that keeps each trust's files from being written or delivered."""
+        return self._failures | self._delivery.waiting
+
+    async def write_all(self) -> int:
+        """Write and deliver every trust's files now. One that fails is reported, and stops no other."""
+        written = 0
+        self._failures.clear()
+        for vpd in self._trusts:
+            try:
+                written += await self.write(vpd)
+            except Exception as error:
+                if is_database_error(error) and is_transient(error):
+                    raise
+                self._failures[vpd] = get_error_code(error)
+                log.exception("completion file not written", vpd=vpd, code=self._failures[vpd])
+        return written + await self.deliver()
 
     def get_write_condition(self) -> str:
         """Return the SQL condition under which ``write`` may change something for any trust."""
-        return any_of(NEVER, *map(_build_work_condition, self._trusts.values()))
+        return any_of(NEVER, *starmap(_build_work_condition, self._policy_hashes.items()))
 
     def get_delivery_condition(self) -> str:
         """Return the SQL condition under which ``deliver`` has something to do."""
@@ -77,9 +101,9 @@ class CompletionFileService:
         With ``once_on``, do nothing if that day's (yyyymmdd) cut-off is done, which it is once its last file is
         written. Completions wait if the profile has no completion file, as with Generic Outbound.
         """
-        if COMPLETION_FILE_KIND not in self._profiles[vpd].kinds:
+        if (kind := self._profiles[vpd].completion_kind) is None:
             return 0
-        builder = CompletionFileBuilder(self._trusts[vpd], self._profiles[vpd])
+        builder = CompletionFileBuilder(self._trusts[vpd], self._profiles[vpd], kind)
         written = 0
         async with trust_lock(self._work.engine, WRITE_LOCK, vpd) as acquired:
             if not acquired or (once_on and await self.is_cut_off_done(vpd, once_on)):
@@ -120,7 +144,7 @@ class CompletionFileService:
 
         Each step that locks rows has its own transaction.
         """
-        today, condition = self._work.clock.today(), _build_work_condition(trust)
+        today, condition = self._work.clock.today(), _build_work_condition(trust.vpd, self._policy_hashes[trust.vpd])
         async with self._work.reading() as connection:
             if not await check_condition(connection, condition, self._work.clock.now()):
                 return False
@@ -132,19 +156,22 @@ class CompletionFileService:
 
     async def _apply_policy_change(self, uow: UnitOfWork, vpd: str) -> None:
         """Requeue policy-dependent completions if the trust's policy has changed."""
-        fingerprint = _hash_policy(self._trusts[vpd])
+        fingerprint = self._policy_hashes[vpd]
         if await counter_store.get_counter(uow.connection, vpd, "completion_policy") != fingerprint:
             await completion_store.requeue_by_state(uow.connection, vpd, _POLICY_DEPENDENT_STATES)
             await counter_store.set_counter(uow.connection, vpd, "completion_policy", fingerprint)
 
 
-def _hash_policy(trust: TrustConfig) -> int:
-    return zlib.crc32(trust.completions.model_dump_json().encode())
+def _hash_policy(trust: TrustConfig, profile: Profile) -> int:
+    """The built-in interface adds nothing, so that the previous release computes the same hash."""
+    esr = describe_interface(profile)
+    limits = "" if esr == BUILT_IN_INTERFACE else repr(esr)
+    return zlib.crc32((trust.completions.model_dump_json() + limits).encode())
 
 
-def _build_work_condition(trust: TrustConfig) -> str:
+def _build_work_condition(vpd: str, policy: int) -> str:
     """Return the SQL condition that a trust has completions to decide, or settings that are not applied yet."""
-    own, policy = f"vpd = '{trust.vpd}'", _hash_policy(trust)
+    own = f"vpd = '{vpd}'"
     return any_of(
         has_rows("outbound.completions", f"{own} AND (look_on <= :today OR code = '{WITHHELD_CODE}')"),
         has_rows("outbound.stages", f"{own} AND state = 'rolling-back'"),
@@ -164,9 +191,8 @@ class SequenceGuard:
         self, work: UnitOfWorkFactory, trusts: Sequence[TrustConfig], profiles: Mapping[str, Profile], files: Path
     ) -> None:
         self._work = work
-        self._profiles = {
-            trust.vpd: profiles[trust.vpd] for trust in trusts if COMPLETION_FILE_KIND in profiles[trust.vpd].kinds
-        }
+        self._kinds = {trust.vpd: kind for trust in trusts if (kind := profiles[trust.vpd].completion_kind)}
+        self._profiles = {vpd: profiles[vpd] for vpd in self._kinds}
         self._files = files
         self.unchecked = set(self._profiles)
         """The trusts that ``check_at_startup`` has not checked yet."""
@@ -176,8 +202,9 @@ class SequenceGuard:
         for vpd in sorted(self.unchecked):
             async with trust_lock(self._work.engine, WRITE_LOCK, vpd) as acquired:
                 if acquired:  # otherwise a file is being written, and its writer has already checked
-                    async with self._work.engine.begin() as connection:
-                        await self.catch_up(connection, vpd)
+                    with suppress(StorageUnavailableError):  # the trust's next file reports it, and others go on
+                        async with self._work.engine.begin() as connection:
+                            await self.catch_up(connection, vpd)
             self.unchecked.discard(vpd)
 
     async def catch_up(self, connection: AsyncConnection, vpd: str) -> None:
@@ -188,7 +215,7 @@ class SequenceGuard:
         # Read the folder first: a file is committed before it appears there, so the database then has any replica's
         # newest.
         sent_file = await asyncio.to_thread(
-            find_last_sent_file, self._files / vpd, self._profiles[vpd], COMPLETION_FILE_KIND
+            find_last_sent_file, self._files / vpd, self._profiles[vpd], self._kinds[vpd].code
         )
         if sent_file is None or not await _advance_past(connection, vpd, sent_file, self._work.clock.now()):
             return
@@ -206,7 +233,7 @@ class SequenceGuard:
         async with trust_lock(self._work.engine, WRITE_LOCK, vpd) as acquired, self._work.engine.begin() as connection:
             if not acquired:
                 raise DecisionError("a completion file is being written. Try again in a moment")
-            if kind == COMPLETION_FILE_KIND and not await _advance_past(connection, vpd, sent_file, now):
+            if kind == self._kinds[vpd].code and not await _advance_past(connection, vpd, sent_file, now):
                 raise DecisionError("the next file already has a higher number. File numbers cannot decrease")
             await self._audit(connection, vpd, sent_file, who, why)
             # ``ingest`` numbers the confirmations, and checks this record before writing the next.
@@ -218,7 +245,7 @@ class SequenceGuard:
         with suppress(FileRefusedError):
             if profile and (parts := profile.parse_file_name(name)).vpd == vpd:
                 kind = profile.kinds[parts.kind]
-                if kind.flow == "lms_to_esr" and kind.mode != "request":
+                if kind.role in ("completions", "receipts"):
                     return build_sent_marker(parts, until), kind.code
         raise DecisionError("that is not a valid completion or confirmation file name for this trust")
 

@@ -5,7 +5,7 @@ Until then the same bytes are put there again, and later files wait.
 """
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Final
@@ -15,13 +15,14 @@ import structlog
 from services.outbound.store import completion_store, outfile_store
 from services.outbound.store.locks import trust_lock
 from services.outbound.store.outfile_store import OutFile, SentRecord
-from services.outbound.to_esr.file_builder import COMPLETION_FILE_KIND, WITHHELD_STATES, parse_cause, publish_withheld
+from services.outbound.to_esr.file_builder import WITHHELD_STATES, parse_cause, publish_withheld
 from shared import events
 from shared.common.atomic_files import write_atomically
 from shared.config import TrustConfig
 from shared.db.conditions import ALWAYS, has_rows
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import StorageUnavailableError, TransportConflictError
+from shared.esr.profile import Profile
 from shared.events.terms import NO_CAUSE
 from shared.network.transport.sent_files import OUTBOX, SentFileMarker, record_sent_file
 from shared.platform.republish.republisher import StatePublisher
@@ -37,7 +38,10 @@ log = structlog.get_logger(__name__)
 class CompletionFileDelivery:
     """Delivers completion files for all trusts, preserving the order within each trust."""
 
-    def __init__(self, work: UnitOfWorkFactory, trusts: Sequence[TrustConfig], files: Path) -> None:
+    def __init__(
+        self, work: UnitOfWorkFactory, trusts: Sequence[TrustConfig], profiles: Mapping[str, Profile], files: Path
+    ) -> None:
+        self._profiles = profiles
         self._work = work
         self._trusts = {trust.vpd: trust for trust in trusts}
         self._files = files
@@ -111,7 +115,8 @@ class CompletionFileDelivery:
     def _put(self, file: OutFile, content: bytes) -> bool:
         trust = self._files / file.vpd
         put = put_once(trust / OUTBOX / file.name, content)
-        record_sent_file(trust, COMPLETION_FILE_KIND, SentFileMarker(file.name, file.number, file.current_run))
+        if kind := self._profiles[file.vpd].completion_kind:
+            record_sent_file(trust, kind.code, SentFileMarker(file.name, file.number, file.current_run))
         return put
 
     async def _publish_batch(self, file: OutFile, delivered_at: datetime) -> bool:

@@ -15,10 +15,7 @@ from services.outbound.model.completions import CompletionCase, NextStep
 from services.outbound.model.esr_interface import describe_interface
 from services.outbound.model.esr_records import (
     FREE_TEXT_COLUMNS,
-    LOAD,
-    WITHDRAW,
     completion_record,
-    fit_free_text,
     make_reference,
     person_columns,
 )
@@ -30,15 +27,14 @@ from shared import events
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWork
 from shared.esr.contract import prove_file
-from shared.esr.faults import Fault
-from shared.esr.profile import Profile
-from shared.esr.reader import check_fields
+from shared.esr.profile import Kind, Profile
+from shared.esr.translation.outgoing import OutgoingLine, spell_record
+from shared.esr.translation.vocabulary import COMPLETION, WITHDRAWAL
 from shared.esr.writer import write_file
 from shared.events import Cause, Change, Person
 from shared.events.files_read import are_files_read
 from shared.events.terms import NO_CAUSE
 
-COMPLETION_FILE_KIND: Final = "CMP"
 PAGE_SIZE: Final = 1_000
 HELD_CODE: Final = "O105"
 
@@ -62,16 +58,15 @@ class FileDraft:
     def records(self) -> Iterator[tuple[str, Mapping[str, str]]]:
         """Yield the records in the form that the file writer takes."""
         for packed_record in self.packed:
-            columns: dict[str, str] = msgspec.msgpack.decode(packed_record)
-            yield (LOAD if len(columns) > 1 else WITHDRAW), columns
+            yield msgspec.msgpack.decode(packed_record, type=tuple[str, dict[str, str]])
 
 
 class CompletionFileBuilder:
     """Builds one trust's completion files. The caller must hold the trust's lock."""
 
-    def __init__(self, trust: TrustConfig, profile: Profile) -> None:
+    def __init__(self, trust: TrustConfig, profile: Profile, kind: Kind) -> None:
         self._trust, self._vpd = trust, trust.vpd
-        self._profile = profile
+        self._profile, self._kind = profile, kind
         self.esr = describe_interface(profile)
 
     async def build_next(self, uow: UnitOfWork, now: datetime, day: int) -> FileDraft:
@@ -79,16 +74,18 @@ class CompletionFileBuilder:
         last = await outfile_store.latest_file(uow.connection, self._vpd)
         number = last.number + 1 if last else self._trust.completions.first_sequence
         run = next_window_end(last.current_run if last else None, now)
-        name = self._profile.file_name(self._vpd, COMPLETION_FILE_KIND, run.date(), number)
+        name = self._profile.file_name(self._vpd, self._kind.code, run, number)
+        if last and last.name == name:  # without a number or a time in its name, there is one file a day
+            return FileDraft()
         file = OutFile(self._vpd, number, name, run)
         draft = FileDraft(reference=await counter_store.get_counter(uow.connection, self._vpd, "reference"))
         await self._collect(uow, file, draft, now)
         if draft.written:
             content = write_file(
                 self._profile,
-                COMPLETION_FILE_KIND,
+                self._kind.code,
                 vpd=self._vpd,
-                date=run.date(),
+                date=run,
                 seq=number,
                 created=run,
                 previous_run=last.current_run if last else None,
@@ -187,37 +184,40 @@ class CompletionFileBuilder:
         record = NewRecord(
             case.person_id, case.key, reference, change, replaces, content, named, revision, next_step.context
         )
-        if change == "withdrawal":
-            columns = {"lms_reference": reference}
-        else:
-            person = case.person or Person(person_id=case.person_id, state="unknown")
-            columns = completion_record(self._vpd, reference, person, content, change, replaces)
-            columns = fit_free_text(columns, self._profile.encoding, self._profile.delimiter)
-            faults = self._find_faults(columns)
-            if faults and not _awaits_resend(case):  # the achievement matters more than its course or method
-                unfit = {error.column for error in faults} & set(FREE_TEXT_COLUMNS)
-                columns = {name: value for name, value in columns.items() if name not in unfit}
-                faults = self._find_faults(columns)
-            if faults:
-                tomorrow = today + timedelta(days=1)  # recheck daily, as profile fixes publish no event
-                code, column = faults[0].code, faults[0].column or ""
-                return None, NextStep(
-                    "unsendable",
-                    code=code,
-                    waits_for="operator",
-                    look_on=tomorrow,
-                    fault_column=column,
-                    tasks=next_step.tasks,
-                    amendments=next_step.amendments,
-                )
+        line = self._spell(case, record, draft.written + 1)
+        if line.faults:
+            return None, NextStep(
+                "unsendable",
+                code=line.faults[0].code,
+                waits_for="operator",
+                look_on=today + timedelta(days=1),  # recheck daily, as profile fixes publish no event
+                fault_column=line.faults[0].column or "",
+                tasks=next_step.tasks,
+                amendments=next_step.amendments,
+            )
         draft.written += 1
         draft.reference += not next_step.reference
         draft.per_achievement[case.person_id, content.competence_id] += 1
-        draft.packed.append(msgspec.msgpack.encode(columns))
+        draft.packed.append(msgspec.msgpack.encode((line.layout, line.columns)))
         return record, next_step
 
-    def _find_faults(self, columns: Mapping[str, str]) -> list[Fault]:
-        return [error for error in check_fields(self._profile, LOAD, columns) if not error.warning]
+    def _spell(self, case: CompletionCase, record: NewRecord, position: int) -> OutgoingLine:
+        person = case.person or Person(person_id=case.person_id, state="unknown")
+        context = record.context
+        if record.replaces and context.previous is None:
+            replaced = (item.content for item in case.items if item.reference == record.replaces)
+            context = msgspec.structs.replace(context, previous=next(replaced, None))
+        facts = completion_record(
+            self._vpd, record.reference, person, record.content, record.change, record.replaces, context
+        )
+        facts["record_position"] = str(position)
+        name = WITHDRAWAL if record.change == "withdrawal" else COMPLETION
+        line = spell_record(self._profile, self._kind, name, facts)
+        unfit = {fault.column for fault in line.faults if fault.column in FREE_TEXT_COLUMNS}
+        if unfit and not _awaits_resend(case):  # the achievement matters more than its course or method
+            facts = {fact: value for fact, value in facts.items() if fact not in unfit}
+            line = spell_record(self._profile, self._kind, name, facts)
+        return line
 
 
 def _concerns_others(case: CompletionCase, step: NextStep) -> bool:

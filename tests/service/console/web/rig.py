@@ -58,6 +58,7 @@ HEALTHY_RESPONSES: dict[str, Any] = {
     "confirmations/completions/files": {"files": [], "next": ""},
     "confirmations/completions/ledger": {"completions": [], "next": ""},
     "outbound/completion-cases": [],
+    "outbound/completion-worklist": [],
     "outbound/decisions": [],
     "people/people": [],
     "people/duplicates": [],

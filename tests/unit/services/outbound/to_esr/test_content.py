@@ -25,7 +25,7 @@ FIRE = CompletionContent(
 
 def test_a_completion_record_has_the_columns_of_the_profile_and_no_blanks() -> None:
     record = completion_record("999", "L999-0000000001", ZOE, FIRE)
-    assert set(record) <= {column.name for column in load_profile("esr-cstf").records["TCA"].columns}
+    assert set(record) - {"change"} <= {column.name for column in load_profile("esr-cstf").records["TCA"].columns}
     assert "" not in record.values()
     assert (record["lms_reference"], record["vpd_code"], record["competence_id"]) == ("L999-0000000001", "999", "5001")
     assert (record["date_from"], record["date_to"]) == ("2026-06-02", "2027-06-02")

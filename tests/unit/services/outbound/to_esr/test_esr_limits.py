@@ -58,6 +58,10 @@ def test_only_a_rejected_record_is_resent_if_esr_cannot_detect_repeats():
     assert decide([rejected("B202")], FIRE, person=replace(FERN, revision=2), detects_repeats=False).change == "resend"
 
 
+def test_unanswered_record_that_the_feed_shows_can_be_withdrawn():
+    assert decide([overdue(1)], feed=EsrFeed(1, {ECHO: 1}), detects_repeats=False).change == "withdrawal"
+
+
 @pytest.mark.parametrize("state", ["confirmed", "rejected"])
 def test_already_held_is_ours_only_after_an_unanswered_send(state):
     held = item(change="resend", state=state, code="B208")

@@ -1,0 +1,40 @@
+"""An ESR without withdrawals: its administrator works through a list, and the bridge follows."""
+
+from tests.acceptance.trust import FIRE, account
+
+PROFILE = "extends: esr-cstf\nkinds_records: {CMP: [TCA]}\n"
+
+
+def test_entries_close_by_the_feed_by_hand_or_when_no_longer_needed(trust, tmp_path):
+    (tmp_path / "own.yaml").write_text(PROFILE)
+    trust.settings["profile"] = str(tmp_path / "own.yaml")
+    people, day = [trust.employ() for _ in range(4)], trust.ago(20)
+    removed, barred, restored, by_hand = people
+    trust.run_nights()
+    for person in people:
+        trust.lms.complete(account(person), "FIRE", day)
+    trust.run_nights(2)
+    for person in (removed, restored, by_hand):
+        trust.lms.remove(account(person), "FIRE", day)
+    withdrawal = ("--reference", f"L{trust.vpd}-{sorted(people).index(barred) + 1:010d}", "--why", "wrong person")
+    trust.run("completions withdraw", *withdrawal)
+    trust.run_nights()
+
+    entries = {entry["person_id"]: entry for entry in trust.run("completions worklist")}
+    assert entries.keys() == set(people)
+    assert "esr-worklist" in str(trust.report)
+    assert (trust.valid_until(removed, FIRE), trust.lms.completions(account(removed), "FIRE")) == (None, set())
+
+    for person in (removed, barred, by_hand):
+        trust.esr.delete(entries[person]["esr_record_id"])
+    trust.run("completions done", "--reference", entries[by_hand]["reference"], "--why", "seen in ESR")
+    assert len(trust.run("completions worklist")) == 3
+    trust.lms.complete(account(restored), "FIRE", day)
+    trust.run_nights()
+    assert (trust.run("completions worklist"), trust.people_needing_attention()) == ([], set())
+
+    trust.lms.complete(account(removed), "FIRE", day)
+    trust.run("completions withdraw", *withdrawal, "--undo")
+    trust.run_nights(2)
+    assert [trust.esr.days(person, FIRE) for person in people] == [[day], [day], [day], []]
+    assert (len(trust.received_by_esr()), trust.people_needing_attention()) == (6, set())

@@ -1,0 +1,22 @@
+"""The page of the worklist for ESR's administrator."""
+
+from shared.contracts.outbound import WorklistEntry
+from tests.service.console.web.rig import open_console_rig
+
+PAGE = "/trusts/991/worklist"
+ENTRY = dict.fromkeys(WorklistEntry.model_fields, "1") | {"action": "delete", "competence_name": "=<b>Fire"}
+
+
+async def test_operator_sees_downloads_and_closes_entries(module_database, passwords):
+    async with open_console_rig(module_database, passwords["console"]) as site:
+        site.responses["outbound/completion-worklist"] = [ENTRY]
+        site.responses["POST outbound/completion-worklist/done"] = {"decision": "done"}
+        await site.sign_in("operator")
+        assert "=&lt;b&gt;Fire" in (await site.browser.get(PAGE)).text
+        assert "'=<b>Fire" in (await site.browser.get(f"{PAGE}/download")).text
+        assert (await site.form(PAGE, PAGE, why="seen")).status_code == 422
+        assert (await site.form(PAGE, PAGE, reference="1", why="seen")).status_code == 303
+        assert [body["reference"] for _, body in site.posted] == ["1"]
+
+        await site.sign_in("viewer")
+        assert (await site.browser.get(f"{PAGE}/download")).status_code == 403
