@@ -12,8 +12,19 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from shared import events
 from shared.contracts.confirmation_codes.remedies import get_remedy
+from shared.db.bulk import build_unnest, execute_bulk
 
 ConfirmationEvent = events.CompletionAnswer | events.ConfirmationOverdue
+
+LAST_SENT_FIRST: Final = """CASE WHEN a.file_number > 0 THEN a.file_number ELSE (
+    SELECT coalesce(max(e.file_number), 0) FROM competency.answers e
+    WHERE (e.vpd, e.person_id, e.key) = (a.vpd, a.person_id, a.key) AND e.sent_file < a.sent_file
+    AND e.heard_at <= a.heard_at) END DESC, a.sent_file DESC, a.position DESC"""
+"""SQL order of a completion's answers ``a``.
+
+Releases before 0.4.0 store no number, but their files' names sort. Such an answer follows a numbered one only if the
+installation went back to that release.
+"""
 
 
 def filter_confirmations(received: Iterable[events.Event]) -> list[ConfirmationEvent]:
@@ -45,7 +56,9 @@ async def save_confirmations(
         if identity not in newest or _revision(newest[identity]) <= _revision(event):
             newest[identity] = event
     if newest:
-        await connection.execute(_UPSERT_CONFIRMATIONS, _columns([newest[key] for key in sorted(newest)], now))
+        columns = _columns([newest[key] for key in sorted(newest)], now)
+        changed = {tuple(row) for row in await connection.execute(_UPSERT_CONFIRMATIONS, columns)}
+        await execute_bulk(connection, _SUMMARISE, ("vpd", "person_id", "key"), sorted(changed))
 
 
 def _revision(event: ConfirmationEvent) -> int:
@@ -65,6 +78,7 @@ def _columns(confirmations: Iterable[ConfirmationEvent], now: datetime) -> dict[
         "person_id": [event.person_id for event in ordered],
         "key": [event.key for event in ordered],
         "sent_file": [event.sent_file for event in ordered],
+        "file_number": [event.file_number for event in ordered],
         "position": [event.position for event in ordered],
         "reference": [event.reference for event in ordered],
         "change": [event.change for event in ordered],
@@ -80,34 +94,32 @@ def _columns(confirmations: Iterable[ConfirmationEvent], now: datetime) -> dict[
 
 
 _UPSERT_CONFIRMATIONS: Final = text("""
-WITH noted AS (
     INSERT INTO competency.answers AS held (vpd, person_id, key, sent_file, position, reference, change, state, code,
-        esr_record_id, competence_id, achieved_on, expires_on, revision, heard_at)
+        esr_record_id, competence_id, achieved_on, expires_on, revision, file_number, heard_at)
     SELECT vpd, person_id, key, sent_file, position, reference, change, state, code, esr_record_id, competence_id,
-        achieved_on, expires_on, revision, CAST(:heard_at AS timestamptz)
+        achieved_on, expires_on, revision, file_number, CAST(:heard_at AS timestamptz)
     FROM unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[]), CAST(:key AS text[]), CAST(:sent_file AS text[]),
         CAST(:position AS int[]), CAST(:reference AS text[]), CAST(:change AS text[]), CAST(:state AS text[]),
         CAST(:code AS text[]), CAST(:esr_record_id AS text[]), CAST(:competence_id AS text[]),
-        CAST(:achieved_on AS text[]), CAST(:expires_on AS text[]), CAST(:revision AS bigint[]))
+        CAST(:achieved_on AS text[]), CAST(:expires_on AS text[]), CAST(:revision AS bigint[]),
+        CAST(:file_number AS int[]))
         AS t(vpd, person_id, key, sent_file, position, reference, change, state, code, esr_record_id, competence_id,
-            achieved_on, expires_on, revision)
+            achieved_on, expires_on, revision, file_number)
     ON CONFLICT (vpd, person_id, key, sent_file, position) DO UPDATE SET state = excluded.state, code = excluded.code,
         esr_record_id = excluded.esr_record_id, competence_id = excluded.competence_id,
         achieved_on = excluded.achieved_on, expires_on = excluded.expires_on, revision = excluded.revision,
-        heard_at = excluded.heard_at
+        heard_at = excluded.heard_at, file_number = greatest(held.file_number, excluded.file_number)
     WHERE held.revision < excluded.revision OR (held.state = 'overdue' AND excluded.state <> 'overdue')
-    RETURNING held.vpd, held.person_id, held.key, held.sent_file, held.position, held.change, held.state, held.code
-), last AS (
-    SELECT DISTINCT ON (vpd, person_id, key) vpd, person_id, key, state, code, change FROM (
-        SELECT * FROM noted
-        UNION ALL
-        SELECT a.vpd, a.person_id, a.key, a.sent_file, a.position, a.change, a.state, a.code FROM competency.answers a
-        JOIN (SELECT DISTINCT vpd, person_id, key FROM noted) n USING (vpd, person_id, key)
-        WHERE NOT EXISTS (SELECT 1 FROM noted o WHERE (o.vpd, o.person_id, o.key, o.sent_file, o.position)
-            = (a.vpd, a.person_id, a.key, a.sent_file, a.position))
-    ) AS each_item ORDER BY vpd, person_id, key, sent_file DESC, position DESC
+    RETURNING held.vpd, held.person_id, held.key
+""")
+
+_SUMMARISE: Final = text(f"""
+WITH last AS (
+    SELECT DISTINCT ON (a.vpd, a.person_id, a.key) a.* FROM competency.answers a
+    JOIN {build_unnest("vpd", "person_id", "key")} USING (vpd, person_id, key)
+    ORDER BY a.vpd, a.person_id, a.key, {LAST_SENT_FIRST}
 )
 UPDATE competency.decisions d SET answer = trim(CASE WHEN last.change IN ('new', 'resend') THEN ''
     ELSE last.change || ' ' END || last.state || ' ' || last.code)
 FROM last WHERE (d.vpd, d.person_id, d.source, d.key) = (last.vpd, last.person_id, 'lms', last.key)
-""")
+""")  # noqa: S608 - made of constants

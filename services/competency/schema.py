@@ -258,6 +258,7 @@ ANSWERS: Final = Table(
     Column("expires_on", Text, nullable=False),
     Column("revision", BigInteger, nullable=False),
     Column("heard_at", DateTime(timezone=True), nullable=False),
+    Column("file_number", Integer, nullable=False, server_default="0"),
 )
 
 COMPARISONS: Final = Table(

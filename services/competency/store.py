@@ -10,6 +10,7 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.domain import Catalogue, Decision, Definition, PersonState
+from services.competency.esr_confirmations import LAST_SENT_FIRST
 from services.competency.lms_certifications import load_certifications
 from services.competency.schema import DECISIONS, FACTS, METADATA, PEOPLE, SCHEMA
 from services.competency.translation.shared_training import NO_LINKS, PersonLinks
@@ -214,16 +215,16 @@ _DEFINITIONS: Final = text(
     "AND (d.vpd IS NULL OR (d.file_no, d.line) < (f.file_no, f.line))"
 )
 
-_IS_WITHDRAWN: Final = """CASE WHEN starts_with(d.answer, 'withdrawal ') THEN (
-    SELECT (array_agg(a.reference ORDER BY a.sent_file DESC, a.position DESC)
+_IS_WITHDRAWN: Final = f"""CASE WHEN starts_with(d.answer, 'withdrawal ') THEN (
+    SELECT (array_agg(a.reference ORDER BY {LAST_SENT_FIRST})
             FILTER (WHERE a.change <> 'withdrawal' AND a.state <> 'rejected'))[1]
         <> ALL(array_agg(a.reference) FILTER (WHERE a.change = 'withdrawal')) IS NOT TRUE
     FROM competency.answers a WHERE (a.vpd, a.person_id, a.key) = (d.vpd, d.person_id, d.key)) ELSE false END"""
 """The last record sent must be among those withdrawn, because withdrawing a duplicate leaves the completion in ESR."""
 
-_REFUSED: Final = """CASE WHEN d.answer LIKE 'rejected %' OR d.answer LIKE 'correction rejected %' THEN (
+_REFUSED: Final = f"""CASE WHEN d.answer LIKE 'rejected %' OR d.answer LIKE 'correction rejected %' THEN (
     SELECT ARRAY[a.code, a.sent_file || '~' || a.position] FROM competency.answers a
-    WHERE (a.vpd, a.person_id, a.key) = (d.vpd, d.person_id, d.key) ORDER BY a.sent_file DESC, a.position DESC LIMIT 1
+    WHERE (a.vpd, a.person_id, a.key) = (d.vpd, d.person_id, d.key) ORDER BY {LAST_SENT_FIRST} LIMIT 1
 ) END"""
 """The code and the item, if ESR rejected the last record sent."""
 

@@ -1,29 +1,31 @@
 """Matches ESR's confirmations to the items sent. No I/O, and the order of arrival does not matter.
 
-An *item* is one record of a completion file. ESR confirms a record (``CFD``: reference, position, type, outcome) and a
-whole file (``CFH``). A record confirmation takes precedence over a file confirmation, and the newest confirmation file
-wins.
+An *item* is one record of a completion file. ESR confirms a record in one or more *lines*, and a whole file in a
+*summary*. A line takes precedence over a summary, and the newest confirmation file wins.
 
-A ``CFD`` does not name its file: the nearest ``CFH`` above it does. One that arrives before that line, or before the
-item, is parked. A wrong position still matches; a wrong file, record type or person does not. Each is reported once, as
-a ``ConfirmationCode``. ``FAIL`` rejects every item that has no confirmation of its own, and ``DUPLICATE`` changes
-nothing. Where ESR lists only exceptions, the other items are confirmed only if as many rejections came as the ``CFH``
-counts, because a missing rejection could be about any of them.
+Lines are matched by their file and reference, which ``matching.placement`` finds if they are not given. A line that
+arrives before its summary or its item is parked. With a reference, a wrong position still matches; a wrong file, record
+type, person, competence or date does not. Each is reported once, as an anomaly. A summary's ``FAIL`` rejects every item
+that has no line of its own, and ``DUPLICATE`` changes nothing. Where ESR lists only exceptions, the other items are
+confirmed only if every line is stored and matched, because a missing rejection could be about any of them.
 """
 
+import unicodedata
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Final, Literal
+from itertools import groupby
+from typing import Final, Literal, NamedTuple
 
 import msgspec
 
 from shared.accounting import Fate
 from shared.codes import ConfirmationCode as C
+from shared.contracts.confirmation_codes.descriptions import is_classified
+from shared.contracts.confirmation_codes.matching import MatchCode
+from shared.contracts.confirmation_codes.remedies import get_remedy
 from shared.facts import Version
 
 ItemState = Literal["open", "confirmed", "rejected"]
-ConfirmationDetail = Literal["every_record", "exceptions_only", "file_only"]
-"""The level of detail in a confirmation, set by ``control.confirm_detail`` in the profile."""
 
 ItemKey = tuple[str, str, int]
 """Identifies an item by (trust, completion file, position)."""
@@ -34,28 +36,83 @@ NO_VERSION: Final = Version("", 0, 0)
 """The version of an item that no line has confirmed."""
 
 
-class CfdFields(msgspec.Struct, frozen=True, kw_only=True):
-    """The fields used from a ``CFD`` record."""
+class RecordFields(msgspec.Struct, frozen=True, kw_only=True):
+    """The fields used from a ``confirmation`` record."""
 
-    echoed_reference: str
     load_status: str
+    echoed_reference: str = ""
     record_position: str = ""
     confirmed_record_type: str = ""
     message_type: str = ""
     message_code: str = ""
     esr_record_id: str = ""
+    message_text: str = ""
     person_id: str = ""
+    employee_number: str = ""
+    competence_id: str = ""
+    competence_name: str = ""
+    date_from: str = ""
+    confirmed_file: str = ""
+    confirmed_number: str = ""
 
 
-class CfhFields(msgspec.Struct, frozen=True, kw_only=True):
-    """The fields used from a ``CFH`` record."""
+class SummaryFields(msgspec.Struct, frozen=True, kw_only=True):
+    """The fields used from a ``confirmation_file`` record."""
 
-    confirmed_file: str
     file_status: str
+    confirmed_file: str = ""
+    confirmed_number: str = ""
+    message_text: str = ""
     message_code: str = ""
     records_success: str = ""
     records_warning: str = ""
     records_failed: str = ""
+    records_listed: str = ""
+
+
+class RecordContent(NamedTuple):
+    """Whom and what an item or a line is about. An empty value is unknown.
+
+    An ID decides where both sides have one, because ESR may have changed a number or a name since the item was sent.
+    """
+
+    person_id: str = ""
+    employee_number: str = ""
+    competence_id: str = ""
+    competence_name: str = ""
+    achieved_on: str = ""
+
+    def has_same_person(self, other: "RecordContent") -> bool | None:
+        """Compare the people, or return None if they cannot be compared."""
+        by_id = _compare(self.person_id, other.person_id)
+        return _compare(self.employee_number, other.employee_number) if by_id is None else by_id
+
+    def has_same_competence(self, other: "RecordContent") -> bool | None:
+        """Compare the competences, or return None if they cannot be compared."""
+        by_id = _compare(self.competence_id, other.competence_id)
+        return _compare(_simplify(self.competence_name), _simplify(other.competence_name)) if by_id is None else by_id
+
+
+def _compare(value: str, other: str) -> bool | None:
+    return value == other if value and other else None
+
+
+def _simplify(name: str) -> str:
+    """Drop the capitals, accents and punctuation, which a file's encoding and delimiter may have changed."""
+    return "".join(filter(str.isalnum, unicodedata.normalize("NFKD", name).casefold()))
+
+
+NO_CONTENT: Final = RecordContent()
+
+
+class RecordCounts(NamedTuple):
+    """A summary's numbers of records, and of the lines about them. None is a count that ESR does not give."""
+
+    loaded: int | None = None
+    warned: int | None = None
+    """These are among the loaded."""
+    refused: int | None = None
+    lines: int | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,37 +135,38 @@ class SentItem:
     version: Version = NO_VERSION
     own: bool = False
     """Whether the outcome comes from a confirmation of this record rather than of its file."""
-    person_id: str = ""
+    content: RecordContent = NO_CONTENT
 
     @property
     def record_type(self) -> str:
-        """The ESR record type."""
+        """The stored value that tells a withdrawal from a completion."""
         return "TCD" if self.change == WITHDRAWAL else "TCA"
 
 
 @dataclass(frozen=True, slots=True)
 class RecordConfirmation:
-    """A ``CFD`` record. ``void`` means it follows a ``CFH`` whose records must be ignored."""
+    """A line about one record. ``void`` means it belongs to a summary whose lines must be ignored."""
 
     version: Version
     outcome: ItemOutcome
     position: int = 0
     record_type: str = ""
-    person_id: str = ""
+    content: RecordContent = NO_CONTENT
     void: bool = False
 
 
 @dataclass(frozen=True, slots=True)
 class FileConfirmation:
-    """A ``CFH`` record and the totals of the lines under it. Counts are (loaded, of which warned, refused)."""
+    """A summary, with its own counts and those ``seen`` in its lines."""
 
     version: Version
     status: str
     code: str = ""
-    counts: tuple[int, int, int] = (0, 0, 0)
-    seen: tuple[int, int, int] = (0, 0, 0)
+    counts: RecordCounts = field(default_factory=RecordCounts)
+    seen: RecordCounts = field(default_factory=RecordCounts)
     complete: bool = False
     """Whether every record in the confirmation file has been processed."""
+    has_unmatched_lines: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -128,8 +186,8 @@ class MatchResult:
     findings: set[tuple[Version, str]] = field(default_factory=set)
 
 
-def parse_outcome(fields: CfdFields) -> ItemOutcome:
-    """Return a record's outcome. Anything but success is a refusal, and only a success has an ID."""
+def parse_outcome(fields: RecordFields) -> ItemOutcome:
+    """Return a record's outcome. Only a success has an ID."""
     if fields.load_status == "SUCCESS":
         return ItemOutcome("confirmed", fields.message_code, fields.message_type == "WARNING", fields.esr_record_id)
     return ItemOutcome("rejected", fields.message_code)
@@ -152,17 +210,33 @@ def match_confirmations(
     return result
 
 
-def files_naming_others(items: Sequence[SentItem], confirmations: Sequence[RecordConfirmation]) -> set[str]:
-    """Return the confirmation files that name a different person under these items' reference."""
-    return {
-        confirmation.version.file
-        for confirmation in confirmations
-        if not confirmation.void and not _items_for_person(items, confirmation)
-    }
+def find_disagreement(item: SentItem, confirmation: RecordConfirmation) -> str:
+    """Return the anomaly code for what a line says that is not true of an item, or an empty string."""
+    content = confirmation.content
+    if content.has_same_person(item.content) is False:
+        return C.C111
+    if confirmation.record_type not in ("", item.record_type):
+        return C.C105
+    has_same_date = _compare(content.achieved_on, item.content.achieved_on)
+    return MatchCode.C112 if False in (content.has_same_competence(item.content), has_same_date) else ""
 
 
-def _items_for_person(items: Sequence[SentItem], confirmation: RecordConfirmation) -> list[SentItem]:
-    return [item for item in items if not confirmation.person_id or confirmation.person_id == item.person_id]
+def merge_lines(lines: Sequence[RecordConfirmation]) -> RecordConfirmation:
+    """Return the one answer that a file's lines about an item amount to: its gravest line, with ESR's record ID."""
+    if len(lines) == 1:
+        return lines[0]
+    ranked = sorted(lines, key=_rank, reverse=True)
+    gravest = ranked[0]
+    record_id = next(filter(None, (line.outcome.esr_record_id for line in ranked)), "")
+    warning = gravest.outcome.state == "confirmed" and any(line.outcome.warning for line in lines)
+    return replace(gravest, outcome=replace(gravest.outcome, esr_record_id=record_id, warning=warning))
+
+
+def _rank(line: RecordConfirmation) -> tuple[int, ...]:
+    code = line.outcome.code
+    is_failure = line.outcome.state == "rejected"
+    needs_remedy = is_failure and get_remedy(code) != "settled"
+    return is_failure, is_classified(code), bool(code), needs_remedy, line.outcome.warning, -line.version.line
 
 
 def _match(
@@ -171,16 +245,15 @@ def _match(
     matched: Mapping[int, list[RecordConfirmation]],
     result: MatchResult,
 ) -> None:
-    person_items = _items_for_person(items, confirmation)
-    typed = [item for item in person_items if confirmation.record_type in ("", item.record_type)]
-    if not typed:
-        result.findings.add((confirmation.version, C.C105 if person_items else C.C111))
+    agreeing = [item for item in items if not find_disagreement(item, confirmation)]
+    if not agreeing:
+        result.findings.add((confirmation.version, find_disagreement(items[0], confirmation)))
         result.fates[confirmation.version] = Fate.PARKED_NOTHING_SENT
         return
-    at_position = [item for item in typed if item.position == confirmation.position]
-    if not at_position:
+    at_position = [item for item in agreeing if item.position == confirmation.position]
+    if confirmation.position and not at_position:
         result.findings.add((confirmation.version, C.C104))
-    item = at_position[0] if at_position else min(typed, key=lambda candidate: candidate.position)
+    item = at_position[0] if at_position else min(agreeing, key=lambda candidate: candidate.position)
     matched[item.position].append(confirmation)
 
 
@@ -190,14 +263,17 @@ def _resolve_item(
     if not confirmations:
         # A resolved item never reopens, even if the profile has changed since.
         return replace(item, outcome=implied.outcome, version=implied.version, own=False) if implied else item
-    ordered = sorted(confirmations, key=lambda entry: (entry.version.order, entry.version.file))
+    lines = sorted(confirmations, key=lambda entry: (entry.version.file_no, entry.version.file))
+    ordered = [merge_lines(list(of_file)) for _, of_file in groupby(lines, key=lambda entry: entry.version.file)]
+    fates: dict[str, Fate] = {}
     first = ordered[0]
     for before, confirmation in zip([None, *ordered], ordered, strict=False):
         same = before is not None and before.outcome == confirmation.outcome
-        result.fates[confirmation.version] = Fate.UNCHANGED if same else Fate.SUPERSEDED
+        fates[confirmation.version.file] = Fate.UNCHANGED if same else Fate.SUPERSEDED
         if not same:
             first = confirmation
         if before is not None and (before.outcome.state, confirmation.outcome.state) == ("confirmed", "rejected"):
             result.findings.add((confirmation.version, C.C106))
-    result.fates[first.version] = Fate.APPLIED
+    fates[first.version.file] = Fate.APPLIED
+    result.fates |= {line.version: fates[line.version.file] for line in lines}
     return replace(item, outcome=first.outcome, version=first.version, own=True)

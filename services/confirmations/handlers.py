@@ -9,16 +9,15 @@ from sqlalchemy import Table
 
 from services.confirmations import intake
 from services.confirmations.completion_history import save_history
-from services.confirmations.domain import ConfirmationDetail
-from services.confirmations.intake import CMC_STREAM, Row
+from services.confirmations.intake import ANSWER_STREAM, Row
 from services.confirmations.locks import FileKey
-from services.confirmations.matching.anomalies import ReferenceKey
 from services.confirmations.matching.matcher import ConfirmationMatcher, LinesByFile
 from services.confirmations.metrics import count_refusals
 from shared import events, records
 from shared.codes import MessageCode
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import RecordError
+from shared.esr.abilities import Abilities
 from shared.messaging.message import Message
 from shared.records import Record
 
@@ -29,10 +28,10 @@ EVENTS_QUEUE: Final = "confirmations.events"
 class ConfirmationHandlers:
     """Message handlers of the ``confirmations`` service."""
 
-    def __init__(self, work: UnitOfWorkFactory, details: Mapping[str, ConfirmationDetail] | None = None) -> None:
-        """``details`` gives the records that each trust's confirmations list. The default is every record."""
+    def __init__(self, work: UnitOfWorkFactory, abilities: Mapping[str, Abilities] | None = None) -> None:
+        """``abilities`` says how each trust's ESR answers. The default is that of the built-in profile."""
         self._work = work
-        self._matcher = ConfirmationMatcher(work, details or {})
+        self._matcher = ConfirmationMatcher(work, abilities or {})
 
     async def on_records(self, messages: Sequence[Message]) -> None:
         """Store ESR's confirmations, then match them to items."""
@@ -40,11 +39,11 @@ class ConfirmationHandlers:
         invalid: list[tuple[Message, RecordError]] = []
         for message in messages:
             try:
-                rows.append(_to_row(records.decode(message)))
+                rows.append(_to_row(records.decode(message), self._matcher.get_abilities(message.vpd)))
             except RecordError as error:
                 invalid.append((message, error))
         async with self._work.engine.begin() as connection:
-            await intake.save_confirmations(connection, rows)
+            await intake.save_confirmations(connection, rows, self._work.clock.now())
         lines: dict[FileKey, set[int]] = defaultdict(set)
         for _, row in rows:
             lines[row["vpd"], row["file"]].add(row["line"])
@@ -65,17 +64,18 @@ class ConfirmationHandlers:
         completed = [
             event
             for event, _ in received
-            if isinstance(event, events.FileCompleted) and event.cause.stream == CMC_STREAM
+            if isinstance(event, events.FileCompleted) and event.cause.stream == ANSWER_STREAM
         ]
         async with self._work.engine.begin() as connection:
-            await intake.mark_files_complete(connection, completed)
+            await intake.mark_files_complete(connection, completed, self._work.clock.now())
             await intake.save_items(connection, sent)
             await save_history(connection, [event for event, _ in received])
-        pairs: set[ReferenceKey] = {(event.vpd, event.sent_file, event.reference) for event, _ in sent}
-        if pairs:
+        if sent:
             async with self._work.unit() as uow:
-                await self._matcher.match_sent_items(uow, pairs)
+                files = await self._matcher.match_sent_items(uow, [event for event, _ in sent])
             count_refusals(uow.messages, self._work.metrics)
+            await self._matcher.match_due_lines({event.vpd for event, _ in sent})
+            await self._matcher.apply_file_outcomes(files)
         await self._match_files({(event.vpd, event.cause.file): () for event in completed})
         # Last, because it lets the monitor report whatever this batch has left open.
         if reports := [event for event, _ in received if isinstance(event, events.FilesRead)]:
@@ -95,13 +95,14 @@ class ConfirmationHandlers:
                 {key: file_lines for key, file_lines in remaining.items() if key in attribution.unfinished_files},
                 False,
             )
+        await self._matcher.match_due_lines({vpd for vpd, _ in lines})
         await self._matcher.apply_file_outcomes(files)
 
     def _published_at(self, message: Message) -> datetime:
         return datetime.fromtimestamp(message.timestamp, UTC) if message.timestamp else self._work.clock.now()
 
 
-def _to_row(record: Record) -> tuple[Table, Row]:
+def _to_row(record: Record, abilities: Abilities) -> tuple[Table, Row]:
     if record.action == "delete":
         raise RecordError(MessageCode.R903, f"{record.entity} records cannot be deleted")
-    return intake.confirmation_row(record)
+    return intake.confirmation_row(record, abilities)

@@ -5,23 +5,34 @@ They are committed separately so that any later matching sees them, whichever of
 
 from collections.abc import Iterable, Sequence
 from datetime import datetime
+from operator import itemgetter
 from typing import Any, Final
 
 from sqlalchemy import Row as AnyRow
-from sqlalchemy import Table, func, text
+from sqlalchemy import Table, func, select, text
 from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.confirmations import locks
-from services.confirmations.domain import CfdFields, CfhFields, ItemKey
-from services.confirmations.schema import ANSWERS, CMC_FILES, FILE_ANSWERS, FILES_READ, ITEMS
+from services.confirmations.domain import ItemKey, RecordFields, SummaryFields
+from services.confirmations.schema import (
+    ANSWER_FILES,
+    ANSWERS,
+    FILE_ANSWERS,
+    FILES_READ,
+    ITEMS,
+    SENT_FILES,
+    UNKNOWN_COUNT,
+)
 from shared import events, records
 from shared.codes import MessageCode
 from shared.common.clock import LONDON
 from shared.errors import RecordError
+from shared.esr.abilities import Abilities
+from shared.esr.faults import RecordCode
 from shared.records import Record
 
-CMC_STREAM: Final = "cmc"
+ANSWER_STREAM: Final = "cmc"
 """The name of the confirmation file stream."""
 
 Row = dict[str, Any]
@@ -30,55 +41,99 @@ _ROWS_PER_STATEMENT: Final = 1000
 """PostgreSQL accepts at most 32,767 parameters in a statement."""
 
 
-def confirmation_row(record: Record) -> tuple[Table, Row]:
+def confirmation_row(record: Record, abilities: Abilities) -> tuple[Table, Row]:
     """Convert a confirmation record into a row. Raises RecordError if it is invalid."""
     version = record.version
     row: Row = {
         "vpd": record.message.vpd, "file": version.file, "line": version.line, "file_no": version.file_no,
     }  # fmt: skip
     if record.entity == "confirmation":
-        fields = records.read(record, CfdFields)
-        return ANSWERS, row | {
-            "reference": fields.echoed_reference,
-            "position": _parse_int(fields.record_position),
-            "record_type": fields.confirmed_record_type,
-            "status": fields.load_status,
-            "kind": fields.message_type,
-            "code": fields.message_code,
-            "esr_record_id": fields.esr_record_id,
-            "person_id": fields.person_id,
-        }
+        return ANSWERS, row | _line_columns(records.read(record, RecordFields), abilities)
     if record.entity == "confirmation_file":
-        header = records.read(record, CfhFields)
-        return FILE_ANSWERS, row | {
-            "sent_file": header.confirmed_file,
-            "status": header.file_status,
-            "code": header.message_code,
-            "success": _parse_int(header.records_success),
-            "warned": _parse_int(header.records_warning),
-            "failed": _parse_int(header.records_failed),
-        }
+        return FILE_ANSWERS, row | _summary_columns(records.read(record, SummaryFields))
     raise RecordError(MessageCode.R903, f"the confirmations service does not handle {record.entity} records")
 
 
-async def save_confirmations(connection: AsyncConnection, rows: Sequence[tuple[Table, Row]]) -> None:
-    """Store confirmations. A stored line never changes."""
-    files = [{name: row[name] for name in ("vpd", "file", "file_no")} | {"prefix": 1} for _, row in rows]
-    await insert_new(connection, CMC_FILES, files)
+def _line_columns(fields: RecordFields, abilities: Abilities) -> Row:
+    _require_status("load_status", fields.load_status, ("SUCCESS", "WARNING", "FAIL"))
+    is_warning = fields.load_status == "WARNING"
+    names_file = bool(fields.confirmed_file or fields.confirmed_number)
+    needs_search = names_file or not (fields.echoed_reference and abilities.answers_have_summary)
+    return {
+        "reference": fields.echoed_reference,
+        "lacks_reference": not fields.echoed_reference,
+        "position": _parse_int(fields.record_position),
+        "record_type": fields.confirmed_record_type,
+        "status": "SUCCESS" if is_warning else fields.load_status,
+        "kind": "WARNING" if is_warning else fields.message_type,
+        "code": fields.message_code,
+        "message_text": fields.message_text,
+        "esr_record_id": fields.esr_record_id,
+        "person_id": fields.person_id,
+        "employee_number": fields.employee_number,
+        "competence_id": fields.competence_id,
+        "competence_name": fields.competence_name,
+        "achieved_on": fields.date_from.partition("T")[0],
+        "named_file": fields.confirmed_file,
+        "named_number": _parse_file_number(fields) if names_file else 0,
+        "search": "due" if needs_search else "",
+        "told": needs_search,
+    }
+
+
+def _summary_columns(fields: SummaryFields) -> Row:
+    _require_status("file_status", fields.file_status, ("SUCCESS", "PARTIAL", "FAIL", "DUPLICATE"))
+    return {
+        "sent_file": fields.confirmed_file,
+        "named_number": _parse_file_number(fields),
+        "status": fields.file_status,
+        "code": fields.message_code,
+        "message_text": fields.message_text,
+        "success": _parse_int(fields.records_success, UNKNOWN_COUNT),
+        "warned": _parse_int(fields.records_warning, UNKNOWN_COUNT),
+        "failed": _parse_int(fields.records_failed, UNKNOWN_COUNT),
+        "listed": _parse_int(fields.records_listed, UNKNOWN_COUNT),
+    }
+
+
+def _require_status(column: str, status: str, known: Sequence[str]) -> None:
+    if status not in known:
+        raise RecordError(RecordCode.R104, f"{column} is not one of {', '.join(known)}. Map ESR's word in the profile")
+
+
+def _parse_file_number(fields: RecordFields | SummaryFields) -> int:
+    """Return the number of the answered file, or 0 if its name is given."""
+    if fields.confirmed_file:
+        return 0
+    if number := _parse_int(fields.confirmed_number):
+        return number
+    raise RecordError(MessageCode.R902, "neither confirmed_file nor confirmed_number identifies a completion file")
+
+
+async def save_confirmations(connection: AsyncConnection, rows: Sequence[tuple[Table, Row]], now: datetime) -> None:
+    """Store confirmations. What a stored line says never changes."""
+    files = {(row["vpd"], row["file"], row["file_no"]) for _, row in rows}
+    await insert_new(connection, ANSWER_FILES, [_file_row(*file, now) for file in files])
     for table in (ANSWERS, FILE_ANSWERS):
-        await insert_new(connection, table, [row for kind, row in rows if kind is table])
+        of_table = sorted((row for kind, row in rows if kind is table), key=itemgetter("vpd", "file", "line"))
+        if of_table:
+            await connection.execute(insert(table).on_conflict_do_nothing(), of_table)
 
 
-async def mark_files_complete(connection: AsyncConnection, completed: Sequence[events.FileCompleted]) -> None:
-    """Record that every line of these confirmation files has been handled."""
-    rows = {
-        (event.vpd, event.cause.file): {
-            "vpd": event.vpd, "file": event.cause.file, "file_no": event.cause.file_no, "prefix": 1, "complete": True
-        }
-        for event in completed
+def _file_row(vpd: str, file: str, file_no: int, now: datetime) -> Row:
+    last_sent = select(func.coalesce(func.max(SENT_FILES.c.file_number), 0)).where(SENT_FILES.c.vpd == vpd)
+    return {
+        "vpd": vpd, "file": file, "file_no": file_no, "prefix": 1, "received_at": now,
+        "last_sent_number": last_sent.scalar_subquery(),
     }  # fmt: skip
-    if rows:
-        statement = insert(CMC_FILES).values([rows[key] for key in sorted(rows)])
+
+
+async def mark_files_complete(
+    connection: AsyncConnection, completed: Sequence[events.FileCompleted], now: datetime
+) -> None:
+    """Record that every line of these confirmation files has been handled."""
+    if files := sorted({(event.vpd, event.cause.file, event.cause.file_no) for event in completed}):
+        statement = insert(ANSWER_FILES).values([_file_row(*file, now) | {"complete": True} for file in files])
         await connection.execute(
             statement.on_conflict_do_update(index_elements=["vpd", "file"], set_={"complete": True})
         )
@@ -104,6 +159,7 @@ async def save_items(connection: AsyncConnection, sent: Iterable[tuple[events.Co
     for row in await _insert_items(connection, [rows[key] for key in sorted(rows)]):
         totals = counts.setdefault((row.vpd, row.sent_file), {"sent": 0, "at": row.sent_at, "on": row.sent_on})
         totals["sent"] += 1
+        totals["number"] = max(totals.get("number", 0), row.file_number)
         totals["at"], totals["on"] = min(totals["at"], row.sent_at), min(totals["on"], row.sent_on)
     if counts:
         await connection.execute(
@@ -111,20 +167,15 @@ async def save_items(connection: AsyncConnection, sent: Iterable[tuple[events.Co
             {
                 "vpd": [vpd for vpd, _ in counts],
                 "file": [file for _, file in counts],
-                **{name: [entry[name] for entry in counts.values()] for name in ("sent", "at", "on")},
+                **{name: [entry[name] for entry in counts.values()] for name in ("sent", "at", "on", "number")},
             },
         )
 
 
 async def _insert_items(connection: AsyncConnection, rows: Sequence[Row]) -> list[AnyRow[Any]]:
     """Insert items and return the new ones."""
-    added: list[AnyRow[Any]] = []
-    for start in range(0, len(rows), _ROWS_PER_STATEMENT):
-        statement = insert(ITEMS).values(rows[start : start + _ROWS_PER_STATEMENT]).on_conflict_do_nothing()
-        added += await connection.execute(
-            statement.returning(ITEMS.c.vpd, ITEMS.c.sent_file, ITEMS.c.sent_at, ITEMS.c.sent_on)
-        )
-    return added
+    columns = ITEMS.c["vpd", "sent_file", "sent_at", "sent_on", "file_number"]
+    return list(await connection.execute(insert(ITEMS).on_conflict_do_nothing().returning(*columns), rows))
 
 
 async def insert_new(connection: AsyncConnection, table: Table, rows: Sequence[Row]) -> None:
@@ -145,17 +196,20 @@ def _item_row(event: events.CompletionSent, published_at: datetime) -> Row:
         "achieved_on": event.achieved_on, "expires_on": event.expires_on,
         "change": "resend" if event.resend and event.change == "new" else event.change, "replaces": event.replaces,
         "sent_at": sent_at, "sent_on": sent_at.astimezone(LONDON).date(), "state": "open",
+        "file_number": event.file_number, "employee_number": event.employee_number,
+        "competence_name": event.competence_name,
     }  # fmt: skip
 
 
-def _parse_int(value: str) -> int:
-    """Parse a numeric field, returning 0 if it is not a number."""
-    return int(value) if value.isascii() and value.isdigit() and len(value) <= 9 else 0
+def _parse_int(value: str, default: int = 0) -> int:
+    """Parse a numeric field, returning ``default`` if it is not a number."""
+    return int(value) if value.isascii() and value.isdigit() and len(value) <= 9 else default
 
 
 _ADD_SENT_COUNTS: Final = text(
     "UPDATE confirmations.sent_files f SET sent = f.sent + t.sent, sent_at = least(f.sent_at, t.at), "
+    "file_number = greatest(f.file_number, t.number), "
     'sent_on = least(f.sent_on, t."on") FROM unnest(CAST(:vpd AS text[]), CAST(:file AS text[]), '
-    "CAST(:sent AS int[]), CAST(:at AS timestamptz[]), CAST(:on AS date[])) "
-    'AS t(vpd, file, sent, at, "on") WHERE (f.vpd, f.sent_file) = (t.vpd, t.file)'
+    "CAST(:sent AS int[]), CAST(:at AS timestamptz[]), CAST(:on AS date[]), CAST(:number AS int[])) "
+    'AS t(vpd, file, sent, at, "on", number) WHERE (f.vpd, f.sent_file) = (t.vpd, t.file)'
 )

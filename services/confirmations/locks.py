@@ -1,6 +1,6 @@
 """Locking helpers for confirmation matching.
 
-Locks are always acquired in this order: confirmation files, completion files, then rows. Within each kind, they are
+Locks are always acquired in this order: trusts, confirmation files, then completion files. Within each kind, they are
 acquired in key order.
 """
 
@@ -16,6 +16,12 @@ FileKey = tuple[str, str]
 """(trust, file name)."""
 
 
+async def lock_trusts(connection: AsyncConnection, vpds: Iterable[str]) -> None:
+    """Let one transaction at a time match a trust's lines, because a line may be about any of its files."""
+    for vpd in sorted(set(vpds)):
+        await connection.execute(_LOCK_TRUST, {"name": f"confirmations.matching {vpd}"})
+
+
 async def lock_sent_files(connection: AsyncConnection, files: Iterable[FileKey]) -> dict[FileKey, int]:
     """Lock completion files, creating rows for new ones. Return each file's known item count."""
     ordered = sorted(set(files))
@@ -25,6 +31,8 @@ async def lock_sent_files(connection: AsyncConnection, files: Iterable[FileKey])
     await connection.execute(_CREATE, columns)
     return {(row.vpd, row.sent_file): row.sent for row in await connection.execute(_LOCK, columns)}
 
+
+_LOCK_TRUST: Final = text("SELECT pg_advisory_xact_lock(hashtextextended(:name, 0))")
 
 _FILES: Final = "unnest(CAST(:vpd AS text[]), CAST(:file AS text[])) AS t(vpd, sent_file)"
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from services.confirmations import handlers, scheduled_tasks
-from services.confirmations.domain import ConfirmationDetail
 from services.confirmations.handlers import ConfirmationHandlers
 from services.confirmations.ledger import attention
 from services.confirmations.monitor import HAS_WORK, ConfirmationMonitor
@@ -14,7 +13,6 @@ from services.confirmations.schema import METADATA
 from services.confirmations.subject_access import PERSONAL_DATA
 from shared.config import TrustConfig
 from shared.config.trust_profiles import load_profiles
-from shared.esr.profile import Profile
 from shared.messaging.consumer import Consumer
 from shared.platform.erasure.eraser import JOB as ERASE_JOB
 from shared.platform.erasure.eraser import Eraser
@@ -34,7 +32,8 @@ NAME = "confirmations"
 def build(context: Context) -> Component:
     """Build the service."""
     trusts = context.config.trusts
-    confirmations = ConfirmationHandlers(context.work, confirmation_details(load_profiles(trusts)))
+    abilities = {vpd: profile.abilities for vpd, profile in load_profiles(trusts).items()}
+    confirmations = ConfirmationHandlers(context.work, abilities)
     monitor = build_monitor(context, trusts)
     scheduler = Scheduler(context.work, trusts, [scheduled_tasks.build_overdue_task(monitor)], METADATA)
     eraser = Eraser(context.work, PERSONAL_DATA)
@@ -83,11 +82,6 @@ def build(context: Context) -> Component:
         attention=attention.find_issues,
         build_router=build_router,
     )
-
-
-def confirmation_details(profiles: dict[str, Profile]) -> dict[str, ConfirmationDetail]:
-    """Return each trust's level of detail for completion file confirmations."""
-    return {vpd: profile.control.confirm_detail.get("CMC", "every_record") for vpd, profile in profiles.items()}
 
 
 def build_monitor(context: Context, trusts: tuple[TrustConfig, ...]) -> ConfirmationMonitor:

@@ -3,6 +3,8 @@
 Any number of replicas may poll at once, because each skips rows that another has locked.
 """
 
+# ruff: noqa: S608 - statements are made of constants
+
 from collections.abc import Mapping, Sequence
 from datetime import date, datetime
 from typing import Any, Final
@@ -13,7 +15,8 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.confirmations import stats
 from services.confirmations.deadlines import due_at, latest_overdue_day
-from services.confirmations.intake import CMC_STREAM
+from services.confirmations.intake import ANSWER_STREAM
+from services.confirmations.matching.queries import IS_ERASED, WITHOUT_DETAILS
 from services.confirmations.schema import FILES_READ, ITEMS
 from shared import events
 from shared.common.metrics.registry import Metrics
@@ -89,7 +92,7 @@ class ConfirmationMonitor:
         event = events.ConfirmationOverdue(
             vpd=row.vpd, cause=NO_CAUSE, reference=row.reference, person_id=row.person_id, key=row.key,
             sent_file=row.sent_file, position=row.position, change=row.change, sent_at=row.sent_at.isoformat(),
-            due_at=due.isoformat() if due else "",
+            due_at=due.isoformat() if due else "", file_number=row.file_number,
         )  # fmt: skip
         uow.emit(event, row.sent_file, row.position)
 
@@ -144,7 +147,7 @@ async def _count_open_until(connection: AsyncConnection, vpd: str, upto: date | 
 
 def _emit_unmatched(uow: UnitOfWork, row: Row[Any]) -> None:
     event = events.ConfirmationUnmatched(
-        vpd=row.vpd, cause=events.Cause(CMC_STREAM, row.file, row.file_no), line=row.line, reason=row.reason,
+        vpd=row.vpd, cause=events.Cause(ANSWER_STREAM, row.file, row.file_no), line=row.line, reason=row.reason,
         reference=row.reference, sent_file=row.sent_file, position=row.position or 0,
     )  # fmt: skip
     uow.emit(event, row.file, row.line, row.reason)
@@ -173,22 +176,19 @@ _FLAG_UNMATCHED_HEADERS: Final = text(
 )
 
 _FLAG_UNMATCHED_RECORDS: Final = text(
-    "WITH odd AS MATERIALIZED (SELECT a.vpd, a.file, a.line FROM confirmations.answers a "
+    f"WITH odd AS MATERIALIZED (SELECT a.vpd, a.file, a.line, {IS_ERASED} AS is_erased FROM confirmations.answers a "
     "JOIN confirmations.cmc_files c USING (vpd, file) LEFT JOIN confirmations.sent_files s "
     "ON (s.vpd, s.sent_file) = (a.vpd, a.sent_file) WHERE c.complete AND NOT a.fits AND NOT a.told "
     "AND (a.head = 0 OR s.sent > 0) ORDER BY 1, 2, 3 LIMIT :most FOR UPDATE OF a SKIP LOCKED), "
+    f"erased AS (UPDATE confirmations.answers a SET told = true, {WITHOUT_DETAILS} FROM odd "
+    "WHERE (a.vpd, a.file, a.line) = (odd.vpd, odd.file, odd.line) AND odd.is_erased), "
     "marked AS (UPDATE confirmations.answers a SET told = true FROM odd "
-    "WHERE (a.vpd, a.file, a.line) = (odd.vpd, odd.file, odd.line) RETURNING a.*) "
+    "WHERE (a.vpd, a.file, a.line) = (odd.vpd, odd.file, odd.line) AND NOT odd.is_erased RETURNING a.*) "
     "INSERT INTO confirmations.findings (vpd, file, line, reason, file_no, reference, sent_file, stands) "
     "SELECT m.vpd, m.file, m.line, CASE WHEN m.head = 0 THEN 'C108' WHEN EXISTS (SELECT FROM confirmations.items i "
     "WHERE (i.vpd, i.reference) = (m.vpd, m.reference)) THEN 'C103' ELSE 'C102' END, "
-    "m.file_no, m.reference, m.sent_file, true FROM marked m WHERE m.person_id <> '' OR NOT EXISTS ("
-    "SELECT FROM confirmations.sent_files s WHERE (s.vpd, s.sent_file) = (m.vpd, m.sent_file) "
-    "AND s.sent > (SELECT count(*) FROM confirmations.items i WHERE (i.vpd, i.sent_file) = (s.vpd, s.sent_file)) "
-    "AND m.position BETWEEN 1 AND s.sent AND NOT EXISTS (SELECT FROM confirmations.items i "
-    "WHERE (i.vpd, i.sent_file, i.position) = (m.vpd, m.sent_file, m.position))) ON CONFLICT DO NOTHING"
+    "m.file_no, m.reference, m.sent_file, true FROM marked m ON CONFLICT DO NOTHING"
 )
-"""In a file that has lost items, a position without one is that of a person who was erased before ESR answered."""
 
 _CLAIM_UNPUBLISHED: Final = text(
     "WITH o AS MATERIALIZED (SELECT n.vpd, n.file, n.line, n.reason, a.position "

@@ -15,6 +15,9 @@ NIGHTS: Final = tables.nights(METADATA)
 NIGHT_RUNS: Final = tables.night_runs(METADATA)
 RETELLINGS: Final = tables.retellings(METADATA)
 
+UNKNOWN_COUNT: Final = -1
+"""Stored for a count that a summary does not give."""
+
 
 def _text(name: str, comment: str | None = None) -> Column[str]:
     return Column(name, Text, nullable=False, server_default="", comment=comment)
@@ -62,6 +65,10 @@ ITEMS: Final = Table(
     _number("answer_line"),
     Column("settled_at", DateTime(timezone=True)),
     Column("overdue_at", DateTime(timezone=True), comment="when it was told that no answer came in time"),
+    _number("file_number"),
+    _text("employee_number"),
+    _text("competence_name"),
+    Index("items_by_employee", "vpd", "employee_number"),
     Index("items_by_reference", "vpd", "reference"),
     Index("items_by_person", "vpd", "person_id", "key"),
     Index("items_by_key", "vpd", "key"),
@@ -80,6 +87,7 @@ SENT_FILES: Final = Table(
     _number("sent", "items; 0 while only an answer names the file"),
     _number("confirmed"),
     _number("refused"),
+    _number("file_number"),
     Index("sent_files_by_day", "vpd", "sent_on", "sent_file"),
 )
 """Each row is also the lock for matching that file's items. Items neither confirmed nor refused are open."""
@@ -97,15 +105,29 @@ ANSWERS: Final = Table(
     _text("code"),
     _text("esr_record_id"),
     _text("person_id", "whom ESR took the record to be about; empty where it does not say"),
-    _text("sent_file", "named by the CFH before it; empty until that is known"),
-    _number("head", "the line of that CFH"),
-    _flag("void", "stands under a CFH that says nothing of records"),
+    _text("sent_file", "the completion file that it answers; empty until that is known"),
+    _number("head", "the line of its summary"),
+    _flag("void", "its summary says nothing of records"),
     _flag("fits", "there is an item with this reference in that file"),
     _flag("told", "that it does not fit"),
+    _text("employee_number"),
+    _text("competence_id"),
+    _text("competence_name"),
+    _text("achieved_on"),
+    _text("message_text"),
+    _text("named_file"),
+    _number("named_number"),
+    _flag("lacks_reference"),
+    _text("search"),
+    Index("answers_by_person", "vpd", "person_id", postgresql_where=text("search <> ''")),
+    Index("answers_by_employee", "vpd", "employee_number", postgresql_where=text("search <> ''")),
+    Index("answers_to_search", "vpd", "search", "file", "line", postgresql_where=text("search IN ('due', 'missed')")),
     Index("answers_by_file", "vpd", "sent_file", "reference"),
     Index("answers_by_reference", "vpd", "reference"),
     Index("answers_unfit", "vpd", "file", "line", postgresql_where=text("NOT fits AND NOT told")),
 )
+"""``named_file`` or ``named_number`` is the completion file as the line itself gives it. ``matching.search`` fills in
+``sent_file`` and ``reference`` where ``search`` is set, and reports those lines itself, so they count as ``told``."""
 
 FILE_ANSWERS: Final = Table(
     "file_answers",
@@ -118,22 +140,28 @@ FILE_ANSWERS: Final = Table(
     _number("success"),
     _number("warned"),
     _number("failed"),
-    _number("seen_success", "CFDs below it, counted once the file is complete"),
+    _number("seen_success", "items that its lines answer, counted once the file is complete"),
     _number("seen_warned"),
     _number("seen_failed"),
     _flag("known", "the file was sent, and its answer is told"),
     _flag("told", "that no such file was sent"),
+    _number("named_number"),
+    _text("message_text"),
+    Column("listed", Integer, nullable=False, server_default=str(UNKNOWN_COUNT)),
+    _number("seen_lines"),
     Index("file_answers_by_file", "vpd", "sent_file"),
     Index("file_answers_unknown", "vpd", "file", "line", postgresql_where=text("NOT known AND NOT told")),
 )
 
-CMC_FILES: Final = Table(
+ANSWER_FILES: Final = Table(
     "cmc_files",
     METADATA,
     *_key("vpd", "file"),
     _file_no(),
-    _number("prefix", "every record up to this line is here, so what a CFH speaks of is certain"),
+    _number("prefix", "every record up to this line is here, so the summary above each is certain"),
     _flag("complete"),
+    _number("last_sent_number"),
+    Column("received_at", DateTime(timezone=True)),
 )
 
 FILES_READ: Final = Table("files_read", METADATA, *_key("vpd"), Column("at", DateTime(timezone=True), nullable=False))

@@ -11,6 +11,9 @@ from services.confirmations.schema import FINDINGS, ITEMS, SENT_FILES
 from shared.db.conditions import any_of, has_rows
 
 LATER: Final = ITEMS.alias("later")
+FILE_ORDER: Final = ("sent_at", "file_number", "sent_file")
+"""The order in which items' files were sent. The name decides only for files from before 0.4.0, whose names sort."""
+IS_LATER: Final = tuple_(*LATER.c[FILE_ORDER]) > tuple_(*ITEMS.c[FILE_ORDER])
 
 
 def was_resent() -> ColumnElement[bool]:
@@ -19,7 +22,7 @@ def was_resent() -> ColumnElement[bool]:
         LATER.c.vpd == ITEMS.c.vpd,
         LATER.c.reference == ITEMS.c.reference,
         LATER.c.change == "resend",
-        tuple_(LATER.c.sent_at, LATER.c.sent_file) > tuple_(ITEMS.c.sent_at, ITEMS.c.sent_file),
+        IS_LATER,
     )
 
 

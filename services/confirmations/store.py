@@ -7,7 +7,7 @@ from sqlalchemy import ColumnElement, Row, and_, case, exists, func, literal, se
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.confirmations.schema import ANSWERS, FINDINGS, ITEMS, SENT_FILES
-from services.confirmations.stats import LATER, count_where, was_resent
+from services.confirmations.stats import IS_LATER, LATER, count_where, was_resent
 from shared.codes import ConfirmationCode as C
 from shared.contracts import confirmations as contract
 from shared.contracts.choices import MAX_ROWS
@@ -100,7 +100,7 @@ def _has_later_item() -> ColumnElement[bool]:
         LATER.c.vpd == ITEMS.c.vpd,
         LATER.c.person_id == ITEMS.c.person_id,
         LATER.c.key == ITEMS.c.key,
-        tuple_(LATER.c.sent_at, LATER.c.sent_file) > tuple_(ITEMS.c.sent_at, ITEMS.c.sent_file),
+        IS_LATER,
     )
 
 
@@ -220,6 +220,7 @@ _FILES: Final = text(
     "ORDER BY h.file_no, h.line) FROM confirmations.file_answers h "
     "WHERE (h.vpd, h.sent_file) = (f.vpd, f.sent_file)) AS answers "
     "FROM confirmations.sent_files f WHERE f.vpd = :vpd AND f.sent > 0 AND (:only = '' OR f.sent_file = :only) "
-    "AND (f.sent_on < :day OR (f.sent_on = :day AND f.sent_file < :file)) "
-    "ORDER BY f.sent_on DESC, f.sent_file DESC LIMIT :most"
+    "AND (f.sent_on, f.file_number, f.sent_file) < (:day, coalesce((SELECT p.file_number "
+    "FROM confirmations.sent_files p WHERE (p.vpd, p.sent_file) = (:vpd, :file)), 0), :file) "
+    "ORDER BY f.sent_on DESC, f.file_number DESC, f.sent_file DESC LIMIT :most"
 )

@@ -16,6 +16,8 @@ class CompletionAnswer(Event, frozen=True, kw_only=True):
     position: int = 0
     change: Change = "new"
     revision: int = 0
+    file_number: int = 0
+    """The place of ``sent_file`` in the order sent. 0 if a release before 0.4.0 handled the item."""
 
 
 class CompletionConfirmed(CompletionAnswer, frozen=True, kw_only=True):
@@ -44,10 +46,12 @@ class ConfirmationOverdue(Event, frozen=True, kw_only=True):
     sent_at: str
     due_at: str
     """ISO timestamp by which the confirmation was due."""
+    file_number: int = 0
+    """The place of ``sent_file`` in the order sent. 0 if a release before 0.4.0 handled the item."""
 
 
 class CompletionFileAnswered(Event, frozen=True, kw_only=True):
-    """ESR reported the status of a whole completion file (``CFH``)."""
+    """ESR reported the status of a whole completion file."""
 
     sent_file: str
     status: str

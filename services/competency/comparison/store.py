@@ -11,6 +11,7 @@ from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.comparison.compare import NOT_LOADED_CODES, ConfirmedCompletion, Difference
+from services.competency.esr_confirmations import LAST_SENT_FIRST
 from services.competency.schema import COMPARISONS, DIFFERENCES, GATES
 from shared.contracts import competency as contract
 from shared.db.conditions import has_rows
@@ -140,13 +141,13 @@ SELECT max(person_id) FROM (SELECT DISTINCT person_id FROM competency.answers WH
     AND state = 'confirmed' ORDER BY person_id LIMIT :people) AS people
 """)
 
-_CONFIRMED: Final = text("""
+_CONFIRMED: Final = text(f"""
 WITH people AS (
     SELECT DISTINCT person_id FROM competency.answers WHERE vpd = :vpd AND person_id > :after AND state = 'confirmed'
     ORDER BY person_id LIMIT :people
 ), last AS (
     SELECT DISTINCT ON (a.person_id, a.key) a.* FROM competency.answers a JOIN people USING (person_id)
-    WHERE a.vpd = :vpd AND a.state = 'confirmed' ORDER BY a.person_id, a.key, a.sent_file DESC, a.position DESC
+    WHERE a.vpd = :vpd AND a.state = 'confirmed' ORDER BY a.person_id, a.key, {LAST_SENT_FIRST}
 )
 SELECT last.person_id, last.key, last.reference, last.esr_record_id, last.competence_id, last.achieved_on,
     last.expires_on

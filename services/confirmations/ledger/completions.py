@@ -11,6 +11,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.confirmations.deadlines import due_at
 from services.confirmations.ledger.completion_status import describe_status
 from services.confirmations.schema import COMPLETIONS, DIFFERENCES, ITEMS
+from services.confirmations.stats import FILE_ORDER
 from services.confirmations.store import describe_item
 from shared.config import CompletionPolicy, FileCalendar, TrustConfig
 from shared.contracts import confirmations as contract
@@ -82,7 +83,7 @@ async def _load_items(
     connection: AsyncConnection, vpd: str, keys: Sequence[CompletionKey], trust: TrustConfig | None
 ) -> dict[CompletionKey, list[contract.LedgerItem]]:
     query = select(ITEMS).where(ITEMS.c.vpd == vpd, tuple_(ITEMS.c.person_id, ITEMS.c.key).in_(keys))
-    rows = list(await connection.execute(query.order_by(ITEMS.c.sent_at, ITEMS.c.sent_file, ITEMS.c.position)))
+    rows = list(await connection.execute(query.order_by(*ITEMS.c[FILE_ORDER], ITEMS.c.position)))
     answers = await _load_confirmations(connection, vpd, rows)
     grouped: dict[CompletionKey, list[contract.LedgerItem]] = defaultdict(list)
     for row in rows:

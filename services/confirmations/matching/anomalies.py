@@ -12,6 +12,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.confirmations.domain import MatchResult
 from services.confirmations.schema import FINDINGS
 from shared.codes import ConfirmationCode as C
+from shared.contracts.confirmation_codes.matching import MatchCode
 
 ReferenceKey = tuple[str, str, str]
 """A (trust, completion file, reference) tuple."""
@@ -19,10 +20,10 @@ ReferenceKey = tuple[str, str, str]
 LineKey = tuple[str, str, int]
 """A (trust, confirmation file, line) tuple."""
 
-UNMATCHED_CODES: Final = (C.C101, C.C102, C.C103, C.C108)
+UNMATCHED_CODES: Final = (C.C101, C.C102, C.C103, C.C108, MatchCode.C113, MatchCode.C114)
 """Codes reported for a confirmation while it matches nothing."""
 
-_ITEM_CODES: Final = (C.C104, C.C105, C.C106, C.C111)
+_ITEM_CODES: Final = (C.C104, C.C105, C.C106, C.C111, MatchCode.C112)
 _HEADER_CODES: Final = (C.C107, C.C109, C.C110)
 
 
@@ -39,6 +40,19 @@ async def save_item_anomalies(connection: AsyncConnection, results: Mapping[Refe
                 "file_no": version.file_no, "reference": reference, "sent_file": sent_file,
             }  # fmt: skip
     await _sync_anomalies(connection, checked, detected, _ITEM_CODES)
+
+
+async def save_search_anomalies(connection: AsyncConnection, findings: Sequence[tuple[Row[Any], str]]) -> None:
+    """Replace the anomalies of lines that were placed, each with its code or none. Matching then adds its own."""
+    detected = {
+        (row.vpd, row.file, row.line, reason): {
+            "file_no": row.file_no, "reference": row.reference, "sent_file": row.sent_file,
+        }
+        for row, reason in findings
+        if reason
+    }  # fmt: skip
+    checked = [(row.vpd, row.file, row.line) for row, _ in findings]
+    await _sync_anomalies(connection, checked, detected, (*UNMATCHED_CODES, *_ITEM_CODES))
 
 
 async def save_header_anomalies(

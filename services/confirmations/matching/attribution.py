@@ -1,4 +1,4 @@
-"""Attributes each confirmation to a completion file: the one named by the preceding ``CFH``.
+"""Attributes each line to its summary, which names a completion file: the nearest above it, or the file's only one.
 
 Lines can arrive in any order, so this is certain only when all earlier lines have arrived or the file is complete.
 """
@@ -56,28 +56,39 @@ async def attribute_lines(
     headers = list(await connection.execute(_HEADERS, params))
     late = [header.line for header in headers if first and header.line in lines and header.line <= stored.prefix]
     after = min([stored.prefix, *late])
-    rows = list(await connection.execute(_ANSWERS, params | {"after": after, "upto": upto, "lines": sorted(lines)}))
-    changed: list[tuple[int, Any]] = []
-    may_fall = False
-    for row in rows:
-        header = _preceding_header(row.line, headers) if row.line <= upto else None
-        if header is None:
+    # Whether a summary is the only one, and so covers the lines above it, is known once the file is complete.
+    above = headers[-1].line if headers and first and stored.complete else 0
+    bounds = {"after": after, "upto": upto, "lines": sorted(lines), "above": above}
+    rows = list(await connection.execute(_ANSWERS, params | bounds))
+    summaries = [(row, _find_summary(row, headers, complete=stored.complete)) for row in rows if row.line <= upto]
+    attribution.waiting += [(*key, row.line) for row in rows if row.line > upto]
+    attribution.waiting += [(*key, header.line) for header in headers if not header.sent_file]
+    for row, header in summaries:
+        if header is None or _needs_search(row, header):
             attribution.waiting.append((*key, row.line))
-            continue
-        if row.head != header.line:
-            changed.append((row.line, header))
-            if row.head:
-                may_fall = True
-                attribution.pairs.add((key[0], row.sent_file, row.reference))
-        attribution.pairs.add((key[0], header.sent_file, row.reference))
+        else:
+            attribution.pairs |= {(key[0], file, row.reference) for file in (header.sent_file, row.sent_file) if file}
+    changed = [(row, header) for row, header in summaries if row.head != (header.line if header else 0)]
     if changed:
         attribution.writes.append((_ATTRIBUTE, params | _columns(changed)))
     if stored.complete:
-        # Erasure deletes lines that were counted, so a count falls only if lines have moved to another header.
-        attribution.writes.append((_UPDATE_SEEN_COUNTS, params | {"may_fall": may_fall}))
+        may_fall = any(row.head for row, _ in changed)
+        attribution.writes.append((_UPDATE_SEEN_COUNTS, {"vpd": key[0], "files": [key[1]], "may_fall": may_fall}))
     if upto != stored.prefix:
         attribution.writes.append((_SET_PREFIX, params | {"prefix": upto}))
-    attribution.files |= {(key[0], header.sent_file) for header in headers if stored.complete or header.line in lines}
+    named = [header for header in headers if header.sent_file]
+    attribution.files |= {(key[0], header.sent_file) for header in named if stored.complete or header.line in lines}
+
+
+async def name_numbered_files(connection: AsyncConnection, vpds: Collection[str]) -> None:
+    """Store the completion file's name on each summary that gives only its number, once that file is known."""
+    await connection.execute(_NAME_FILES, {"vpds": list(vpds)})
+
+
+async def recount_lines(connection: AsyncConnection, vpd: str, files: Collection[str]) -> set[FileKey]:
+    """Count the lines of these files' summaries again, and return the completion files that they name."""
+    named = await connection.scalars(_UPDATE_SEEN_COUNTS, {"vpd": vpd, "files": list(files), "may_fall": False})
+    return {(vpd, sent_file) for sent_file in named if sent_file}
 
 
 async def _extend_prefix(
@@ -94,16 +105,29 @@ async def _extend_prefix(
     return prefix, len(lines) == MAX_LINES_PER_TRANSACTION
 
 
-def _preceding_header(line: int, headers: Sequence[Row[Any]]) -> Row[Any] | None:
-    return next((header for header in reversed(headers) if header.line < line), None)
+def _find_summary(row: Row[Any], headers: Sequence[Row[Any]], *, complete: bool) -> Row[Any] | None:
+    possible = [header for header in headers if not _names_another_file(row, header)]
+    only = possible[0] if complete and len(possible) == 1 else None
+    return next((header for header in reversed(possible) if header.line <= row.line), only)
 
 
-def _columns(changed: Sequence[tuple[int, Any]]) -> dict[str, Any]:
+def _names_another_file(row: Row[Any], header: Row[Any]) -> bool:
+    if header.named_number:
+        return row.named_number not in (0, header.named_number)
+    return row.named_file not in ("", header.sent_file)
+
+
+def _needs_search(row: Row[Any], header: Row[Any] | None) -> bool:
+    return bool(row.search or header is None or header.named_number or header.line > row.line)
+
+
+def _columns(changed: Sequence[tuple[Row[Any], Row[Any] | None]]) -> dict[str, Any]:
     return {
-        "line": [line for line, _ in changed],
-        "sent_file": [header.sent_file for _, header in changed],
-        "head": [header.line for _, header in changed],
-        "void": [header.status == DUPLICATE_STATUS for _, header in changed],
+        "line": [row.line for row, _ in changed],
+        "head": [header.line if header else 0 for _, header in changed],
+        "void": [header is not None and header.status == DUPLICATE_STATUS for _, header in changed],
+        "sent_file": [header.sent_file if header else "" for _, header in changed],
+        "searched": [_needs_search(row, header) for row, header in changed],
     }
 
 
@@ -115,31 +139,47 @@ _RECEIVED_LINES: Final = text(
     "LIMIT :most"
 )
 
-_HEADERS: Final = text(
-    "SELECT line, sent_file, status FROM confirmations.file_answers WHERE (vpd, file) = (:vpd, :file) ORDER BY line"
-)
+_HEADERS: Final = text("SELECT * FROM confirmations.file_answers WHERE (vpd, file) = (:vpd, :file) ORDER BY line")
 
-_ANSWERS: Final = text(
-    "SELECT line, reference, sent_file, head FROM confirmations.answers WHERE (vpd, file) = (:vpd, :file) "
-    "AND ((line > :after AND line <= :upto) OR line = ANY(CAST(:lines AS int[]))) ORDER BY line"
-)
+_ANSWERS: Final = text("""
+SELECT line, reference, sent_file, head, named_file, named_number, search FROM confirmations.answers
+WHERE (vpd, file) = (:vpd, :file) AND ((line > :after AND line <= :upto) OR line = ANY(CAST(:lines AS int[]))
+    OR (line < :above AND head NOT BETWEEN 1 AND line)) ORDER BY line
+""")
 
-_ATTRIBUTE: Final = text(
-    "UPDATE confirmations.answers a SET sent_file = t.sent_file, head = t.head, void = t.void, fits = false "
-    "FROM unnest(CAST(:line AS int[]), CAST(:sent_file AS text[]), CAST(:head AS int[]), CAST(:void AS boolean[])) "
-    "AS t(line, sent_file, head, void) WHERE (a.vpd, a.file, a.line) = (:vpd, :file, t.line)"
-)
+_ATTRIBUTE: Final = text("""
+UPDATE confirmations.answers a SET head = t.head, void = t.void, fits = false, told = a.told OR t.searched,
+    sent_file = CASE WHEN t.searched THEN a.sent_file ELSE t.sent_file END,
+    search = CASE WHEN t.searched THEN 'due' ELSE '' END
+FROM unnest(CAST(:line AS int[]), CAST(:sent_file AS text[]), CAST(:head AS int[]), CAST(:void AS boolean[]),
+    CAST(:searched AS boolean[])) AS t(line, sent_file, head, void, searched)
+WHERE (a.vpd, a.file, a.line) = (:vpd, :file, t.line)
+""")
+
+_NAME_FILES: Final = text("""
+UPDATE confirmations.file_answers h SET sent_file = s.sent_file FROM confirmations.sent_files s
+WHERE h.vpd = ANY(CAST(:vpds AS text[])) AND h.sent_file = '' AND h.named_number > 0
+    AND (s.vpd, s.file_number) = (h.vpd, h.named_number)
+""")
 
 _SET_PREFIX: Final = text("UPDATE confirmations.cmc_files SET prefix = :prefix WHERE (vpd, file) = (:vpd, :file)")
 
-_UPDATE_SEEN_COUNTS: Final = text(
-    "UPDATE confirmations.file_answers h SET "
-    "seen_success = greatest(s.success, CASE WHEN NOT :may_fall THEN h.seen_success END), "
-    "seen_warned = greatest(s.warned, CASE WHEN NOT :may_fall THEN h.seen_warned END), "
-    "seen_failed = greatest(s.failed, CASE WHEN NOT :may_fall THEN h.seen_failed END) "
-    "FROM (SELECT head, count(*) FILTER (WHERE status = 'SUCCESS') AS success, "
-    "count(*) FILTER (WHERE status = 'SUCCESS' AND kind = 'WARNING') AS warned, "
-    "count(*) FILTER (WHERE status <> 'SUCCESS') AS failed FROM confirmations.answers "
-    "WHERE (vpd, file) = (:vpd, :file) AND head > 0 GROUP BY head) s "
-    "WHERE (h.vpd, h.file, h.line) = (:vpd, :file, s.head)"
+_UPDATE_SEEN_COUNTS: Final = text("""
+WITH items AS (
+    SELECT file, head, count(*) AS lines, bool_and(status = 'SUCCESS') AS loaded, bool_or(kind = 'WARNING') AS warned
+    FROM confirmations.answers WHERE vpd = :vpd AND file = ANY(CAST(:files AS text[])) AND head > 0
+    GROUP BY file, head, reference, CASE WHEN reference <> '' THEN 0 WHEN position > 0 THEN position ELSE -line END
+), seen AS (
+    SELECT h.file, h.line, coalesce(sum(i.lines), 0) AS lines, count(*) FILTER (WHERE i.loaded) AS success,
+        count(*) FILTER (WHERE i.loaded AND i.warned) AS warned, count(*) FILTER (WHERE NOT i.loaded) AS failed
+    FROM confirmations.file_answers h LEFT JOIN items i ON (i.file, i.head) = (h.file, h.line)
+    WHERE h.vpd = :vpd AND h.file = ANY(CAST(:files AS text[])) GROUP BY h.file, h.line
+), counted AS (
+    UPDATE confirmations.file_answers h
+    SET seen_lines = s.lines, seen_success = s.success, seen_warned = s.warned, seen_failed = s.failed FROM seen s
+    WHERE (h.vpd, h.file, h.line) = (:vpd, s.file, s.line)
+        AND (:may_fall OR s.lines >= greatest(h.seen_lines, h.seen_success + h.seen_failed))
 )
+SELECT sent_file FROM confirmations.file_answers WHERE vpd = :vpd AND file = ANY(CAST(:files AS text[]))
+""")
+"""Erasure deletes lines that were counted, so fewer lines are accepted only if some have moved to another summary."""

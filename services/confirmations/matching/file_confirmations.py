@@ -1,44 +1,36 @@
 """Derives record outcomes and anomalies from ESR's confirmation of a whole file. No I/O."""
 
-from collections.abc import Container, Sequence
+from collections.abc import Sequence
 
-from services.confirmations.domain import ConfirmationDetail, FileConfirmation, ImpliedOutcome, ItemOutcome
+from services.confirmations.domain import FileConfirmation, ImpliedOutcome, ItemOutcome, RecordCounts
 from shared.codes import ConfirmationCode as C
+from shared.esr.abilities import AnswerDetail
 
 
-def implied_outcome(
-    headers: Sequence[FileConfirmation], detail: ConfirmationDetail, not_silent: Container[str] = ()
-) -> ImpliedOutcome | None:
-    """Return the record outcome implied by the newest file confirmation that implies one, or None.
-
-    ``not_silent`` holds confirmation files that name these records, and so do not confirm them by omission.
-    """
+def implied_outcome(headers: Sequence[FileConfirmation], detail: AnswerDetail) -> ImpliedOutcome | None:
+    """Return the record outcome implied by the newest file confirmation that implies one, or None."""
     implied: ImpliedOutcome | None = None
-    applies = False
     for header in sorted(headers, key=lambda entry: (entry.version.order, entry.version.file)):
         outcome = _header_outcome(header, detail)
-        if outcome is None or (implied and applies and implied.outcome == outcome):
-            continue
-        by_silence = detail == "exceptions_only" and outcome.state == "confirmed"
-        # After a confirmation that does not apply, the next one is new for these records, as for the file's others.
-        applies = not (by_silence and header.version.file in not_silent)
-        if applies:
+        if outcome and not (implied and implied.outcome == outcome):
             implied = ImpliedOutcome(outcome, header.version)
     return implied
 
 
-def _header_outcome(header: FileConfirmation, detail: ConfirmationDetail) -> ItemOutcome | None:
+def _header_outcome(header: FileConfirmation, detail: AnswerDetail) -> ItemOutcome | None:
     if header.status == "FAIL":
         return ItemOutcome("rejected", header.code)
     if detail == "file_only":
         return ItemOutcome("confirmed") if header.status == "SUCCESS" else None
     if detail == "exceptions_only" and header.status in ("SUCCESS", "PARTIAL") and header.complete:
-        # If a refusal line is missing, the refused record cannot be identified.
-        return ItemOutcome("confirmed") if header.seen[2] == header.counts[2] else None
+        # A line that is missing or unmatched could be the refusal of any record.
+        is_counted = header.counts.refused is not None or header.counts.lines is not None
+        is_doubtful = header.has_unmatched_lines or header_anomalies(header, detail, confirmed=False)
+        return ItemOutcome("confirmed") if is_counted and not is_doubtful else None
     return None
 
 
-def header_anomalies(header: FileConfirmation, detail: ConfirmationDetail, *, confirmed: bool) -> set[str]:
+def header_anomalies(header: FileConfirmation, detail: AnswerDetail, *, confirmed: bool) -> set[str]:
     """Return a file confirmation's anomaly codes. ``confirmed`` means some records were confirmed individually."""
     codes: set[str] = set()
     if header.status == "FAIL":
@@ -47,13 +39,16 @@ def header_anomalies(header: FileConfirmation, detail: ConfirmationDetail, *, co
         return codes
     if header.complete and _has_count_mismatch(header, detail):
         codes.add(C.C107)
-    if detail == "file_only" and header.status == "PARTIAL" and header.complete and not any(header.seen):
+    is_uncounted = detail == "file_only" or (detail == "exceptions_only" and header.counts.refused is None)
+    if is_uncounted and header.status == "PARTIAL" and header.complete and not any(header.seen):
         codes.add(C.C109)
     return codes
 
 
-def _has_count_mismatch(header: FileConfirmation, detail: ConfirmationDetail) -> bool:
+def _has_count_mismatch(header: FileConfirmation, detail: AnswerDetail) -> bool:
+    counts = header.counts
     if detail == "file_only":
-        return any(header.seen) and header.seen[2] != header.counts[2]
-    first = 0 if detail == "every_record" else 1
-    return header.seen[first:] != header.counts[first:]
+        counts = RecordCounts(refused=counts.refused if any(header.seen) else None)
+    elif detail == "exceptions_only":
+        counts = counts._replace(loaded=None)
+    return any(count not in (None, seen) for count, seen in zip(counts, header.seen, strict=True))

@@ -2,6 +2,7 @@
 
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import replace
 from datetime import datetime
 from typing import Any, Final
 
@@ -10,25 +11,31 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.confirmations import locks
 from services.confirmations.domain import (
-    ConfirmationDetail,
+    NO_VERSION,
     FileConfirmation,
     ItemOutcome,
     MatchResult,
     SentItem,
-    files_naming_others,
     match_confirmations,
 )
-from services.confirmations.intake import CMC_STREAM
+from services.confirmations.intake import ANSWER_STREAM
 from services.confirmations.locks import FileKey
-from services.confirmations.matching import anomalies
+from services.confirmations.matching import anomalies, search
 from services.confirmations.matching import queries as settled_rows
 from services.confirmations.matching.anomalies import ReferenceKey
-from services.confirmations.matching.attribution import DUPLICATE_STATUS, Attribution, attribute_lines
+from services.confirmations.matching.attribution import (
+    DUPLICATE_STATUS,
+    Attribution,
+    attribute_lines,
+    name_numbered_files,
+    recount_lines,
+)
 from services.confirmations.matching.file_confirmations import header_anomalies, implied_outcome
 from services.confirmations.metrics import count_refusals
 from shared import events
 from shared.accounting import Fate
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
+from shared.esr.abilities import Abilities, AnswerDetail
 
 IMPLIED_BATCH_SIZE: Final = 2000
 """Items resolved in one transaction from their file's confirmation."""
@@ -43,13 +50,17 @@ HeadersByFile = Mapping[FileKey, Sequence[FileConfirmation]]
 class ConfirmationMatcher:
     """Updates items from the confirmations stored so far. Any replica may run any method at any time."""
 
-    def __init__(self, work: UnitOfWorkFactory, details: Mapping[str, ConfirmationDetail]) -> None:
-        """Create a matcher. ``details`` maps each VPD to the level of detail in its confirmations."""
+    def __init__(self, work: UnitOfWorkFactory, abilities: Mapping[str, Abilities]) -> None:
         self._work = work
-        self._details = details
+        self._abilities = abilities
+
+    def get_abilities(self, vpd: str) -> Abilities:
+        """Return the abilities of a trust's ESR."""
+        return self._abilities.get(vpd) or Abilities()
 
     async def match_lines(self, uow: UnitOfWork, lines: LinesByFile, *, first: bool = True) -> Attribution:
         """Match lines of confirmation files. Return their attribution, including files with lines remaining."""
+        await _begin(uow, {vpd for vpd, _ in lines})
         attribution = Attribution()
         for key in sorted(lines):
             await attribute_lines(uow.connection, key, lines[key], attribution, first=first)
@@ -58,11 +69,30 @@ class ConfirmationMatcher:
         await self._match(uow, attribution.pairs, attribution.files, attribution)
         return attribution
 
-    async def match_sent_items(self, uow: UnitOfWork, pairs: Collection[ReferenceKey]) -> set[FileKey]:
-        """Match newly received items. Return their files."""
+    async def match_sent_items(self, uow: UnitOfWork, sent: Sequence[events.CompletionSent]) -> set[FileKey]:
+        """Match newly received items. Return the files whose other items may now be confirmed by silence."""
+        vpds = {event.vpd for event in sent}
+        await _begin(uow, vpds)
+        for vpd in vpds:
+            await search.mark_due(uow.connection, vpd, [event for event in sent if event.vpd == vpd])
+        pairs = {(event.vpd, event.sent_file, event.reference) for event in sent}
         files = {pair[:2] for pair in pairs}
-        await self._match(uow, set(pairs), files, Attribution())
-        return files
+        await self._match(uow, pairs, files, Attribution())
+        return {file for file in files if self._detail(file) == "exceptions_only"}
+
+    async def match_due_lines(self, vpds: Collection[str]) -> None:
+        """Search for the items of lines that do not name them, in as many transactions as needed."""
+        while vpds:
+            async with self._work.reading() as connection:
+                vpds = await search.list_due_trusts(connection, vpds)
+            for vpd in vpds:
+                async with self._work.unit() as uow:
+                    await _begin(uow, [vpd])
+                    result = await search.place_due_lines(uow.connection, vpd, self.get_abilities(vpd))
+                    files = await recount_lines(uow.connection, vpd, result.answer_files)
+                    await self._match(uow, result.found | result.vacated, files, Attribution(), result.vacated)
+                count_refusals(uow.messages, self._work.metrics)
+                await self.apply_file_outcomes(files)
 
     async def apply_file_outcomes(self, files: Collection[FileKey]) -> None:
         """Apply file confirmations to items with none of their own, in as many transactions as needed."""
@@ -74,6 +104,7 @@ class ConfirmationMatcher:
                 count_refusals(uow.messages, self._work.metrics)
 
     async def _apply_file_outcome_batch(self, uow: UnitOfWork, file: FileKey, position: int) -> int:
+        await locks.lock_trusts(uow.connection, [file[0]])
         await locks.lock_sent_files(uow.connection, [file])
         headers = await self._load_headers(uow.connection, [file])
         implied = implied_outcome(headers.get(file, ()), self._detail(file))
@@ -86,35 +117,46 @@ class ConfirmationMatcher:
         return rows[-1].position if len(rows) == IMPLIED_BATCH_SIZE else -1
 
     async def _match(
-        self, uow: UnitOfWork, pairs: set[ReferenceKey], files: set[FileKey], attribution: Attribution
+        self,
+        uow: UnitOfWork,
+        pairs: set[ReferenceKey],
+        files: set[FileKey],
+        attribution: Attribution,
+        vacated: Collection[ReferenceKey] = (),
     ) -> None:
         files = files | {pair[:2] for pair in pairs}
         known = await locks.lock_sent_files(uow.connection, files)
         await attribution.write(uow.connection)
-        await self._match_references(uow, pairs, await self._load_headers(uow.connection, files))
+        await self._match_references(uow, pairs, await self._load_headers(uow.connection, files), vacated)
         await self._process_headers(uow, {file for file, sent in known.items() if sent}, files)
 
-    async def _load_headers(self, connection: AsyncConnection, files: Iterable[FileKey]) -> HeadersByFile:
+    async def _load_headers(self, connection: AsyncConnection, files: Collection[FileKey]) -> HeadersByFile:
         headers: dict[FileKey, list[FileConfirmation]] = defaultdict(list)
-        for row in await settled_rows.load_headers(connection, files):
+        checked_vpds = {file[0] for file in files if self._detail(file) == "exceptions_only"}
+        for row in await settled_rows.load_headers(connection, files, checked_vpds):
             headers[row.vpd, row.sent_file].append(settled_rows.row_to_header(row))
         return headers
 
-    def _detail(self, file: FileKey) -> ConfirmationDetail:
-        return self._details.get(file[0], "every_record")
+    def _detail(self, file: FileKey) -> AnswerDetail:
+        return self.get_abilities(file[0]).answer_detail
 
-    async def _match_references(self, uow: UnitOfWork, pairs: Collection[ReferenceKey], headers: HeadersByFile) -> None:
-        """Match the items of each reference in a file."""
+    async def _match_references(
+        self,
+        uow: UnitOfWork,
+        pairs: Collection[ReferenceKey],
+        headers: HeadersByFile,
+        vacated: Collection[ReferenceKey] = (),
+    ) -> None:
+        """Match the items of each reference in a file. The ``vacated`` have lost a line, and so start as open."""
         items, answers = await settled_rows.load_references(uow.connection, pairs)
         changed: list[tuple[Row[Any], SentItem]] = []
         results: dict[ReferenceKey, MatchResult] = {}
         for pair in sorted(set(items) | set(answers)):
             file, item_rows, confirmations = pair[:2], items.get(pair, []), answers.get(pair, [])
             before = [settled_rows.row_to_item(row) for row in item_rows]
-            implied = implied_outcome(
-                headers.get(file, ()), self._detail(file), files_naming_others(before, confirmations)
-            )
-            result = match_confirmations(before, confirmations, implied)
+            implied = implied_outcome(headers.get(file, ()), self._detail(file))
+            start = [_reopen(item) for item in before] if pair in vacated else before
+            result = match_confirmations(start, confirmations, implied)
             results[pair] = result
             for version, fate in result.fates.items():
                 uow.set_outcome(pair[0], version.file, version.line, fate)
@@ -137,7 +179,7 @@ class ConfirmationMatcher:
             rows.append(_columns(row, item, revision, timestamp if is_changed else row.settled_at))
             counts[row.vpd, row.sent_file][row.state] -= 1
             counts[row.vpd, row.sent_file][item.outcome.state] += 1
-            if is_changed:
+            if is_changed and item.outcome.state != "open":
                 publish_item_outcome(uow, row, item, revision)
         await settled_rows.save_items(uow.connection, rows)
         await settled_rows.add_counts(uow.connection, counts)
@@ -163,13 +205,22 @@ class ConfirmationMatcher:
         await anomalies.save_header_anomalies(uow.connection, findings)
 
 
+async def _begin(uow: UnitOfWork, vpds: Collection[str]) -> None:
+    await locks.lock_trusts(uow.connection, vpds)
+    await name_numbered_files(uow.connection, vpds)
+
+
+def _reopen(item: SentItem) -> SentItem:
+    return replace(item, outcome=ItemOutcome(), version=NO_VERSION, own=False)
+
+
 def _columns(row: Row[Any], item: SentItem, revision: int, settled_at: datetime | None) -> dict[str, Any]:
     return {
         "vpd": row.vpd, "sent_file": row.sent_file, "position": row.position,
         "state": item.outcome.state, "code": item.outcome.code, "warning": item.outcome.warning,
         "esr_record_id": item.outcome.esr_record_id, "revision": revision, "own": item.own,
         "answer_file": item.version.file, "answer_no": item.version.file_no, "answer_line": item.version.line,
-        "settled_at": settled_at,
+        "settled_at": None if item.outcome.state == "open" else settled_at,
     }  # fmt: skip
 
 
@@ -178,13 +229,14 @@ def publish_item_outcome(uow: UnitOfWork, row: Row[Any], item: SentItem, revisio
     outcome: ItemOutcome = item.outcome
     fields: dict[str, Any] = {
         "vpd": row.vpd,
-        "cause": events.Cause(CMC_STREAM, item.version.file, item.version.file_no),
+        "cause": events.Cause(ANSWER_STREAM, item.version.file, item.version.file_no),
         "reference": row.reference,
         "person_id": row.person_id,
         "key": row.key,
         "code": outcome.code,
         "warning": outcome.warning,
         "sent_file": row.sent_file,
+        "file_number": row.file_number,
         "position": row.position,
         "change": row.change,
         "revision": revision,
@@ -202,7 +254,7 @@ def publish_item_outcome(uow: UnitOfWork, row: Row[Any], item: SentItem, revisio
 def publish_file_outcome(uow: UnitOfWork, row: Row[Any]) -> None:
     """Publish ESR's outcome for a whole file."""
     event = events.CompletionFileAnswered(
-        vpd=row.vpd, cause=events.Cause(CMC_STREAM, row.file, row.file_no), sent_file=row.sent_file, status=row.status,
-        code=row.code,
+        vpd=row.vpd, cause=events.Cause(ANSWER_STREAM, row.file, row.file_no), sent_file=row.sent_file,
+        status=row.status, code=row.code,
     )  # fmt: skip
     uow.emit(event, row.file, row.line)

@@ -10,46 +10,72 @@ from sqlalchemy import Row, and_, bindparam, select, text, tuple_, update
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.confirmations.domain import (
-    CfdFields,
     FileConfirmation,
     ItemOutcome,
     RecordConfirmation,
+    RecordContent,
+    RecordCounts,
+    RecordFields,
     SentItem,
     parse_outcome,
 )
 from services.confirmations.locks import FileKey
 from services.confirmations.matching import anomalies
 from services.confirmations.matching.anomalies import ReferenceKey
-from services.confirmations.schema import ITEMS
+from services.confirmations.schema import ITEMS, UNKNOWN_COUNT
 from shared.facts import Version
+
+IS_ERASED: Final = """(a.person_id = '' AND (
+    (a.reference = '' AND a.employee_number = '' AND a.position = 0)
+    OR EXISTS (SELECT FROM confirmations.sent_files s WHERE (s.vpd, s.sent_file) = (a.vpd, a.sent_file)
+        AND s.sent > (SELECT count(*) FROM confirmations.items i WHERE (i.vpd, i.sent_file) = (s.vpd, s.sent_file))
+        AND a.position <= s.sent AND NOT EXISTS (SELECT FROM confirmations.items i
+            WHERE (i.vpd, i.sent_file) = (a.vpd, a.sent_file)
+            AND (i.position = a.position OR i.employee_number = nullif(a.employee_number, ''))))))"""
+"""SQL condition: the line ``a``, which has no item, is about a person who was erased before ESR answered.
+
+Either screening has left nothing that identifies it, or it points at a gap in a file that has lost items.
+"""
+
+WITHOUT_DETAILS: Final = "employee_number = '', esr_record_id = '', message_text = ''"
+"""SQL assignments for such a line. Screening recognises only those that have a person ID."""
 
 
 def row_to_item(row: Row[Any]) -> SentItem:
     """Convert a row to an item."""
     outcome = ItemOutcome(row.state, row.code, row.warning, row.esr_record_id)
     version = Version(row.answer_file, row.answer_no, row.answer_line)
-    return SentItem(row.position, row.change, outcome, version, row.own, row.person_id)
+    return SentItem(row.position, row.change, outcome, version, row.own, _row_to_content(row))
+
+
+def _row_to_content(row: Row[Any]) -> RecordContent:
+    return RecordContent(row.person_id, row.employee_number, row.competence_id, row.competence_name, row.achieved_on)
 
 
 def row_to_header(row: Row[Any]) -> FileConfirmation:
     """Convert a row to a file confirmation."""
+    counts = (row.success, row.warned, row.failed, row.listed)
     return FileConfirmation(
         Version(row.file, row.file_no, row.line),
         row.status,
         row.code,
-        (row.success, row.warned, row.failed),
-        (row.seen_success, row.seen_warned, row.seen_failed),
+        RecordCounts(*(None if count == UNKNOWN_COUNT else count for count in counts)),
+        RecordCounts(row.seen_success, row.seen_warned, row.seen_failed, row.seen_lines),
         row.complete,
+        row.has_unmatched_lines,
     )
 
 
-def _row_to_confirmation(row: Row[Any]) -> RecordConfirmation:
-    fields = CfdFields(
+def row_to_confirmation(row: Row[Any]) -> RecordConfirmation:
+    """Convert a row to a line."""
+    fields = RecordFields(
         echoed_reference=row.reference, load_status=row.status, message_type=row.kind, message_code=row.code,
         esr_record_id=row.esr_record_id,
     )  # fmt: skip
     version = Version(row.file, row.file_no, row.line)
-    return RecordConfirmation(version, parse_outcome(fields), row.position, row.record_type, row.person_id, row.void)
+    return RecordConfirmation(
+        version, parse_outcome(fields), row.position, row.record_type, _row_to_content(row), row.void
+    )
 
 
 async def load_references(
@@ -62,13 +88,15 @@ async def load_references(
     for row in await connection.execute(_ITEMS, columns):
         items[row.vpd, row.sent_file, row.reference].append(row)
     for row in await connection.execute(_ANSWERS, columns):
-        answers[row.vpd, row.sent_file, row.reference].append(_row_to_confirmation(row))
+        answers[row.vpd, row.sent_file, row.reference].append(row_to_confirmation(row))
     return items, answers
 
 
-async def load_headers(connection: AsyncConnection, files: Iterable[FileKey]) -> list[Row[Any]]:
-    """Return every file confirmation for these completion files."""
-    return list(await connection.execute(_HEADERS, _file_columns(files)))
+async def load_headers(
+    connection: AsyncConnection, files: Iterable[FileKey], checked_vpds: Collection[str] = ()
+) -> list[Row[Any]]:
+    """Return every summary of these completion files. Unmatched lines are looked for only in ``checked_vpds``."""
+    return list(await connection.execute(_HEADERS, _file_columns(files) | {"checked": list(checked_vpds)}))
 
 
 async def files_with_confirmed_records(connection: AsyncConnection, files: Iterable[FileKey]) -> set[FileKey]:
@@ -150,10 +178,17 @@ _ITEMS: Final = text(
 
 _ANSWERS: Final = text(f"SELECT a.* FROM confirmations.answers a {_OF_PAIRS} ORDER BY a.vpd, a.file, a.line")
 
-_HEADERS: Final = text(
-    "SELECT h.*, c.complete FROM confirmations.file_answers h "
-    f"{_OF_FILES} JOIN confirmations.cmc_files c ON (c.vpd, c.file) = (h.vpd, h.file) ORDER BY h.vpd, h.file, h.line"
-)
+_HEADERS: Final = text(f"""
+SELECT h.*, c.complete AND NOT EXISTS (SELECT FROM confirmations.answers a
+        WHERE (a.vpd, a.file) = (h.vpd, h.file) AND a.search = 'due') AS complete,
+    c.complete AND h.vpd = ANY(CAST(:checked AS text[])) AND EXISTS (SELECT FROM confirmations.answers a
+        WHERE (a.vpd, a.file) = (h.vpd, h.file) AND a.head IN (0, h.line) AND CASE
+            WHEN a.fits THEN EXISTS (SELECT FROM confirmations.findings f WHERE f.stands
+                AND (f.vpd, f.file, f.line) = (a.vpd, a.file, a.line) AND f.reason IN ('C105', 'C111', 'C112'))
+            ELSE a.search <> '' OR NOT {IS_ERASED} END) AS has_unmatched_lines
+FROM confirmations.file_answers h {_OF_FILES}
+JOIN confirmations.cmc_files c ON (c.vpd, c.file) = (h.vpd, h.file) ORDER BY h.vpd, h.file, h.line
+""")
 
 _CONFIRMED: Final = text(
     "SELECT t.vpd, t.sent_file FROM unnest(CAST(:vpd AS text[]), CAST(:file AS text[])) AS t(vpd, sent_file) "
@@ -170,5 +205,6 @@ _COUNT: Final = text(
 _MARK_MATCHED: Final = text(
     "UPDATE confirmations.answers a SET fits = true FROM unnest(CAST(:vpd AS text[]), CAST(:file AS text[]), "
     "CAST(:reference AS text[])) AS t(vpd, sent_file, reference) WHERE (a.vpd, a.sent_file, a.reference) = "
-    "(t.vpd, t.sent_file, t.reference) AND NOT a.fits RETURNING a.vpd, a.file, a.line, a.told"
+    "(t.vpd, t.sent_file, t.reference) AND NOT a.fits "
+    "RETURNING a.vpd, a.file, a.line, a.told AND a.search = '' AS told"
 )

@@ -7,6 +7,7 @@ from itertools import chain
 from typing import Final
 
 from shared.codes import Code, CompletionCode, ConfirmationCode
+from shared.contracts.confirmation_codes.matching import MatchCode
 from shared.contracts.confirmation_codes.remedies import Remedy, get_remedy
 from shared.esr.faults import FileCode, RecordCode
 
@@ -59,8 +60,15 @@ OUTBOUND_ADVICE: Final[dict[str, str]] = {
 """Advice for codes that mean something different for files we send than for files we receive."""
 
 _CODES: Final[dict[str, Code]] = {
-    str(code): code for code in chain(RecordCode, FileCode, ConfirmationCode, CompletionCode)
+    str(code): code for code in chain(RecordCode, FileCode, ConfirmationCode, MatchCode, CompletionCode)
 }
+
+CLASSIFIED_CODES: Final = frozenset(_CODES) - {"X200"}
+
+
+def is_classified(code: str) -> bool:
+    """Whether a code says why ESR rejected a record. Otherwise only ESR's text does."""
+    return code in CLASSIFIED_CODES
 
 
 def describe_code(code: str) -> dict[str, str]:
@@ -72,6 +80,6 @@ def describe_code(code: str) -> dict[str, str]:
         "advice": OUTBOUND_ADVICE.get(code)
         or (known.advice if known else "Ask ESR what the code means, then decide what to do with these records."),
     }
-    if isinstance(known, ConfirmationCode | CompletionCode):
+    if isinstance(known, ConfirmationCode | MatchCode | CompletionCode):
         return description
     return description | {"remedy": get_remedy(code), "next": NEXT_STEPS[get_remedy(code)]}

@@ -11,9 +11,9 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from esrbridge.embedded import as_role
 from services.confirmations import schema, store
-from services.confirmations.domain import ConfirmationDetail
 from services.confirmations.handlers import ConfirmationHandlers
 from services.confirmations.monitor import ConfirmationMonitor
+from services.confirmations.subject_access import PERSONAL_DATA
 from shared import events, records
 from shared.accounting import Fate
 from shared.common.clock import FixedClock
@@ -21,9 +21,12 @@ from shared.config import TrustConfig
 from shared.db.engine import TrustReader, make_engine
 from shared.db.ledger import OutcomeLedger
 from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.esr.abilities import Abilities, AnswerDetail
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 from shared.messaging.topology import DEAD, EVENTS, RECORDS
+from shared.platform.erasure.eraser import Eraser
+from shared.platform.subject_access import DataSubject
 
 VPD = "991"
 SENT = "CS_991_CST_CMP_20260303_00000001.DAT"
@@ -72,6 +75,15 @@ def rejection_line(
     return confirmation_line(
         reference, line, number, status="FAIL", message_type="ERROR", message_code=code, **overrides
     )
+
+
+def answer_file(number: int, *lines: dict[str, str], first_line: int = 2) -> list[Message]:
+    """Return summaries and lines with exactly these fields, and their file's FileCompleted."""
+    messages = [
+        _record("confirmation_file.upsert" if "file_status" in fields else "confirmation.upsert", number, line, fields)
+        for line, fields in enumerate(lines, start=first_line)
+    ]
+    return [*messages, file_completed(number, len(messages))]
 
 
 def _record(kind: str, number: int, line: int, columns: dict[str, str]) -> Message:
@@ -133,6 +145,11 @@ class ConfirmationsRig:
         while await self.monitor.run():
             pass
 
+    async def erase(self, person_id: str) -> None:
+        """Erase a person's rows, without the register."""
+        async with self.work.unit() as uow:
+            await Eraser(self.work, PERSONAL_DATA)._delete_rows(uow, DataSubject(VPD, (person_id,)))
+
     async def read(self, query: Any) -> Any:
         async with self.reader.trust(VPD) as connection:
             return await query(connection)
@@ -186,7 +203,8 @@ async def running_rigs(
     passwords: Mapping[str, str],
     trust: Mapping[str, Any] | None = None,
     *,
-    detail: ConfirmationDetail = "every_record",
+    detail: AnswerDetail = "every_record",
+    has_summary: bool = True,
     replicas: int = 1,
     now: str = "2026-03-03T18:01",
 ) -> AsyncIterator[list[ConfirmationsRig]]:
@@ -211,7 +229,9 @@ async def running_rigs(
         rigs = []
         for _ in range(replicas):
             work = UnitOfWorkFactory("confirmations", engine, broker, clock)
-            handlers = ConfirmationHandlers(work, {VPD: detail})
+            handlers = ConfirmationHandlers(
+                work, {VPD: Abilities(answer_detail=detail, answers_have_summary=has_summary)}
+            )
             rigs.append(
                 ConfirmationsRig(
                     handlers,

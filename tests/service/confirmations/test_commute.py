@@ -10,8 +10,8 @@ from typing import Any
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from services.confirmations.domain import ConfirmationDetail
 from shared import events
+from shared.esr.abilities import AnswerDetail
 from shared.events import NAMES
 from shared.messaging.message import Message
 from tests.service.confirmations.rig import (
@@ -29,7 +29,7 @@ EXAMPLES = max(10, settings.default.max_examples // 10)  # type: ignore[union-at
 
 details = st.sampled_from(["every_record", "exceptions_only", "file_only"])
 statuses = st.sampled_from(["SUCCESS", "SUCCESS", "PARTIAL", "FAIL", "DUPLICATE"])
-references = st.sampled_from(["R1", "R2", "R3", "R9"])
+references = st.sampled_from(["R1", "R2", "R3", "R9", ""])
 answers: st.SearchStrategy[dict[str, Any]] = st.builds(
     dict,
     reference=references,
@@ -100,7 +100,7 @@ def shuffled(files: Sequence[Sequence[Message]], rng: random.Random) -> list[Mes
 async def run_scenario(
     database: str,
     passwords: Mapping[str, str],
-    detail: ConfirmationDetail,
+    detail: AnswerDetail,
     messages: Sequence[Message],
     rng: random.Random | None,
 ) -> dict[str, Any]:
@@ -165,7 +165,7 @@ async def final_state(rig: ConfirmationsRig) -> dict[str, Any]:
 @given(details, confirmations, st.integers(0, 2**32))
 @settings(max_examples=EXAMPLES)
 def test_result_does_not_depend_on_order_or_duplicates(
-    shared_database: str, passwords: Mapping[str, str], detail: ConfirmationDetail, said: Sequence[Any], seed: int
+    shared_database: str, passwords: Mapping[str, str], detail: AnswerDetail, said: Sequence[Any], seed: int
 ) -> None:
     files, rng = build_files(said), random.Random(seed)
     in_order = [*SENT_EVENTS, *(message for file in files for message in file)]

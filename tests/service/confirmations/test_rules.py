@@ -6,9 +6,9 @@ from typing import Any
 import pytest
 from msgspec import structs
 
-from services.confirmations.domain import ConfirmationDetail
 from shared import events
 from shared.accounting import Fate
+from shared.esr.abilities import AnswerDetail
 from tests.service.confirmations.rig import (
     FIRST,
     OTHER,
@@ -107,7 +107,7 @@ async def test_confirmation_is_parked_until_its_sent_item_arrives(rig: Confirmat
     assert unmatched_events(rig) == []
 
 
-async def test_each_cfd_is_about_the_file_that_the_cfh_before_it_names(rig: ConfirmationsRig) -> None:
+async def test_each_line_is_about_the_file_that_the_summary_above_it_names(rig: ConfirmationsRig) -> None:
     await rig.deliver(completion_sent("R1"), completion_sent("R1", 5, file=OTHER, change="resend"))
     messages = [
         file_header(2),
@@ -185,9 +185,14 @@ async def test_no_anomaly_is_reported_before_the_file_is_complete(rig: Confirmat
     assert (unmatched_events(rig), await rig.anomalies()) == ([], [])
 
 
-async def test_confirmation_before_any_file_header_is_reported(rig: ConfirmationsRig) -> None:
+async def test_confirmation_above_several_summaries_is_reported(rig: ConfirmationsRig) -> None:
     await rig.deliver(
-        completion_sent(), confirmation_line(line=2), file_header(3), confirmation_line(line=4), file_completed()
+        completion_sent(),
+        confirmation_line(line=2),
+        file_header(3),
+        confirmation_line(line=4),
+        file_header(5),
+        file_completed(),
     )
     await rig.run_monitor()
     assert (2, "C108") in unmatched_events(rig)
@@ -216,7 +221,7 @@ async def test_wrong_record_type_does_not_match_and_is_reported(rig: Confirmatio
 
 @pytest.mark.parametrize("detail", ["every_record", "exceptions_only"])
 async def test_wrong_person_does_not_match_and_is_reported(
-    module_database: str, passwords: Mapping[str, str], detail: ConfirmationDetail
+    module_database: str, passwords: Mapping[str, str], detail: AnswerDetail
 ) -> None:
     async with running_rigs(module_database, passwords, detail=detail) as (rig,):
         await rig.deliver(
@@ -248,7 +253,7 @@ async def test_wrong_person_does_not_affect_other_confirmations_in_any_order(
 
 
 @pytest.mark.parametrize("step", [1, -1])
-async def test_newer_of_two_rejections_around_a_wrong_person_line_wins(module_database, passwords, step):
+async def test_wrong_person_line_between_two_rejections_changes_nothing(module_database, passwords, step):
     files = [
         (file_header(number=1, status="FAIL"), file_completed(1)),
         (file_header(number=2), confirmation_line(number=2, person_id="8"), file_completed(2)),
@@ -257,7 +262,7 @@ async def test_newer_of_two_rejections_around_a_wrong_person_line_wins(module_da
     async with running_rigs(module_database, passwords, detail="exceptions_only") as (rig,):
         await rig.deliver(completion_sent(), *(message for file in files[::step] for message in file))
         result = await rig.rows("SELECT state, answer_file FROM confirmations.items")
-        assert result == [("rejected", file_header(number=3).file)]
+        assert result == [("rejected", file_header(number=1).file)]
 
 
 async def test_a_withdrawal_is_confirmed_as_one(rig: ConfirmationsRig) -> None:
@@ -426,7 +431,7 @@ async def test_unreadable_record_is_dead_lettered_alone(rig: ConfirmationsRig) -
 
 
 async def run_with_detail(
-    detail: ConfirmationDetail, database: str, passwords: Mapping[str, str], *messages: Any
+    detail: AnswerDetail, database: str, passwords: Mapping[str, str], *messages: Any
 ) -> tuple[Any, Any]:
     async with running_rigs(database, passwords, detail=detail) as (rig,):
         await rig.deliver(completion_sent("R1"), completion_sent("R2", 2), *messages)

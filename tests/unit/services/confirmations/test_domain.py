@@ -8,19 +8,20 @@ from hypothesis import strategies as st
 
 from services.confirmations.domain import (
     NO_VERSION,
-    CfdFields,
-    ConfirmationDetail,
     FileConfirmation,
     ImpliedOutcome,
     ItemOutcome,
     MatchResult,
     RecordConfirmation,
+    RecordCounts,
+    RecordFields,
     SentItem,
     match_confirmations,
     parse_outcome,
 )
 from services.confirmations.matching.file_confirmations import header_anomalies, implied_outcome
 from shared.accounting import Fate
+from shared.esr.abilities import AnswerDetail
 from shared.facts import Version
 
 CONFIRMED, REJECTED = ItemOutcome("confirmed", esr_record_id="12000001"), ItemOutcome("rejected", "B204")
@@ -48,14 +49,11 @@ def only_item(result: MatchResult) -> SentItem:
         (("SUCCESS", "WARNING", "B209", ""), ItemOutcome("confirmed", "B209", True)),
         (("SUCCESS", "INFO", "R109", ""), ItemOutcome("confirmed", "R109", False)),
         (("FAIL", "ERROR", "B204", "7"), ItemOutcome("rejected", "B204")),
-        (("", "WARNING", "X", ""), ItemOutcome("rejected", "X")),
     ],
 )
-def test_anything_but_success_is_a_rejection_without_an_esr_id(
-    said: tuple[str, str, str, str], expected: ItemOutcome
-) -> None:
+def test_only_a_success_has_an_esr_id(said: tuple[str, str, str, str], expected: ItemOutcome) -> None:
     status, kind, code, element = said
-    fields = CfdFields(
+    fields = RecordFields(
         echoed_reference="R", load_status=status, message_type=kind, message_code=code, esr_record_id=element
     )
     assert parse_outcome(fields) == expected
@@ -142,7 +140,9 @@ def test_order_of_confirmations_does_not_matter(said: list[RecordConfirmation], 
 def file_confirmation(
     status: str, file_no: int = 1, *, complete: bool = True, counts: int = 0, seen: int = 0, code: str = ""
 ) -> FileConfirmation:
-    return FileConfirmation(at(file_no, 2), status, code, (0, 0, counts), (0, 0, seen), complete)
+    return FileConfirmation(
+        at(file_no, 2), status, code, RecordCounts(0, 0, counts), RecordCounts(0, 0, seen), complete
+    )
 
 
 @pytest.mark.parametrize(
@@ -156,7 +156,7 @@ def file_confirmation(
     ],
 )  # fmt: skip
 def test_implied_record_outcome_depends_on_the_detail_level(
-    detail: ConfirmationDetail, status: str, state: str | None
+    detail: AnswerDetail, status: str, state: str | None
 ) -> None:
     result = implied_outcome([file_confirmation(status)], detail)
     assert (result.outcome.state if result else None) == state
@@ -185,18 +185,54 @@ def test_newest_conclusive_file_confirmation_counts() -> None:
 @pytest.mark.parametrize(
     ("head", "detail", "found"),
     [
-        (FileConfirmation(NO_VERSION, "SUCCESS", "", (2, 0, 0), (1, 0, 0), True), "every_record", {"C107"}),
-        (FileConfirmation(NO_VERSION, "SUCCESS", "", (2, 0, 0), (1, 0, 0), False), "every_record", set()),
-        (FileConfirmation(NO_VERSION, "SUCCESS", "", (2, 0, 0), (0, 0, 0), True), "exceptions_only", set()),
-        (FileConfirmation(NO_VERSION, "PARTIAL", "", (2, 1, 1), (1, 0, 1), True), "exceptions_only", {"C107"}),
-        (FileConfirmation(NO_VERSION, "PARTIAL", "", (2, 1, 1), (1, 1, 1), True), "exceptions_only", set()),
-        (FileConfirmation(NO_VERSION, "PARTIAL", "", (2, 1, 1), (0, 0, 0), True), "file_only", {"C109"}),
-        (FileConfirmation(NO_VERSION, "PARTIAL", "", (2, 1, 2), (0, 0, 1), True), "file_only", {"C107"}),
-        (FileConfirmation(NO_VERSION, "DUPLICATE", "", (2, 1, 2), (0, 0, 1), True), "every_record", set()),
-        (FileConfirmation(NO_VERSION, "FAIL", "", (0, 0, 0), (0, 0, 1), True), "every_record", set()),
+        (
+            FileConfirmation(NO_VERSION, "SUCCESS", "", RecordCounts(2, 0, 0), RecordCounts(1, 0, 0), True),
+            "every_record",
+            {"C107"},
+        ),
+        (
+            FileConfirmation(NO_VERSION, "SUCCESS", "", RecordCounts(2, 0, 0), RecordCounts(1, 0, 0), False),
+            "every_record",
+            set(),
+        ),
+        (
+            FileConfirmation(NO_VERSION, "SUCCESS", "", RecordCounts(2, 0, 0), RecordCounts(0, 0, 0), True),
+            "exceptions_only",
+            set(),
+        ),
+        (
+            FileConfirmation(NO_VERSION, "PARTIAL", "", RecordCounts(2, 1, 1), RecordCounts(1, 0, 1), True),
+            "exceptions_only",
+            {"C107"},
+        ),
+        (
+            FileConfirmation(NO_VERSION, "PARTIAL", "", RecordCounts(2, 1, 1), RecordCounts(1, 1, 1), True),
+            "exceptions_only",
+            set(),
+        ),
+        (
+            FileConfirmation(NO_VERSION, "PARTIAL", "", RecordCounts(2, 1, 1), RecordCounts(0, 0, 0), True),
+            "file_only",
+            {"C109"},
+        ),
+        (
+            FileConfirmation(NO_VERSION, "PARTIAL", "", RecordCounts(2, 1, 2), RecordCounts(0, 0, 1), True),
+            "file_only",
+            {"C107"},
+        ),
+        (
+            FileConfirmation(NO_VERSION, "DUPLICATE", "", RecordCounts(2, 1, 2), RecordCounts(0, 0, 1), True),
+            "every_record",
+            set(),
+        ),
+        (
+            FileConfirmation(NO_VERSION, "FAIL", "", RecordCounts(0, 0, 0), RecordCounts(0, 0, 1), True),
+            "every_record",
+            set(),
+        ),
     ],
 )
-def test_file_confirmation_anomalies(head: FileConfirmation, detail: ConfirmationDetail, found: set[str]) -> None:
+def test_file_confirmation_anomalies(head: FileConfirmation, detail: AnswerDetail, found: set[str]) -> None:
     assert header_anomalies(head, detail, confirmed=False) == found
 
 
