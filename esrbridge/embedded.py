@@ -38,6 +38,7 @@ from services.people import main as people
 from shared.common.clock import Clock
 from shared.common.upgrade import RELEASE
 from shared.config import BridgeConfig
+from shared.config.trust_profiles import require_usable_profile
 from shared.db.engine import TrustReader, make_engine
 from shared.db.outbox import Outbox
 from shared.db.releases import SERVICES
@@ -236,6 +237,7 @@ async def open_bridge(
     settle_seconds: float = 0.0,
 ) -> AsyncIterator[Bridge]:
     """Start PostgreSQL in ``folder/state``, migrate it and connect all services to an in-memory broker."""
+    require_usable_profile(config.trusts)
     async with open_database(folder) as database, AsyncExitStack() as stack:
         engines = await _create_engines(database, stack)
         config = await apply_go_lives(database, config)

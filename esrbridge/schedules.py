@@ -7,13 +7,13 @@ from services.console.erasure.retention import retention_step
 from services.ingest import scheduled_tasks as ingest_nightly
 from services.outbound import scheduled_tasks as outbound_nightly
 from shared.config import TrustConfig
-from shared.esr.profile import load_profile
+from shared.config.trust_profiles import load_trust_profile
 from shared.platform.scheduler.schedule import Step
 from shared.platform.scheduler.tasks import StepSchedule, at_midnight
 
 
 def _completion_file(trust: TrustConfig) -> Step | None:
-    return outbound_nightly.completion_file_step(trust, load_profile(trust.profile))
+    return outbound_nightly.completion_file_step(trust, load_trust_profile(trust.profile, trust.vpd))
 
 
 STEPS: Final[dict[str, tuple[StepSchedule, ...]]] = {

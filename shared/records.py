@@ -10,6 +10,7 @@ import msgspec
 from shared.codes import MessageCode
 from shared.errors import RecordError
 from shared.esr.faults import RecordCode
+from shared.esr.translation.vocabulary import ALSO, UNTRANSLATED
 from shared.facts import Deletion, Fact, Version
 from shared.messaging.message import Message
 
@@ -50,6 +51,8 @@ def decode(message: Message) -> Record:
         raise RecordError(MessageCode.R901, "the message body is not a flat object of strings") from error
     if b"\\u0000" in message.body and any("\x00" in value for value in fields.values()):
         raise RecordError(RecordCode.R106, "a column contains a NUL character, which cannot be stored")
+    if UNTRANSLATED in fields:
+        raise RecordError(RecordCode.R110, "the line still has errors, so the profile could not translate it")
     entity, _, action = message.type.partition(".")
     return Record(message, entity, action, fields)
 
@@ -86,13 +89,30 @@ def sort_out(
     for message in messages:
         try:
             record = decode(message)
-            if record.action == "delete":
+            if ALSO in record.fields:
+                parts = split_line(record)
+                deletions = [(part, deletion(part)) for part in parts if part.action == "delete"]
+                batch.facts += [(part, fact(part)) for part in parts if part.action != "delete"]
+                batch.deletions += deletions
+            elif record.action == "delete":
                 batch.deletions.append((record, deletion(record)))
             else:
                 batch.facts.append((record, fact(record)))
         except RecordError as error:
             batch.faulty.append((message, error))
     return batch
+
+
+def split_line(record: Record) -> list[Record]:
+    """Return all the records of one line. Its main record comes last, so that the line gets that one's outcome."""
+    parts = []
+    for routing in record.fields[ALSO].split():
+        entity, _, action = routing.partition(".")
+        prefix = f"{routing}:"
+        fields = {name.removeprefix(prefix): value for name, value in record.fields.items() if name.startswith(prefix)}
+        parts.append(Record(record.message, entity, action, fields))
+    own_fields = {name: value for name, value in record.fields.items() if name != ALSO and ":" not in name}
+    return [*parts, Record(record.message, record.entity, record.action, own_fields)]
 
 
 def _format_decode_error(message: str) -> str:

@@ -15,7 +15,12 @@ from services.competency.comparison.comparer import FullFileComparer
 from services.competency.compliance import store as compliance
 from services.competency.deriver import DecisionDeriver, Mappings
 from services.competency.mappings.commands import MappingCommands
-from services.competency.record_parsing import parse_deletion, parse_fact
+from services.competency.record_parsing import (
+    drop_repeated_definitions,
+    list_unreadable_periods,
+    parse_deletion,
+    parse_fact,
+)
 from services.competency.rules.commands import RequirementCommands
 from services.competency.sharing import store as sharing
 from services.competency.store import PersonKey
@@ -59,7 +64,7 @@ class CompetencyHandlers:
         self.deriver = DecisionDeriver(config, self._facts, work.clock)
         self.mapping_commands = MappingCommands(work, self.deriver, self._facts)
         self.requirement_commands = RequirementCommands(work, config)
-        self.comparer = FullFileComparer(work)
+        self.comparer = FullFileComparer(work, config.trusts)
         self.uploads = UploadVerifier(work, self.deriver, config.trusts)
         self._to_configure = {trust.vpd for trust in config.trusts}
         self._reviewed_on: date | None = None
@@ -67,7 +72,8 @@ class CompetencyHandlers:
     async def on_records(self, messages: Sequence[Message]) -> None:
         """Store definitions, elements and completions, then derive decisions for the affected people."""
         batch = records.sort_out(messages, partial(parse_fact, today=self._work.clock.today()), parse_deletion)
-        stored = await self._facts.commit(self._work.engine, batch, queue.enqueue_people)
+        drop_repeated_definitions(batch)
+        stored = await self._facts.commit(self._work.engine, batch, queue.enqueue_people, store.remember_names)
         for vpd in sorted({fact.vpd for _, fact in batch.facts if fact.entity == "competence"}):
             await self.mapping_commands.draft_successors(vpd)
         async with self._work.unit() as uow:
@@ -80,7 +86,7 @@ class CompetencyHandlers:
             await self.deriver.derive_people(
                 uow, mappings, await self._find_affected_people(uow, mappings, batch, changed_facts)
             )
-            for message, error in batch.faulty:
+            for message, error in (*batch.faulty, *list_unreadable_periods(batch)):
                 uow.dead_letter(message, RECORDS_QUEUE, error)
 
     async def on_events(self, messages: Sequence[Message]) -> None:
@@ -203,6 +209,9 @@ class CompetencyHandlers:
                 for definition in changed
                 for value in (definition.fields["competence_id"], definition.fields["competence_name"])
             }
+            for known in (await store.load_definitions(uow.connection, vpd)).values():
+                if known.competence_id in names:
+                    names.update(known.earlier_names)
             certifications = [
                 row.certification for row in mappings[vpd].mappings if {row.competence_id, row.competence} & names
             ]

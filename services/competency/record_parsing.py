@@ -7,9 +7,11 @@ from shared import records
 from shared.codes import LmsCode, MessageCode
 from shared.errors import RecordError
 from shared.esr.faults import RecordCode
+from shared.esr.translation.vocabulary import ELEMENT
 from shared.facts import Deletion, Fact
 from shared.lms.files.plausible import find_impossible_date
-from shared.records import Record
+from shared.messaging.message import Message
+from shared.records import Batch, Record
 
 
 def parse_deletion(record: Record) -> Deletion:
@@ -29,6 +31,9 @@ def parse_fact(record: Record, today: date | None = None) -> Fact:
         return Fact(vpd, record.entity, definition.competence_id, "", "", record.version, data)
     if record.entity == "competency_element":
         element = records.read(record, Element)
+        if not (element.competence_id or element.competency_name):
+            raise RecordError(RecordCode.R101, "competence_id or competency_name is mandatory")
+        data.setdefault("competency_name", "")  # the previous release cannot read a fact without it
         if element.achieved and not (element.person_id and element.date_from):
             raise RecordError(RecordCode.R101, "an achievement must include person_id and date_from")
         return Fact(vpd, record.entity, element.competency_element_id, "", element.person_id, record.version, data)
@@ -51,6 +56,35 @@ def parse_fact(record: Record, today: date | None = None) -> Fact:
             effective = f"relisted {effective}"
         return Fact(vpd, record.entity, key, effective, person_id, record.version, data)
     raise RecordError(MessageCode.R903, f"the competency service does not handle {record.entity} records")
+
+
+def list_unreadable_periods(batch: Batch) -> list[tuple[Message, RecordError]]:
+    """Return an error for each definition whose period cannot be read, so that it needs attention.
+
+    The definition is still stored, because achievements that have their own expiry do not need its period.
+    """
+    error = RecordError(RecordCode.R104, "renewal_period_units must be Year, Month, Week or Day, with a whole number")
+    return [
+        (record.message, error)
+        for record, fact in batch.facts
+        if fact.entity == "competence" and not records.read(record, Definition).calculate_expiry(date.min).known
+    ]
+
+
+def drop_repeated_definitions(batch: Batch) -> None:
+    """Keep only the last of equal definitions that come with achievements. The others would each count as news."""
+    last_versions: dict[bytes, tuple[int, int]] = {}
+    attached: dict[int, bytes] = {}
+    for index, (record, fact) in enumerate(batch.facts):
+        if fact.entity == "competence" and record.message.type == ELEMENT:
+            content = attached[index] = fact.vpd.encode() + records.encode(record.fields)
+            last_versions[content] = max(last_versions.get(content, (0, 0)), fact.version.order)
+    if attached:
+        batch.facts = [
+            (record, fact)
+            for index, (record, fact) in enumerate(batch.facts)
+            if index not in attached or fact.version.order == last_versions[attached[index]]
+        ]
 
 
 def _check_dates(completion: Completion, today: date | None) -> None:

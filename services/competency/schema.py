@@ -288,3 +288,12 @@ DIFFERENCES: Final = Table(
     Column("difference", Text, nullable=False, comment="missing, other_day or other_expiry"),
     Column("held", Text, nullable=False, comment="what the full file shows instead"),
 )
+
+COMPETENCE_NAMES: Final = Table(
+    "competence_names",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("competence_id", Text, primary_key=True),
+    Column("name", Text, primary_key=True),
+)
+"""Every name that a definition has had, because an achievement may name its competence without the ID."""

@@ -16,8 +16,9 @@ from services.competency.schema import DECISIONS, FACTS, METADATA, PEOPLE, SCHEM
 from services.competency.translation.shared_training import NO_LINKS, PersonLinks
 from shared.config.mappings import MappingSet
 from shared.contracts.confirmation_codes.remedies import get_remedy
-from shared.db.bulk import build_bulk_insert
+from shared.db.bulk import build_bulk_insert, build_unnest, execute_bulk
 from shared.events import Person, PersonEvent
+from shared.records import Batch
 
 __all__ = ["DECISIONS", "FACTS", "METADATA", "PEOPLE", "SCHEMA", "PersonKey", "StoredDecision"]
 
@@ -106,8 +107,20 @@ async def schedule_reviews(connection: AsyncConnection, days: Mapping[PersonKey,
 
 async def load_definitions(connection: AsyncConnection, vpd: str) -> dict[str, Definition]:
     """Return a trust's live competence definitions, keyed by ID."""
-    rows = await connection.execute(_DEFINITIONS, {"vpd": vpd})
-    return {row.key: msgspec.convert(row.data, Definition) for row in rows}
+    rows = (await connection.execute(_DEFINITIONS, {"vpd": vpd})).all()
+    current_names = {row.data["competence_name"] for row in rows}
+    definitions = {}
+    for row in rows:
+        earlier_names = sorted(set(row.names) - current_names)
+        definitions[row.key] = msgspec.convert(row.data | {"earlier_names": earlier_names}, Definition)
+    return definitions
+
+
+async def remember_names(connection: AsyncConnection, batch: Batch) -> None:
+    """Store the names of a batch's definitions, and those that they are about to replace."""
+    definitions = [fact for _, fact in batch.facts if fact.entity == "competence"]
+    names = {(fact.vpd, fact.key, fact.data["competence_name"]) for fact in definitions}
+    await execute_bulk(connection, _REMEMBER_NAMES, ("vpd", "key", "name"), sorted(names))
 
 
 async def load_catalogue(connection: AsyncConnection, vpd: str, mappings: MappingSet) -> Catalogue:
@@ -209,8 +222,22 @@ _SCHEDULE_REVIEWS: Final = text(
     "WHERE (p.vpd, p.person_id) = (t.vpd, t.person_id)"
 )
 
+MAX_NAME_LENGTH: Final = 700
+"""ESR's own limit, which also keeps a name within the size of an index entry."""
+
+_REMEMBER_NAMES: Final = text(f"""
+WITH t AS (SELECT * FROM {build_unnest("vpd", "key", "name")})
+INSERT INTO competency.competence_names (vpd, competence_id, name)
+SELECT vpd, key, left(name, {MAX_NAME_LENGTH}) FROM t UNION
+SELECT t.vpd, t.key, left(f.data ->> 'competence_name', {MAX_NAME_LENGTH}) FROM t CROSS JOIN LATERAL (
+    SELECT data FROM competency.facts WHERE (vpd, entity, key) = (t.vpd, 'competence', t.key) LIMIT 1) f
+ORDER BY 1, 2, 3 ON CONFLICT DO NOTHING
+""")
+
 _DEFINITIONS: Final = text(
-    "SELECT f.key, f.data FROM competency.facts f LEFT JOIN competency.deletions d USING (vpd, entity, key) "
+    "SELECT f.key, f.data, ARRAY(SELECT n.name FROM competency.competence_names n "
+    "WHERE (n.vpd, n.competence_id) = (f.vpd, f.key)) AS names "
+    "FROM competency.facts f LEFT JOIN competency.deletions d USING (vpd, entity, key) "
     "WHERE f.vpd = :vpd AND f.owner = '' AND f.entity = 'competence' "
     "AND (d.vpd IS NULL OR (d.file_no, d.line) < (f.file_no, f.line))"
 )

@@ -106,7 +106,7 @@ def build(context: Context) -> Component:
             BackgroundTask("replays", runner.run, prompt=True, when=runner.get_condition),
             BackgroundTask(
                 lost_replays.JOB,
-                lost_replays.LostReplayResender(context.work, context.broker, vpds).run,
+                lost_replays.LostReplayResender(context.work, context.broker, vpds, schemas).run,
                 seldom=True,
                 when=lost_replays.HAS_REPLAYED,
             ),

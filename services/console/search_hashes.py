@@ -12,6 +12,7 @@ from typing import Any, Final
 
 import msgspec
 
+from shared.esr.specification.layout import ANSWER_STREAM, FEED_STREAM
 from shared.messaging.message import Message
 
 STAFF_NUMBER_FIELDS: Final = ("person_id", "employee_number", "applicant_number", "assignment_number", "user_idnumber")
@@ -71,7 +72,7 @@ def _iter_staff_numbers(data: Any, depth: int) -> Iterator[str]:  # noqa: ANN401
 
 def _hash_record_key(key: bytes, message: Message, body: Any, own_key: tuple[str, ...]) -> str:  # noqa: ANN401 - JSON
     entity = message.type.partition(".")[0]
-    names = _LMS_KEY_COLUMNS.get(entity, own_key) if message.stream not in ("feed", "cmc") else own_key
+    names = _LMS_KEY_COLUMNS.get(entity, own_key) if message.stream not in (FEED_STREAM, ANSWER_STREAM) else own_key
     if not names or not isinstance(body, Mapping):
         return ""
     values = [str(body.get(name, "")) for name in names]

@@ -1,17 +1,20 @@
 """Reports files that need attention, files that did not arrive, and LMS reports that cannot be read."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from datetime import datetime
+from itertools import permutations
 from typing import Final
 
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.ingest.domain import FEED_STREAM
+from services.ingest.domain import FEED_STREAM, FeedKind
+from services.ingest.esr.feed import describe_feed_kinds
 from services.ingest.lms.finding_store import list_findings
 from services.ingest.schema import WITH_PARKED_COMPLETIONS
 from shared.accounting import Fate
 from shared.config import TrustConfig
+from shared.config.trust_profiles import load_profiles
 from shared.contracts.issues import Issue, IssueKind
 from shared.esr.faults import FileCode
 from shared.esr.specification.layout import SEQUENCE_SPAN
@@ -31,11 +34,44 @@ MAX_PARKED_AGE: Final = "7 days"
 
 async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Issue]:
     """Return the file and feed issues of these trusts."""
-    rows = await connection.execute(_ISSUES, {"vpd": [trust.vpd for trust in trusts], "now": now})
+    profiles = load_profiles(trusts)
+    feeds = {vpd: describe_feed_kinds(profile) for vpd, profile in profiles.items()}
+    unrelated = [
+        f"{vpd} {code} {other}"
+        for vpd, kinds in feeds.items()
+        for code, other in permutations(kinds, 2)
+        if not kinds[code].overlaps(kinds[other])
+    ]
+    rows = await connection.execute(_ISSUES, {"vpd": list(profiles), "now": now, "unrelated": unrelated})
     issues = [Issue(row.vpd, IssueKind(row.what), row.number, row.code, row.since, row.latest) for row in rows]
+    for trust in trusts:
+        if gaps := profiles[trust.vpd].gaps:
+            issues.append(Issue(trust.vpd, IssueKind.PROFILE_INCOMPLETE, len(gaps)))
+        issues += await _find_silent_parts(connection, trust, feeds[trust.vpd])
     findings = await list_findings(connection, trusts)
     return issues + [Issue(vpd, IssueKind.LMS_WAITS, 1, finding.code) for vpd, finding in findings]
 
+
+async def _find_silent_parts(
+    connection: AsyncConnection, trust: TrustConfig, kinds: Mapping[str, FeedKind]
+) -> list[Issue]:
+    """Report people or training that have their own files, if those have stopped while the others still arrive."""
+    issues = []
+    for subject, label in (("person", "people"), ("competency_element", "training")):
+        codes = [code for code, kind in kinds.items() if kind.carries(subject)]
+        if 0 < len(codes) < len(kinds):
+            params = {"vpd": trust.vpd, "kinds": codes, "days": trust.calendar.silent_after_days}
+            if since := await connection.scalar(_SILENT_SINCE, params):
+                issues.append(Issue(trust.vpd, IssueKind.FEED_SILENT, 1, label, since, since))
+    return issues
+
+
+_SILENT_SINCE: Final = text(f"""
+SELECT since FROM (SELECT max(received_at) AS newest,
+    COALESCE(max(received_at) FILTER (WHERE kind = ANY(CAST(:kinds AS text[]))), min(received_at)) AS since
+    FROM ingest.files WHERE vpd = :vpd AND stream = '{FEED_STREAM}') f
+WHERE newest >= since + make_interval(days => :days)
+""")  # noqa: S608 - made of constants
 
 _IN_TRUSTS: Final = "vpd = ANY(CAST(:vpd AS text[]))"
 _IN_PROGRESS: Final = "'received', 'checked', 'ready', 'splitting', 'split'"
@@ -53,6 +89,7 @@ _REPLACED: Final = f"""(EXISTS (SELECT FROM ingest.files o WHERE (o.vpd, o.name)
         AND o.found_as <> '' AND o.status = 'complete' AND o.received_at > f.received_at AND {_COVERS_SAME_ROWS})
     OR f.stream = '{FEED_STREAM}' AND EXISTS (SELECT FROM ingest.files o WHERE (o.vpd, o.stream) = (f.vpd, f.stream)
         AND o.number > f.number AND o.mode = 'full' AND o.status IN ({_IN_PROGRESS}, 'complete')
+        AND concat_ws(' ', f.vpd, f.kind, o.kind) <> ALL(CAST(:unrelated AS text[]))
         AND (f.number > 0 OR o.received_at >= f.received_at)))"""  # noqa: S608 - made of constants
 
 # A late or silent alarm is stored once, and is active until a newer file arrives.

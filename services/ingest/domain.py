@@ -6,13 +6,14 @@ files and a trust's own lists are applied in any order, one at a time.
 """
 
 import re
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from datetime import date, datetime, time, timedelta
 from typing import Final
 
 from shared.contracts.choices import FileStatus
 from shared.esr.faults import FileCode
+from shared.esr.specification import layout
 from shared.esr.specification.layout import SEQUENCE_SPAN
 
 HTTP_BATCH_PREFIX: Final = "api-"
@@ -26,8 +27,8 @@ ACCEPTED_STATUSES: Final = frozenset({"ready", "splitting", "split", "complete"}
 WAITING_STATUSES: Final = frozenset({"checked", "held"})
 """Statuses of valid files that have not been admitted yet."""
 
-FEED_STREAM: Final = "feed"
-"""The counter of full and changes files. No other stream carries people's state."""
+FEED_STREAM: Final = layout.FEED_STREAM
+"""The stream of full and changes files. No other stream carries people's state."""
 
 LMS_STREAM: Final = "lms"
 """The stream of LMS completion files. They are not numbered, so they may be applied in any order."""
@@ -49,6 +50,28 @@ def original_name(name: str) -> str:
 
 
 @dataclass(frozen=True, slots=True)
+class FeedKind:
+    """One kind of full or changes file. ``subjects`` are the entities that it carries; None means all."""
+
+    counter: str = ""
+    subjects: frozenset[str] | None = None
+    is_numbered: bool = True
+    has_window: bool = True
+
+    def carries(self, subject: str) -> bool:
+        """Return whether it has records of an entity."""
+        return self.subjects is None or subject in self.subjects
+
+    def overlaps(self, other: "FeedKind") -> bool:
+        """Return whether a file of one kind can outdate a file of the other."""
+        return other.subjects is None or other == self or any(map(self.carries, other.subjects))
+
+    def shares_counter(self, other: "FeedKind") -> bool:
+        """Return whether their files are numbered together."""
+        return self.counter == other.counter or not (self.counter and other.counter)
+
+
+@dataclass(frozen=True, slots=True)
 class AdmissionPolicy:
     """The ordering rules for a trust's files, from its profile and ``bridge.yaml``."""
 
@@ -60,6 +83,17 @@ class AdmissionPolicy:
     """Full files beyond this number in 7 days are held for an operator. Zero means no limit."""
     absent_percent: float = 100.0
     """A full file that omits a larger share of people is held for an operator."""
+    kinds: Mapping[str, FeedKind] = field(default_factory=dict)
+
+    def get_kind(self, code: str) -> FeedKind:
+        """Return a kind of feed file. One from an earlier profile counts as any."""
+        return self.kinds.get(code, FeedKind())
+
+    @property
+    def has_one_sequence(self) -> bool:
+        """Whether ESR's own numbers put all the feed's files in order."""
+        kinds = self.kinds.values()
+        return len({kind.counter for kind in kinds}) <= 1 and all(kind.is_numbered for kind in kinds)
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,6 +129,12 @@ class StreamFile:
     """Set for a full file that is waiting for admission."""
     name_taken: bool = False
     """Whether a file with the same name was already applied in another stream."""
+    kind: str = ""
+
+    @property
+    def extracted_at(self) -> datetime:
+        """The time of the state that it shows."""
+        return self.current_run or datetime.combine(self.day, time())
 
     @property
     def day(self) -> date:
@@ -125,16 +165,19 @@ class _AdmissionPlanner:
     def __init__(self, stream: str, files: Sequence[StreamFile], policy: AdmissionPolicy) -> None:
         self._stream = stream
         self._policy = policy
+        self._is_ordered_by_time = stream == FEED_STREAM and not policy.has_one_sequence
         self._waiting = sorted(
             (other for other in files if other.status in WAITING_STATUSES),
             key=lambda other: (other.number, other.sha256),
         )
+        if self._is_ordered_by_time:
+            self._waiting.sort(key=lambda other: (other.extracted_at, other.mode != "full"))
         self._accepted = sorted(
             (other for other in files if other.status in ACCEPTED_STATUSES), key=lambda other: other.number
         )
         self._busy = any(other.status != "complete" for other in self._accepted)
         # A discarded file's number does not count as a gap.
-        self._skipped = {other.seq for other in files if other.status == "discarded"}
+        self._skipped = [other for other in files if other.status == "discarded"]
 
     def decide_all(self) -> list[AdmissionDecision]:
         decisions: list[AdmissionDecision] = []
@@ -143,7 +186,7 @@ class _AdmissionPlanner:
             if (decision.status, decision.code) != (file.status, file.code):
                 decisions.append(decision)
             if decision.code == FileCode.F017:
-                self._skipped.add(file.seq)  # a surplus full file does not block later changes
+                self._skipped.append(file)  # a surplus full file does not block later changes
             if decision.status in ("ready", "checked"):  # a file that is merely queued leaves no gap before the next
                 self._busy = True
                 self._accepted.append(file)
@@ -153,6 +196,9 @@ class _AdmissionPlanner:
         code, reason = self._find_objection(file)
         if code and not (file.released and code in RELEASABLE_CODES):
             return AdmissionDecision(file, "held" if code in RELEASABLE_CODES else "refused", code, reason)
+        if self._is_ordered_by_time and self._accepted and not self._busy:
+            # The services rely on each file having a higher number than the one applied before it.
+            file = replace(file, number=max(file.number, self._accepted[-1].number + 1))
         return AdmissionDecision(file, "checked" if self._busy else "ready")
 
     def _find_objection(self, file: StreamFile) -> tuple[str, str]:
@@ -162,34 +208,62 @@ class _AdmissionPlanner:
         # Confirmation files are independent of each other, so a lost one must not block the rest.
         if self._stream in (LMS_STREAM, TRUST_STREAM) or file.mode == "confirm":
             return _NO_OBJECTION
-        if not self._accepted:
-            too_early = self._stream == FEED_STREAM and file.mode != "full"
-            message = "no full file has been applied for this trust yet. Changes are on hold until one arrives"
-            return (FileCode.F016, message) if too_early else _NO_OBJECTION
-        last = self._accepted[-1]
-        if file.number <= last.number:
-            return FileCode.F015, f"a later file, number {last.seq:08d}, has already been applied"
-        return self._check_full_file(file, last) if file.mode == "full" else self._check_changes_file(file, last)
+        kind = self._policy.get_kind(file.kind)
+        related = [other for other in self._accepted if kind.overlaps(self._policy.get_kind(other.kind))]
+        if not related and self._stream == FEED_STREAM and file.mode != "full" and self._awaits_full_file(kind):
+            return (
+                FileCode.F016,
+                "no full file has been applied for this trust yet. Changes are on hold until one arrives",
+            )
+        if later := self._find_later_file(file, related):
+            return FileCode.F015, f"a later file, number {later.seq:08d}, has already been applied"
+        return self._check_full_file(file, related) if file.mode == "full" else self._check_changes_file(file, related)
 
-    def _check_changes_file(self, file: StreamFile, last: StreamFile) -> tuple[str, str]:
+    def _awaits_full_file(self, kind: FeedKind) -> bool:
+        """Whether a kind needs a full file first. One that only adds to others, such as a list of leavers, has none."""
+        return not self._accepted or kind.carries("person") or kind.carries("competency_element")
+
+    def _find_later_file(self, file: StreamFile, related: Sequence[StreamFile]) -> StreamFile | None:
+        if not self._is_ordered_by_time:
+            return next((last for last in self._accepted[-1:] if file.number <= last.number), None)
+        for other in reversed(related):
+            is_next_of_day = (other.kind, other.extracted_at) == (file.kind, file.extracted_at) and other.seq > file.seq
+            if other.extracted_at > file.extracted_at or is_next_of_day:
+                return other
+        return None
+
+    def _list_numbers(self, file: StreamFile, others: Sequence[StreamFile]) -> list[int]:
+        """Return the numbers of those files that are in the same sequence."""
+        kind = self._policy.get_kind(file.kind)
+        in_sequence = [other for other in others if kind.shares_counter(self._policy.get_kind(other.kind))]
+        return [other.seq for other in in_sequence] if kind.is_numbered else []
+
+    def _check_changes_file(self, file: StreamFile, related: Sequence[StreamFile]) -> tuple[str, str]:
         """Return the code and message that stop a changes file from following the last file."""
-        expected = last.seq + 1
-        while expected in self._skipped and expected != file.seq:  # a discarded number may arrive again, corrected
+        numbers, skipped = self._list_numbers(file, self._accepted), self._list_numbers(file, self._skipped)
+        expected = numbers[-1] + 1 if numbers else file.seq
+        while expected in skipped and expected != file.seq:  # a discarded number may arrive again, corrected
             expected += 1
         if self._policy.hold_gaps and file.seq != expected:
             return FileCode.F006, f"expected number {expected:08d}, received {file.seq:08d}. An earlier file is missing"
-        is_contiguous = self._stream != FEED_STREAM or file.mode != "changes" or file.previous_run == last.current_run
-        if self._policy.check_windows and not is_contiguous:
+        has_window = (
+            self._stream == FEED_STREAM and file.mode == "changes" and self._policy.get_kind(file.kind).has_window
+        )
+        # With its own numbers, a changes file may continue from the last one although a full file came in between.
+        same_kind = [other for other in related if other.kind == file.kind and self._is_ordered_by_time]
+        ends = [other.current_run for other in (*related[-1:], *same_kind[-1:])]
+        if self._policy.check_windows and has_window and ends and file.previous_run not in ends:
             return FileCode.F008, (
                 "its period does not start where the last file ended. Request a full file, or release this one"
             )
         return _NO_OBJECTION
 
-    def _check_full_file(self, file: StreamFile, last: StreamFile) -> tuple[str, str]:
+    def _check_full_file(self, file: StreamFile, related: Sequence[StreamFile]) -> tuple[str, str]:
         """Return the code and message that block a full file. Being a complete snapshot, it may skip a gap."""
-        if file.seq <= last.seq and not self._policy.number_may_fall:
-            return FileCode.F006, f"expected a number above {last.seq:08d}, received {file.seq:08d}"
-        recent = sum(other.mode == "full" and file.day - other.day < WEEK for other in self._accepted)
+        numbers = self._list_numbers(file, self._accepted)
+        if numbers and file.seq <= numbers[-1] and not self._policy.number_may_fall:
+            return FileCode.F006, f"expected a number above {numbers[-1]:08d}, received {file.seq:08d}"
+        recent = sum(other.mode == "full" and file.day - other.day < WEEK for other in related)
         limit = self._policy.full_files_a_week
         if limit and recent >= limit:
             return FileCode.F017, f"full files received within 7 days: {recent}. The agreed limit is {limit}"

@@ -65,9 +65,10 @@ def build(context: Context) -> Component:
     """Build the service."""
     work, trusts = context.work, context.config.trusts
     archive = Archive(context.archive)
-    profiles = load_profiles(trusts)
+    profiles = {vpd: profile for vpd, profile in load_profiles(trusts).items() if profile.is_usable}
+    readable = [trust for trust in trusts if trust.vpd in profiles]  # the files of the others wait
     sources: dict[tuple[str, str], FileSource] = {}
-    for trust in trusts:
+    for trust in readable:
         sources[trust.vpd, "esr"] = EsrFileSource(profiles[trust.vpd])
         file_profiles = {name: completions_profile(profile) for name, profile in trust.lms.file_profiles.items()}
         sources[trust.vpd, "lms"] = LmsFileSource(
@@ -84,7 +85,7 @@ def build(context: Context) -> Component:
     recovery = ArchiveRecovery(work, sources, context.files, archive)
     reingester = reingest.ArchiveReingester(work, [trust.vpd for trust in trusts], context.files, archive)
     requests = FullFileRequester(work, profiles, context.files)
-    policies = {trust.vpd: build_policy(trust.calendar, profiles[trust.vpd]) for trust in trusts}
+    policies = {trust.vpd: build_policy(trust.calendar, profiles[trust.vpd]) for trust in readable}
     bundles = not context.every_record
     admission = AdmissionController(
         work, sources, policies, archive.path, requests.on_window_gap, bundles=bundles, slots=slots
@@ -130,7 +131,13 @@ def build(context: Context) -> Component:
             BackgroundTask("judge", reingester.precede(admission.run), prompt=True, when=store.HAS_UNDECIDED),
             BackgroundTask("split", splitter.run, prompt=True, when=leases.HAS_CLAIMABLE),
             BackgroundTask(stalled.JOB, stalled.StalledFileMonitor(work, context.broker).run, when=leases.HAS_STARTED),
-            BackgroundTask("answers", confirmation_writer.run, prompt=True, when=HAS_UNCONFIRMED),
+            BackgroundTask(
+                "answers",
+                confirmation_writer.run,
+                lambda: confirmation_writer.waiting,
+                prompt=True,
+                when=HAS_UNCONFIRMED,
+            ),
             BackgroundTask("requests", requests.deliver, when=full_file_requests.HAS_UNDELIVERED),
             BackgroundTask("calendar", reingester.precede(calendar_monitor.run), checks_deadlines=True),
             *([] if context.embedded else [BackgroundTask(unread.JOB, reingester.precede(reporter.run))]),

@@ -18,6 +18,7 @@ from shared.accounting import Fate, summary
 from shared.db import locks
 from shared.db.conditions import has_rows, one_of
 from shared.esr.faults import FileCode
+from shared.esr.specification.layout import SEQUENCE_SPAN
 from shared.events import Told
 
 __all__ = ["METADATA"]
@@ -129,7 +130,7 @@ async def set_checked(connection: AsyncConnection, vpd: str, name: str, sha256: 
             kind=checked.kind,
             mode=checked.mode,
             number=number,
-            seq=checked.seq or number,
+            seq=checked.seq or number % SEQUENCE_SPAN,
             records=checked.records,
             previous_run=checked.previous_run,
             current_run=checked.current_run,
@@ -172,6 +173,7 @@ async def load_stream(connection: AsyncConnection, vpd: str, stream: str) -> lis
             current_run=row.current_run,
             released=row.released,
             name_taken=row.name_taken,
+            kind=row.kind,
         )
         for row in rows
     ]
@@ -183,6 +185,7 @@ async def save_admission(connection: AsyncConnection, vpd: str, decision: Admiss
         update(FILES)
         .where(is_arrival(vpd, decision.file.name, decision.file.sha256))
         .values(status=decision.status, code=decision.code, reason=decision.reason, bundled=bundled)
+        .values(number=decision.file.number)
     )
 
 
@@ -274,8 +277,9 @@ _NEXT_NUMBER: Final = text(
 
 _STREAM_FILES: Final = text(
     "WITH stream AS MATERIALIZED ("
-    "SELECT name, sha256, number, seq, mode, status, code, previous_run, current_run, released FROM ingest.files "
-    "WHERE vpd = :vpd AND stream = :stream AND status NOT IN ('received', 'quarantined', 'refused')), "
+    "SELECT name, sha256, number, seq, kind, mode, status, code, previous_run, current_run, released "
+    "FROM ingest.files WHERE vpd = :vpd AND stream = :stream "
+    "AND status NOT IN ('received', 'quarantined', 'refused')), "
     "waiting AS (SELECT * FROM stream WHERE status IN ('checked', 'held')), "
     "settled AS (SELECT * FROM stream WHERE status NOT IN ('checked', 'held')) "
     "SELECT w.*, EXISTS (SELECT FROM ingest.files o WHERE o.vpd = :vpd AND o.name = w.name AND o.stream <> :stream "

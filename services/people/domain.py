@@ -180,7 +180,10 @@ def _derive_state(inputs: _PersonInputs) -> events.PersonState:
 
 
 def _is_applying(inputs: _PersonInputs) -> bool:
-    return inputs.current.may_apply and any(assignment.in_scope_application for assignment in inputs.live)
+    applications = [assignment for assignment in inputs.live if not assignment.of_employment]
+    if applications and not inputs.current.applicant_status:
+        return inputs.current.may_apply and any(assignment.in_scope_application for assignment in applications)
+    return inputs.current.may_apply and inputs.current.has_offer and inputs.day <= inputs.current.effective_end
 
 
 def _assignments_for_restriction(inputs: _PersonInputs, state: str) -> list[AssignmentSlice]:

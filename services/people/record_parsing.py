@@ -5,11 +5,19 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from services.people.derivation.slices import AssignmentSlice, NonStaff, Organisation, PersonSlice, PositionSlice
+from services.people.derivation.slices import (
+    DETAIL_ENTITY,
+    AssignmentSlice,
+    NonStaff,
+    Organisation,
+    PersonSlice,
+    PositionSlice,
+)
 from shared import records
 from shared.codes import MessageCode
 from shared.errors import RecordError
 from shared.esr.faults import RecordCode
+from shared.esr.translation.vocabulary import DETAILS, REPLACES_EARLIER, SINCE_EVER
 from shared.events import NON_STAFF_PREFIX
 from shared.facts import Deletion, Fact
 from shared.records import Record
@@ -32,11 +40,23 @@ def parse_deletion(record: Record) -> Deletion:
 def parse_fact(record: Record) -> Fact:
     """Convert a record to a fact. Raises RecordError naming any missing or malformed column."""
     key = _key(record)
+    if record.action == "detail":
+        return _parse_detail(record, key)
     if record.entity in ("person", "non_staff") and "first_name" not in record.fields:
         # Default to an empty string, because the previous release cannot read a fact without a first name.
         record = replace(record, fields=record.fields | {"first_name": ""})
     owner, start = _PARSERS.get(record.entity, _parse_unowned)(record)
+    if REPLACES_EARLIER in record.fields:
+        start = ""  # a current state is the only slice, whenever it began
     return Fact(record.message.vpd, record.entity, key, start, owner, record.version, dict(record.fields))
+
+
+def _parse_detail(record: Record, person_id: str) -> Fact:
+    """Return facts that ESR sends apart from their person. A newer detail with the same facts replaces it."""
+    stand_in = {"effective_start": SINCE_EVER, "system_person_type": "", "first_name": "", "last_name": ""}
+    _parse_person(replace(record, fields=stand_in | record.fields))
+    names = record.fields.get(DETAILS, "")
+    return Fact(record.message.vpd, DETAIL_ENTITY, person_id, names, person_id, record.version, dict(record.fields))
 
 
 def _key(record: Record) -> str:

@@ -1,26 +1,41 @@
 """Loads each trust's ESR file profile and checks that it fits the trust."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
 
 from shared.config import TrustConfig
 from shared.errors import ConfigurationError
 from shared.esr.contract import check_vpd
 from shared.esr.profile import Profile, load_profile
+from shared.esr.translation.dialect import Dialect
+from shared.esr.translation.needs import Gap
+
+
+def load_trust_profile(path: str, vpd: str) -> Profile:
+    """Return a trust's profile. One that cannot be used has no kinds of file, and its ``gaps`` say why.
+
+    A profile without ``meaning`` may have been in use before its gaps were checked, so it still does what it can.
+    """
+    try:
+        profile = load_profile(path)
+        check_vpd(profile, vpd)
+    except ConfigurationError as error:
+        return _build_unusable_profile((Gap(None, error.sentence, ""),))
+    return _build_unusable_profile(profile.gaps) if profile.gaps and profile.dialect.has_meaning else profile
 
 
 def load_profiles(trusts: Iterable[TrustConfig]) -> dict[str, Profile]:
-    """Return the profiles keyed by VPD, loading each distinct profile only once.
+    """Return the profiles by VPD. It never fails, so that one trust's profile cannot stop another trust."""
+    return {trust.vpd: load_trust_profile(trust.profile, trust.vpd) for trust in trusts}
 
-    Raises ConfigurationError if a profile is invalid or does not match its trust.
-    """
-    profiles: dict[str, Profile] = {}
-    loaded: dict[str, Profile] = {}
-    for trust in trusts:
-        profile = loaded.get(trust.profile) or load_profile(trust.profile)
-        loaded[trust.profile] = profile
-        try:
-            check_vpd(profile, trust.vpd)
-        except ConfigurationError as error:
-            raise ConfigurationError(f"trust {trust.vpd}: {error.sentence}") from error
-        profiles[trust.vpd] = profile
-    return profiles
+
+def require_usable_profile(trusts: Sequence[TrustConfig]) -> None:
+    """Raise ConfigurationError if there are trusts, but none has a profile that can be used."""
+    profiles = load_profiles(trusts)
+    if profiles and not any(profile.is_usable for profile in profiles.values()):
+        vpd, profile = next(iter(profiles.items()))
+        raise ConfigurationError(f"trust {vpd}: {'; '.join(gap.text for gap in profile.gaps)}")
+
+
+def _build_unusable_profile(gaps: tuple[Gap, ...]) -> Profile:
+    return replace(load_profile("esr-cstf"), kinds={}, dialect=Dialect(), gaps=gaps)

@@ -91,7 +91,7 @@ class FileSummary(ResponseModel):
     name: str
     received_at: Timestamp
     kind: str
-    """``CSF``, ``CSC`` or ``CMC`` from ESR, ``completions`` or ``certifications`` from the LMS, or ``non_staff``."""
+    """A kind in the ESR profile, ``completions`` or ``certifications`` from the LMS, or ``non_staff``."""
     status: str
     """How far the file has been processed.
 

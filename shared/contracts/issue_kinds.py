@@ -652,6 +652,21 @@ class IssueKind(StrEnum):
         what it lists.
         """,
     )
+    PROFILE_INCOMPLETE = Declaration(
+        "profile-incomplete",
+        since="0.4.0",
+        meaning="the trust's ESR profile is invalid or lacks something, so files are not being read or written",
+        advice="Run `esrbridge check` and fix the errors it lists.",
+        severity=Severity.URGENT,
+        page="settings",
+        section="files",
+        alert=Alert("ProfileIncomplete", after="5m", critical=True),
+        topic=Topic.FILES,
+        runbook="""
+        The bridge cannot do all its work with the trust's [profile](your-esr.md). Run `esrbridge check PATH`, which
+        names what is missing. Waiting files and completions go on once it is corrected.
+        """,
+    )
     UPGRADE_UNFINISHED = Declaration(
         "upgrade-unfinished",
         since="0.3.0",

@@ -71,6 +71,11 @@ class Profile:
     _by_kind: dict[str, "Profile"] = field(default_factory=dict, repr=False, compare=False)
 
     @property
+    def is_usable(self) -> bool:
+        """Whether any file can be read or written with it."""
+        return bool(self.kinds)
+
+    @property
     def abilities(self) -> Abilities:
         """What this ESR can do."""
         return self.dialect.abilities
@@ -90,6 +95,14 @@ class Profile:
         if any(gap.role == role for gap in self.gaps):
             return None
         return next((kind for kind in self.kinds.values() if kind.role == role), None)
+
+    def may_contain(self, file_name: str, record: str) -> bool:
+        """Return whether a file from ESR can have a record. One that this profile cannot name may have any."""
+        try:
+            kind = self.kinds[self.parse_file_name(file_name).kind]
+        except FileRefusedError:
+            return True
+        return record in self.dialect.list_records(self.kinds[kind.seed or kind.code])
 
     def for_kind(self, code: str) -> "Profile":
         """Return the profile with the name and syntax of one kind of file."""
@@ -156,7 +169,7 @@ def load_profile(name_or_path: str | Path) -> Profile:
     return _parse_profile(text, location)
 
 
-@lru_cache(maxsize=16)
+@lru_cache(maxsize=512)
 def _parse_profile(text: str, location: str, *, is_built_in: bool = False) -> Profile:
     """Parse a profile, caching the result because several components of each service load the same one.
 

@@ -11,10 +11,10 @@ from shared.common.upgrade import NO_UPGRADE, Upgrade
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.console import ConsoleSettings
 from shared.config.loading import LoadedSettings, TrustSection
+from shared.config.trust_profiles import load_trust_profile
 from shared.config.validation_errors import SettingsError
 from shared.errors import ConfigurationError
-from shared.esr.contract import check_vpd
-from shared.esr.profile import load_profile
+from shared.esr.translation.needs import Gap
 from shared.formats.file_snapshot import FileSnapshot, read_snapshot_or_file
 from shared.formats.parsing.text import NotTextError
 from shared.lms.files.profile import completions_profile
@@ -112,7 +112,8 @@ def _build_trust_part(section: TrustSection, folder: Path, files: set[Path]) -> 
                 section = section.with_error(f"{path} cannot be read: {reason}", key=key)
                 continue
         try:
-            check(FileSnapshot(path, text) if text else path)
+            for gap in check(FileSnapshot(path, text) if text else path):
+                section = section.with_error(gap.text, gap.remedy, key)
         except ConfigurationError as error:
             section = section.with_error(error.sentence, key=key)
     if section.faults:
@@ -129,19 +130,24 @@ def _guess_vpd(file: Path) -> str:
     return match.group() if match else ""
 
 
-ProfileCheck = Callable[[str], object]
+ProfileCheck = Callable[[str], tuple[Gap, ...]]
 
 
 def _list_profiles(trust: TrustConfig, resolved: TrustConfig) -> Iterator[tuple[str, str, str, ProfileCheck]]:
     """Yield each profile's key, configured value, resolved path and validation function."""
 
-    def check_esr_profile(path: str) -> None:
-        check_vpd(load_profile(path), trust.vpd)
+    def check_esr_profile(path: str) -> tuple[Gap, ...]:
+        profile = load_trust_profile(path, trust.vpd)
+        return () if profile.is_usable else profile.gaps
+
+    def check_lms_profile(path: str) -> tuple[Gap, ...]:
+        completions_profile(path)
+        return ()
 
     yield "profile", trust.profile, resolved.profile, check_esr_profile
-    yield "lms", trust.lms.completions_profile, resolved.lms.completions_profile, completions_profile
+    yield "lms", trust.lms.completions_profile, resolved.lms.completions_profile, check_lms_profile
     for pattern, value in trust.lms.file_profiles.items():
-        yield "lms", value, resolved.lms.file_profiles[pattern], completions_profile
+        yield "lms", value, resolved.lms.file_profiles[pattern], check_lms_profile
 
 
 def _restore_trust(value: Json, folder: Path) -> TrustConfig:

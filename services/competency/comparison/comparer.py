@@ -17,9 +17,13 @@ from services.competency.comparison.store import PendingComparison
 from services.competency.translation.training_records import Element
 from shared import events
 from shared.common.clock import LONDON
+from shared.config import TrustConfig
+from shared.config.trust_profiles import load_trust_profile
 from shared.db.facts import FactStore
 from shared.db.sequencing.barrier import BarrierStore
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
+from shared.esr.specification.layout import FEED_STREAM
+from shared.esr.translation.vocabulary import ELEMENT
 from shared.messaging.message import Message
 
 PEOPLE_PER_PAGE: Final = 2000
@@ -31,7 +35,8 @@ log = structlog.get_logger(__name__)
 class FullFileComparer:
     """Compares completed full files, one at a time."""
 
-    def __init__(self, work: UnitOfWorkFactory) -> None:
+    def __init__(self, work: UnitOfWorkFactory, trusts: Sequence[TrustConfig] = ()) -> None:
+        self._profile_paths = {trust.vpd: trust.profile for trust in trusts}
         self._work = work
         self._facts = FactStore(people.SCHEMA)
         self.barrier = BarrierStore(people.SCHEMA, {"people"})
@@ -39,7 +44,7 @@ class FullFileComparer:
     async def on_events(self, uow: UnitOfWork, messages: Sequence[Message], received: Sequence[events.Event]) -> None:
         """Queue the feed's completed full files, and record the events received for the barrier."""
         completed = [event for event in received if isinstance(event, events.FileCompleted)]
-        full = [event for event in completed if event.mode == "full" and event.cause.stream == "feed" and event.shows]
+        full = [event for event in completed if self._lists_all_training(event)]
         await store.enqueue(
             uow.connection,
             [
@@ -55,6 +60,12 @@ class FullFileComparer:
         # A full file is a complete snapshot, so it does not depend on the previous file.
         standalone = [msgspec.structs.replace(event, previous=0) for event in completed]
         await self.barrier.record_received(uow.connection, messages, standalone)
+
+    def _lists_all_training(self, event: events.FileCompleted) -> bool:
+        if event.mode != "full" or event.cause.stream != FEED_STREAM or not event.shows:
+            return False
+        path = self._profile_paths.get(event.vpd)
+        return path is None or load_trust_profile(path, event.vpd).may_contain(event.cause.file, ELEMENT)
 
     async def run(self) -> int:
         """Compare the oldest pending full file. Return 1 if there was one, otherwise 0."""

@@ -87,6 +87,8 @@ def _lms_holdings(decisions: Iterable[Decision], catalogue: Catalogue) -> Iterat
                 expiry = catalogue.expiry(row, definition, day, date.fromisoformat(lms_expiry) if lms_expiry else None)
                 if expiry.known:
                     yield Holding(definition.competence_id, day, expiry.day)
+                elif lms_expiry:  # the only validity that anyone can see
+                    yield Holding(definition.competence_id, day, date.fromisoformat(lms_expiry))
 
 
 def _latest_expiry(expiries: Iterable[date | None]) -> date | None:

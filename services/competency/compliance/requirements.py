@@ -28,7 +28,7 @@ _FALSE_FLAGS: Final = ("N", "NO")
 class EsrRequirement(msgspec.Struct, frozen=True, kw_only=True):
     """An ESR requirement (``CM`` record). An ``essential_flag`` of N means it is optional."""
 
-    competency_name: str
+    competency_name: str = ""
     competence_id: str = ""
     person_id: str = ""
     position_id: str = ""

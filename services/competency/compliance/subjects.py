@@ -31,7 +31,7 @@ class SubjectCatalogue:
         self._higher_levels = settings.higher_levels
         self._definitions = definitions
         self._ordered = sorted(definitions.values(), key=lambda item: (item.date_from, item.competence_id))
-        self._by_name = {definition.competence_name: definition for definition in self._ordered}
+        self._by_name = {name: definition for definition in self._ordered for name in definition.names}
         self.titles = dict(SUBJECT_TITLES)
         self.qualifications = [
             Qualification(skill, (frozenset({definition.competence_id}),))
@@ -56,7 +56,7 @@ class SubjectCatalogue:
             )
         if definition:
             return frozenset({reference})
-        return frozenset(item.competence_id for item in self._ordered if item.competence_name == reference)
+        return frozenset(item.competence_id for item in self._ordered if reference in item.names)
 
     def resolve_rule(self, rule: ComplianceRule) -> Target:
         """Return what a rule requires."""

@@ -39,7 +39,7 @@ class Expiry(msgspec.Struct, frozen=True, gc=False):
 
 @functools.lru_cache(maxsize=16_384)  # batches repeat the same dates, and all arguments are immutable
 def expiry_from_esr(
-    achieved: date, frequency: int | None, units: str, competence_id: str, rules: ExpiryRules | None = None
+    achieved: date, frequency: int | str | None, units: str, competence_id: str, rules: ExpiryRules | None = None
 ) -> Expiry:
     """Return the expiry from an ESR definition's renewal period. Without a period it never expires.
 
@@ -53,7 +53,7 @@ def expiry_from_esr(
 
 
 def _expiry_from_definition(
-    achieved: date, frequency: int | None, units: str, competence_id: str, rules: ExpiryRules
+    achieved: date, frequency: int | str | None, units: str, competence_id: str, rules: ExpiryRules
 ) -> Expiry:
     period = Period.parse(f"{frequency} {units}") if frequency else None
     if period is None:

@@ -95,6 +95,16 @@ class Achievement(msgspec.Struct, frozen=True, gc=False):
         return bool(self.accepted) or not self.rows
 
     @property
+    def lacks_validity(self) -> bool:
+        """Whether it would certify someone for a period that nobody knows. It then waits, in the LMS and in compliance.
+
+        What is already in the LMS stays, so that a mistyped definition removes nothing.
+        """
+        if self.expiry.known or self.is_copy or any(item.provenance.copies for item in self.previous.values()):
+            return False
+        return any(not validity.known for _, validity in self.accepted)
+
+    @property
     def unused_certification_day(self) -> date | None:
         """ESR's earlier Certification Date, if the achievement counts from Date From instead."""
         certified = self.element.earlier_certification_day
@@ -129,7 +139,10 @@ def parse_achievement(fact: Fact, element: Element, context: PersonContext) -> A
     # ESR's copy of a completion is known by the day that was sent.
     if uses_certification_date and not context.lineage.was_sent_to_esr(definition.competence_id, day.isoformat()):
         day = element.earlier_certification_day or day
-    return build_achievement(fact, element, definition, day, context)
+    achievement = build_achievement(fact, element, definition, day, context)
+    if achievement.lacks_validity:
+        return _undecided(fact, "parked_competence", previous, definition.competence_id)
+    return achievement
 
 
 def build_achievement(

@@ -19,10 +19,12 @@ from services.competency.renewal.totara_expiry import RenewalRules
 from shared import config
 from shared.config.mappings import Acceptance, MappingRow, MappingSet, mappings_from_config
 from shared.errors import ConfigurationError
+from shared.esr.translation.vocabulary import DEFINITION, FROM_ESR
 from shared.events import ListedCertification
 from shared.formats.cstf import CoreSkill, parse_core_skill
 
 _ACCEPT_ALL: Final = Acceptance()
+_UNITS: Final = FROM_ESR[DEFINITION].facts["renewal_period_units"].words
 
 
 class Definition(msgspec.Struct, frozen=True, kw_only=True):
@@ -34,6 +36,20 @@ class Definition(msgspec.Struct, frozen=True, kw_only=True):
     date_to: date | None = None
     renewal_period_frequency: str = ""
     renewal_period_units: str = ""
+    earlier_names: tuple[str, ...] = ()
+    """Names that ESR gave it before, and that no definition has now. Achievements and mappings may still use them."""
+
+    @property
+    def names(self) -> tuple[str, ...]:
+        """Its current name and its earlier ones."""
+        return (self.competence_name, *self.earlier_names)
+
+    def calculate_expiry(self, achieved: date, rules: ExpiryRules | None = None) -> Expiry:
+        """Return the expiry that ESR calculates for an achievement without one."""
+        frequency = self.renewal_period_frequency.strip()
+        count = int(frequency) if frequency.isdecimal() else frequency
+        units = _UNITS.get(self.renewal_period_units.lower(), self.renewal_period_units)
+        return expiry_from_esr(achieved, count, units, self.competence_id, rules)
 
     @property
     def skill(self) -> CoreSkill | None:
@@ -68,7 +84,8 @@ class Catalogue:
         ordered = sorted(definitions.values(), key=lambda candidate: (candidate.date_from, candidate.competence_id))
         self._by_name: dict[str, list[Definition]] = {}
         for candidate in ordered:
-            self._by_name.setdefault(candidate.competence_name, []).append(candidate)
+            for name in candidate.names:
+                self._by_name.setdefault(name, []).append(candidate)
         self._for_esr = frozenset(self.mapping_set.for_esr)
         self._renewals = {rule.certification: rule for rule in self.mapping_set.renewals}
         self._spellings: dict[str, set[str]] = {}
@@ -102,9 +119,7 @@ class Catalogue:
     def _find_rows(self, definition: Definition) -> list[MappingRow]:
         by_id = [row for row in self.mapping_set.mappings if row.competence_id == definition.competence_id]
         return by_id or [
-            row
-            for row in self.mapping_set.mappings
-            if not row.competence_id and row.competence == definition.competence_name
+            row for row in self.mapping_set.mappings if not row.competence_id and row.competence in definition.names
         ]
 
     def certifications_for(self, definition: Definition, day: date) -> list[MappingRow]:
@@ -129,14 +144,7 @@ class Catalogue:
 
     def esr_expiry(self, definition: Definition, achieved: date) -> Expiry:
         """Return the expiry that ESR calculates for an achievement without one."""
-        frequency = definition.renewal_period_frequency
-        return expiry_from_esr(
-            achieved,
-            int(frequency) if frequency.isdecimal() else None,
-            definition.renewal_period_units,
-            definition.competence_id,
-            self.counting,
-        )
+        return definition.calculate_expiry(achieved, self.counting)
 
     def expiry(self, row: MappingRow, definition: Definition, achieved: date, lms_expiry: date | None) -> Expiry:
         """Return the expiry to send to ESR for a completion.
@@ -208,9 +216,7 @@ class Catalogue:
 
     def is_sent_to_esr(self, row: MappingRow, definition: Definition | None) -> bool:
         """Whether the competence is sent to ESR: it is CSTF or on the trust's list. An unknown one is parked."""
-        names = {row.competence_reference} | (
-            {definition.competence_id, definition.competence_name} if definition else set()
-        )
+        names = {row.competence_reference} | ({definition.competence_id, *definition.names} if definition else set())
         name = definition.competence_name if definition else row.competence
         return bool(names & self._for_esr) or not name or parse_core_skill(name) is not None
 
@@ -227,5 +233,5 @@ def competence_names(rows: Iterable[MappingRow], catalogue: Catalogue) -> list[s
     for row in rows:
         names.add(row.competence_reference)
         definition = catalogue.definition_for(row)
-        names |= {definition.competence_id, definition.competence_name} if definition else set()
+        names |= {definition.competence_id, *definition.names} if definition else set()
     return sorted(names - {""})

@@ -20,7 +20,7 @@ class Element(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
     competency_element_id: str
     competency_type: str
-    competency_name: str
+    competency_name: str = ""
     person_id: str = ""
     competency_status: str = ""
     competence_id: str = ""

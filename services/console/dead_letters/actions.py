@@ -117,7 +117,7 @@ class DeadLetterCommands:
 
     async def _send(self, uow: UnitOfWork, row: store.AnyRow, why: str) -> None:
         check_replay(_to_domain(row), self._now)
-        uow.messages.append(build_replay_message(row))
+        uow.messages.append(build_replay_message(row, self._schemas))
         await store.update_letters(uow.connection, row.vpd, [row.id], replayed_values(self._now))
         before, after = (
             {"state": state, "replay": n} for state, n in (("open", row.replay), ("replayed", row.replay + 1))
@@ -222,11 +222,11 @@ async def list_next_ids(
     return list(rows)
 
 
-def build_replay_message(row: store.AnyRow) -> Message:
+def build_replay_message(row: store.AnyRow, schemas: RecordValidator) -> Message:
     """Return a dead letter's message, routed only to the queue where it failed. Raises DeadLetterError."""
     if not row.queue:
         raise DeadLetterError(f"dead letter {row.id} has no source queue, so it cannot be replayed. Discard it instead")
-    message = store.decode_current(row)
+    message = schemas.translate(store.decode_current(row))
     fresh = msgspec.structs.replace(message, code="", reason="", queue="", replay=row.replay + 1)
     return fresh.to("", row.queue)
 

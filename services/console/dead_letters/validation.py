@@ -13,18 +13,23 @@ from functools import lru_cache
 
 import msgspec
 
-from shared import events
+from shared import events, records
 from shared.codes import Code, LmsCode, MessageCode
 from shared.config import BridgeConfig
+from shared.config.trust_profiles import load_trust_profile
 from shared.contracts import outcomes
 from shared.esr.faults import RecordCode
-from shared.esr.profile import Profile, load_profile
+from shared.esr.profile import Profile
+from shared.esr.specification.layout import ANSWER_STREAM, FEED_STREAM
+from shared.esr.translation.failed_lines import find_layout_name, list_date_fields, translate_again
+from shared.esr.translation.vocabulary import FROM_ESR, UNTRANSLATED
 from shared.formats.parsing.cell_errors import CELL_ERROR
 from shared.formats.parsing.dates import parse_typed_datetime
 from shared.lms.files.field_error import MAX_FIELD_LENGTH
 from shared.lms.files.subjects import SUBJECTS, Subject
 from shared.messaging.message import Message
 from shared.platform.bundles import bundle
+from shared.platform.erasure.rules import read_fields
 
 _SUBJECTS = {subject.record: subject for subject in SUBJECTS.values()}
 _CODES: Mapping[str, Code] = {str(code): code for kind in (RecordCode, LmsCode, MessageCode) for code in kind}
@@ -65,8 +70,22 @@ class RecordValidator:
     def get_key_columns(self, message: Message) -> tuple[str, ...]:
         """Return the key columns of an ESR record, or an empty tuple for other messages."""
         profile = self._get_profile(message.vpd)
-        code = _record_code(profile, message.type) if profile else ""
-        return profile.records[code].key if profile and code else ()
+        if profile is None:
+            return ()
+        if name := find_layout_name(profile, message.type, {}):
+            return profile.records[name].key
+        is_translated = message.stream == FEED_STREAM and message.type in FROM_ESR
+        return (FROM_ESR[message.type].key, "effective_start", "effective_from") if is_translated else ()
+
+    def translate(self, message: Message) -> Message:
+        """Return the message to replay. A line that kept ESR's columns is translated by the current profile."""
+        profile = self._get_profile(message.vpd)
+        if profile is None or f'"{UNTRANSLATED}"'.encode() not in message.body:
+            return message
+        result = translate_again(profile, message.type, read_fields(message))
+        if not result.routing:
+            return message
+        return msgspec.structs.replace(message, type=result.routing, body=records.encode(result.fields))
 
     def normalise_dates(self, message: Message, changes: Mapping[str, str]) -> dict[str, str]:
         """Return an edit with the dates that were typed day first in ISO form. Other values are left to ``check``."""
@@ -79,12 +98,10 @@ class RecordValidator:
     def _find_date_columns(self, message: Message) -> dict[str, bool]:
         """Return a record's date columns, each with whether it also holds a time."""
         entity = message.type.partition(".")[0]
-        if entity in _SUBJECTS and message.stream not in ("feed", "cmc"):
+        if entity in _SUBJECTS and message.stream not in (FEED_STREAM, ANSWER_STREAM):
             return {name: name == "completed_at" for name in _SUBJECTS[entity].times}
         profile = self._get_profile(message.vpd)
-        code = _record_code(profile, message.type) if profile else ""
-        columns = profile.records[code].columns if profile and code else ()
-        return {column.name: column.type != "D" for column in columns if column.type in ("D", "T", "DT")}
+        return list_date_fields(profile, message.type, read_fields(message)) if profile else {}
 
     def check(self, message: Message) -> tuple[RecordFinding, ...]:
         """Return the validation errors of a dead letter's body; empty if it can be replayed."""
@@ -100,7 +117,7 @@ class RecordValidator:
         if any("\0" in value for value in fields.values()):
             return (RecordFinding(RecordCode.R106, "", "a column contains a NUL character, which cannot be stored"),)
         entity = message.type.partition(".")[0]
-        if entity in _SUBJECTS and message.stream not in ("feed", "cmc"):
+        if entity in _SUBJECTS and message.stream not in (FEED_STREAM, ANSWER_STREAM):
             return tuple(_check_lms_row(_SUBJECTS[entity], fields))
         return self._check_esr_record(message, fields)
 
@@ -108,17 +125,19 @@ class RecordValidator:
         profile = self._get_profile(message.vpd)
         if profile is None:
             return ()
-        code = _record_code(profile, message.type)
-        if not code:
+        result = translate_again(profile, message.type, fields)
+        if not result.routing or not (
+            profile.dialect.list_incoming(result.routing) or result.routing in profile.routing.values()
+        ):
             return (RecordFinding(MessageCode.R903, "", "this record type is not in the trust's profile"),)
         return tuple(
             RecordFinding(str(fault.code), fault.column or "", fault.text)
-            for fault in profile.rows[code].check(fields)
+            for fault in result.faults
             if not fault.warning
         )
 
     def _get_profile(self, vpd: str) -> Profile | None:
-        return _load_cached_profile(self._profiles[vpd]) if vpd in self._profiles else None
+        return _load_cached_profile(self._profiles[vpd], vpd) if vpd in self._profiles else None
 
 
 def list_new_findings(before: tuple[RecordFinding, ...], after: tuple[RecordFinding, ...]) -> tuple[RecordFinding, ...]:
@@ -130,10 +149,6 @@ def list_new_findings(before: tuple[RecordFinding, ...], after: tuple[RecordFind
 def clear_profile_cache() -> None:
     """Clear the cached profiles, for a process that runs several commands in turn."""
     _load_cached_profile.cache_clear()
-
-
-def _record_code(profile: Profile, type_: str) -> str:
-    return next((code for code, routing in profile.routing.items() if routing == type_), "")
 
 
 def _check_lms_row(subject: Subject, fields: Mapping[str, str]) -> list[RecordFinding]:
@@ -181,5 +196,5 @@ def _check_decodable(decode: Callable[[], object]) -> tuple[RecordFinding, ...]:
 
 
 @lru_cache(maxsize=64)
-def _load_cached_profile(profile: str) -> Profile:
-    return load_profile(profile)
+def _load_cached_profile(profile: str, vpd: str) -> Profile:
+    return load_trust_profile(profile, vpd)

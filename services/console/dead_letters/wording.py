@@ -57,7 +57,7 @@ _NON_STAFF_CHOICES: Final = {"action": ACTIONS, "kind": KINDS}
 def describe_kind(message_type: str) -> str:
     """Format ``competency_element.upsert`` as ``training from ESR``."""
     entity, _, action = message_type.partition(".")
-    if entity not in _ENTITIES or action not in ("upsert", "delete"):
+    if entity not in _ENTITIES or action not in ("upsert", "delete", "detail"):
         return f"internal message ({message_type})"
     name, source = _ENTITIES[entity]
     return f"{'deletion of ' if action == 'delete' else ''}{name} from {source}"

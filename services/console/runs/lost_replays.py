@@ -16,6 +16,7 @@ from sqlalchemy import text
 from services.console import audit, store
 from services.console.audit import DeadLetterAction
 from services.console.dead_letters.actions import build_replay_message, replayed_values
+from services.console.dead_letters.validation import RecordValidator
 from shared.db.conditions import has_rows
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.broker import Broker
@@ -40,7 +41,10 @@ log = structlog.get_logger(__name__)
 class LostReplayResender:
     """Periodically finds lost replays and resends them."""
 
-    def __init__(self, work: UnitOfWorkFactory, broker: Broker, vpds: Sequence[str]) -> None:
+    def __init__(
+        self, work: UnitOfWorkFactory, broker: Broker, vpds: Sequence[str], schemas: RecordValidator | None = None
+    ) -> None:
+        self._schemas = schemas or RecordValidator()
         self._work = work
         self._broker = broker
         self._vpds = list(vpds)
@@ -71,7 +75,7 @@ class LostReplayResender:
         async with self._work.unit() as uow:
             rows = (await store.lock_letters(uow.connection, vpd, letters)).values()
             lost = [row for row in rows if row.state == "replayed" and row.sent_at <= now - OUTCOME_TIMEOUT]
-            uow.messages += [build_replay_message(row) for row in lost]
+            uow.messages += [build_replay_message(row, self._schemas) for row in lost]
             await store.update_letters(uow.connection, vpd, [row.id for row in lost], replayed_values(now))
             await audit.record_actions(
                 uow.connection,

@@ -61,7 +61,8 @@ class BulkPlanner:
         self, work: UnitOfWorkFactory, schemas: RecordValidator | None = None, limits: DeadLetterLimits | None = None
     ) -> None:
         self._work = work
-        self._collector = PlanCollector(work.clock, schemas or RecordValidator())
+        self.schemas = schemas or RecordValidator()
+        self._collector = PlanCollector(work.clock, self.schemas)
         self.limits = limits or DeadLetterLimits()
 
     async def plan(

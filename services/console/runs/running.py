@@ -168,7 +168,7 @@ class BulkRunner:
             if skip_code := self._get_skip_code(row, item, letter):
                 skipped[skip_code].append(item.place)
                 continue
-            uow.messages.append(build_replay_message(letter))
+            uow.messages.append(build_replay_message(letter, self._planner.schemas))
             before, after = (
                 {"state": "open", "replay": letter.replay},
                 {"state": "replayed", "replay": letter.replay + 1},

@@ -1,6 +1,6 @@
 """Monitors the file calendar for silence, late files and early files. Each alarm is raised once."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from datetime import date, datetime, timedelta
 from itertools import groupby
 from operator import itemgetter
@@ -14,6 +14,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.ingest.arrival.calendar import LOOKBACK_DAYS, CalendarAlarm, FeedArrival, find_alarms
 from services.ingest.arrival.unread import UnreadCheck
 from services.ingest.domain import FEED_STREAM, StreamFile
+from services.ingest.esr.feed import build_feed_calendar
 from services.ingest.schema import ALARMS, FEEDS, FILES
 from shared import events
 from shared.common.clock import LONDON
@@ -37,7 +38,7 @@ class CalendarMonitor:
         """``should_wait`` postpones a trust's alarms, because the missing file may be among its unread ones."""
         self._should_wait = should_wait
         self._work = work
-        self._calendars: Mapping[str, TrustConfig] = {trust.vpd: trust for trust in trusts}
+        self._calendars = {trust.vpd: build_feed_calendar(trust) for trust in trusts}
         self._ingested_count = ingested_count
         self._last_check: tuple[datetime, int] | None = None
 
@@ -64,7 +65,7 @@ class CalendarMonitor:
             await self._raise_alarms((vpd,), now)
         async with self._work.reading() as connection:
             states = await _statuses_for_day(connection, vpd, day)
-        expected = WEEKDAYS[day.weekday()] in self._calendars[vpd].calendar.days
+        expected = WEEKDAYS[day.weekday()] in self._calendars[vpd].days
         return {"expected": int(expected), "came": len(states), "accounted_for": states.count("complete")}
 
     async def _raise_alarms(self, vpds: Sequence[str], now: datetime) -> tuple[int, bool]:
@@ -84,7 +85,7 @@ class CalendarMonitor:
             candidates = [
                 (vpd, alarm)
                 for vpd in vpds
-                for alarm in find_alarms(self._calendars[vpd].calendar, arrivals[vpd], since[vpd], now)
+                for alarm in find_alarms(self._calendars[vpd], arrivals[vpd], since[vpd], now)
             ]
             return await _filter_new(connection, candidates)
 

@@ -13,11 +13,14 @@ from typing import Final
 import structlog
 
 from services.ingest.arrival import collector_store
+from services.ingest.esr.feed import list_name_patterns
 from shared.common.config_types.connections import Connection
 from shared.config import BridgeConfig
 from shared.config.remote_connections import list_remote_connections
+from shared.config.trust_profiles import load_profiles
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import TransportFolderError, TransportUnavailableError
+from shared.esr.profile import Profile
 from shared.network.transport.local import AtomicDownload, clear_unfinished
 from shared.network.transport.names import create_name_filter
 from shared.network.transport.poller import ConnectionPoller, PollResult, PollSettings, PollTarget
@@ -26,8 +29,8 @@ from shared.network.transport.remote import LazyRemote
 
 JOB: Final = "collect"
 
-DEFAULT_PATTERNS: Final = {"esr": "*.DAT", "lms": "*.csv"}
-"""File name patterns used when the connection sets none."""
+LMS_PATTERN: Final = "*.csv"
+"""Used when the connection sets none. The patterns of ESR's files follow from the profile."""
 
 OverwriteCheck = Callable[[str, str, Entry], Awaitable[bool]]
 """Whether fetching an entry into a trust's folder would overwrite a file that has not been ingested."""
@@ -51,10 +54,11 @@ class FileCollector:
         self._would_overwrite = would_overwrite
         self._pace = pace or PollSettings()
         self._settle_seconds = settle_seconds
+        profiles = load_profiles(config.trusts)
         folders = {
-            line: _RemoteFolder(line, connection, files / line.vpd / f"from-{line.folder}")
+            line: _RemoteFolder(line, connection, files / line.vpd / f"from-{line.folder}", profiles[line.vpd])
             for line, connection in list_remote_connections(config).items()
-            if connection.collect_from
+            if connection.collect_from and profiles[line.vpd].is_usable
         }
         self._folders = folders
         self._poller = ConnectionPoller(
@@ -155,14 +159,15 @@ class FileCollector:
 class _RemoteFolder:
     """One connection, its local folder, and the remote files that may still be growing."""
 
-    def __init__(self, line: PollTarget, connection: Connection, local: Path) -> None:
+    def __init__(self, line: PollTarget, connection: Connection, local: Path, profile: Profile) -> None:
         self.line = line
         self.connection = connection
         self.local = local
         self.folder = connection.collect_from
         self.key = f"{line.folder}:{self.folder}"
         self.remote = LazyRemote(connection)
-        self.name_filter = create_name_filter(connection.pattern or DEFAULT_PATTERNS[line.folder])
+        patterns = list_name_patterns(profile) if line.folder == "esr" else {LMS_PATTERN}
+        self.name_filter = create_name_filter(*([connection.pattern] if connection.pattern else patterns))
         self._seen: dict[Entry, float] = {}
         self.may_have_files = True
         self.failed: set[Entry] = set()

@@ -13,6 +13,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.ingest.arrival.feed_days import FeedFile, assess_day
 from services.ingest.arrival.unread import UnreadCheck
 from services.ingest.domain import FEED_STREAM
+from services.ingest.esr.feed import build_feed_calendar
 from services.ingest.schema import FEEDS, FILES
 from services.ingest.store import outcome_counts
 from shared.accounting import Fate
@@ -80,10 +81,11 @@ async def list_feed_days(
         files[row.vpd, row.number // SEQUENCE_SPAN].append(file)
     feeds = await connection.execute(select(FEEDS).where(one_of(FEEDS.c.vpd, vpds)))
     watched_since = {row.vpd: row.watched_since.replace(tzinfo=LONDON) for row in feeds}
+    calendars = {trust.vpd: build_feed_calendar(trust) for trust in trusts}
     results = []
     for trust, day in product(trusts, days):
         outcome = assess_day(
-            day, files[trust.vpd, _as_number(day)], trust.calendar, watched_since.get(trust.vpd, now), now
+            day, files[trust.vpd, _as_number(day)], calendars[trust.vpd], watched_since.get(trust.vpd, now), now
         )
         issues = {kind.value: number for kind, number in outcome.issues.items()}
         results.append(contract.FeedDay(vpd=trust.vpd, day=day, applied=outcome.applied, issues=issues))

@@ -126,6 +126,8 @@ class InboxScanner:
 
     async def has_unread(self, vpd: str) -> bool:
         """Whether ESR's folder has a file that is not ingested, even one still being written, or cannot be listed."""
+        if (vpd, "esr") not in self._sources:
+            return True
         try:
             candidates = await asyncio.to_thread(self._list_candidates, vpd, "esr", 0.0)
         except OSError:

@@ -9,6 +9,7 @@ from shared import events
 from shared.config import TrustConfig
 from shared.db.conditions import check_condition, has_rows
 from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.esr.specification.layout import ANSWER_STREAM
 from shared.events.terms import NO_CAUSE
 
 JOB: Final = "files-read"
@@ -53,7 +54,7 @@ def build_unapplied_condition(vpds: Sequence[str]) -> str:
     return has_rows(
         "ingest.files",
         f"vpd = ANY('{{{','.join(vpds)}}}') AND origin = 'esr' AND (status = 'received' "
-        "OR stream = 'cmc' AND status IN ('checked', 'ready', 'splitting', 'split'))",
+        f"OR stream = '{ANSWER_STREAM}' AND status IN ('checked', 'ready', 'splitting', 'split'))",
     )
 
 

@@ -21,6 +21,7 @@ from services.ingest.domain import (
     decide_admissions,
     is_repeat_full_file,
 )
+from services.ingest.esr.feed import describe_feed_kinds
 from services.ingest.fair_share import FileSlots, TrustJob, run_per_trust
 from services.ingest.source import FileCheckResult, FileSource
 from shared import events
@@ -147,18 +148,24 @@ class AdmissionController:
             for decision in decisions:
                 bundled = self._bundles and stream == FEED_STREAM and is_repeat_full_file(decision.file, files)
                 await store.save_admission(uow.connection, vpd, decision, bundled=bundled)
-                if stream == FEED_STREAM:
+                if stream == FEED_STREAM and self._carries_people(vpd, decision.file):
                     await _update_roster(uow, vpd, decision)
                 _publish_decision(uow, vpd, stream, decision)
         if any(decision.code == FileCode.F008 for decision in decisions):
             await self._on_window_gap(vpd)
         return len(decisions)
 
+    def _carries_people(self, vpd: str, file: StreamFile) -> bool:
+        return self._policies[vpd].get_kind(file.kind).carries("person")
+
     async def _load_stream(self, uow: UnitOfWork, vpd: str, stream: str) -> Sequence[StreamFile]:
         files = await store.load_stream(uow.connection, vpd, stream)
         return [
             replace(file, absence=await roster.count_absent(uow.connection, vpd, file.sha256))
-            if stream == FEED_STREAM and file.mode == "full" and file.status in WAITING_STATUSES
+            if stream == FEED_STREAM
+            and file.mode == "full"
+            and file.status in WAITING_STATUSES
+            and self._carries_people(vpd, file)
             else file
             for file in files
         ]
@@ -167,12 +174,14 @@ class AdmissionController:
 def build_policy(calendar: FileCalendar, profile: Profile) -> AdmissionPolicy:
     """Return the admission policy from a trust's calendar and profile."""
     control = profile.control
+    has_changes = any(kind.role == "changes" for kind in profile.kinds.values())
     return AdmissionPolicy(
         hold_gaps=control.sequence.gap == "hold",
         check_windows=control.window.check != "none",
         number_may_fall=control.sequence.reset_on_full,
-        full_files_a_week=calendar.full_files_a_week,
+        full_files_a_week=calendar.full_files_a_week if has_changes else 0,
         absent_percent=calendar.absent_percent,
+        kinds=describe_feed_kinds(profile),
     )
 
 

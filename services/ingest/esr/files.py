@@ -6,11 +6,13 @@ from pathlib import Path
 from services.ingest.source import FileCheckResult, FileOffset, PersonMention, SourceLine
 from shared.accounting import Fate
 from shared.errors import FileRefusedError
-from shared.esr.lines import READ_BYTES, read_lines
 from shared.esr.profile import Profile
-from shared.esr.reader import Position, Record, read_records
+from shared.esr.reader import Position, Record, has_summary_header, read_records
 from shared.esr.structure import check_structure
+from shared.esr.translation.vocabulary import PERSON
 from shared.messaging.topology import RECORDS
+
+_PERSON_DELETION = "person.delete"
 
 
 class EsrFileSource:
@@ -35,7 +37,7 @@ class EsrFileSource:
         except FileRefusedError:
             return FileCheckResult("", "", "", 0, 0, 0)
         kind = self._profile.kinds[parsed.kind]
-        return FileCheckResult(kind.counter, kind.code, kind.mode, parsed.number, parsed.seq, 0)
+        return FileCheckResult(kind.stream, kind.code, kind.mode, parsed.number, parsed.seq, 0)
 
     def check(self, path: Path, name: str, vpd: str) -> FileCheckResult:
         """Check the structure of the whole file."""
@@ -43,12 +45,12 @@ class EsrFileSource:
         if result.name is None or result.kind is None:
             return FileCheckResult("", "", "", 0, 0, 0, result.faults)
         return FileCheckResult(
-            stream=result.kind.counter,
+            stream=result.kind.stream,
             kind=result.kind.code,
             mode=result.kind.mode,
             number=result.name.number,
             seq=result.name.seq,
-            records=result.data_records,
+            records=result.data_records + has_summary_header(self._profile, result.kind),
             faults=result.faults,
             previous_run=result.header.previous_run if result.header else None,
             current_run=result.header.current_run if result.header else None,
@@ -56,8 +58,11 @@ class EsrFileSource:
 
     def read_people(self, path: Path, name: str) -> Iterator[PersonMention]:
         """Yield the person mentioned by each person record. Files without person records yield nothing."""
-        del name
-        return _read_person_mentions(path, self._profile)
+        layouts = {rule.layout for rule in self._profile.dialect.list_incoming(PERSON, _PERSON_DELETION)}
+        for record in read_records(path, self._profile, name=name, layouts=layouts):
+            person_id = record.fields.get("person_id", "")
+            if person_id.strip() and record.routing in (PERSON, _PERSON_DELETION):
+                yield PersonMention(person_id, record.routing == _PERSON_DELETION)
 
     def read_records(self, path: Path, name: str, start: FileOffset) -> Iterator[SourceLine]:
         """Yield the data records, without treating warnings as errors."""
@@ -79,33 +84,3 @@ def _ignored_outcome(record: Record) -> Fate | None:
     if record.ignored:
         return Fate.IGNORED_UNKNOWN_TYPE if record.faults else Fate.IGNORED_LIST_OF_VALUES
     return None if record.routing else Fate.IGNORED_NOT_USED
-
-
-_ACTIONS = {"person.upsert": False, "person.delete": True}
-
-
-def _read_person_mentions(path: Path, profile: Profile) -> Iterator[PersonMention]:
-    """Yield each person record's ID in file order, skipping blank IDs (which R101 reports)."""
-    delimiter = profile.delimiter.encode("ascii")
-    record_types = {
-        code.encode("ascii"): (_ACTIONS[routing], _id_column_index(profile, code))
-        for code, routing in profile.routing.items()
-        if routing in _ACTIONS
-    }
-    with path.open("rb", buffering=READ_BYTES) as file:
-        for body, _ in read_lines(file):
-            if body is None:
-                continue
-            record_type = record_types.get(body.partition(delimiter)[0])
-            if record_type is None:
-                continue
-            deleted, index = record_type
-            parts = body.split(delimiter, index + 1)
-            person_id = parts[index].decode(profile.encoding, "replace").replace("\0", "") if index < len(parts) else ""
-            if person_id.strip():
-                yield PersonMention(person_id, deleted)
-
-
-def _id_column_index(profile: Profile, code: str) -> int:
-    layout = profile.records[code]
-    return [column.name for column in layout.columns].index(layout.key[0])

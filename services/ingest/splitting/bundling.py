@@ -7,6 +7,7 @@ import msgspec
 from services.ingest.source import SourceLine
 from services.ingest.splitting.leases import SplitLease
 from shared import records
+from shared.esr.translation.vocabulary import ALSO
 from shared.messaging.message import Message, derived_id, trace_of
 from shared.messaging.topology import BUNDLES, RECORDS, Topology
 from shared.messaging.tracing.tracer import TRACER
@@ -39,7 +40,7 @@ class Bundler:
         entity = line.type.partition(".")[0]
         key = line.fields.get(f"{entity}_id", "")
         queue = self._queue_for(line.type)
-        if not (key and queue):
+        if not (key and queue) or ALSO in line.fields:
             return False
         current = self._open.get(queue)
         if current is None:

@@ -1,11 +1,10 @@
-"""Sends ESR a confirmation (CTC) for every file accepted, refused or repeated.
+"""Sends ESR a confirmation for every file accepted, refused or repeated.
 
 A confirmation is staged in the archive, recorded with its number, and only then copied to ``to-esr``. Numbers therefore
 have no gaps, and after a crash the same bytes are delivered.
 """
 
 import asyncio
-import itertools
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
@@ -22,12 +21,13 @@ from shared import events
 from shared.accounting import Fate, block_of
 from shared.common.atomic_files import copy_atomically, stream_atomically
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
-from shared.errors import FileRefusedError, StorageUnavailableError
+from shared.errors import ConfigurationError, FileRefusedError, RecordError, StorageUnavailableError
 from shared.esr.contract import prove_file
 from shared.esr.faults import FileCode
 from shared.esr.profile import Profile
 from shared.esr.reader import read_records
 from shared.esr.specification.layout import Kind
+from shared.esr.translation.receipts import Receipt
 from shared.esr.writer import write_records
 from shared.network.transport.sent_files import OUTBOX, SentFileMarker, find_last_sent_file, record_sent_file
 
@@ -41,7 +41,7 @@ log = structlog.get_logger(__name__)
 
 @dataclass(frozen=True, slots=True)
 class FileSummary:
-    """The CFH record, which summarises a whole file."""
+    """What became of a whole file."""
 
     status: str
     read: int = 0
@@ -51,8 +51,8 @@ class FileSummary:
     code: str = ""
     text: str = ""
 
-    def columns(self, profile: Profile, file: str) -> dict[str, str]:
-        """Return the columns of the summary record for the named file."""
+    def list_facts(self, profile: Profile, file: str) -> dict[str, str]:
+        """Return the facts of the summary record for the named file."""
         columns = {
             "confirmed_file": sanitise_text(profile, file)[:NAME_LENGTH] or "?",
             "file_status": self.status,
@@ -84,6 +84,8 @@ class ConfirmationWriter:
         """
         self._grace_seconds = grace_seconds
         self._first_seen: dict[tuple[str, str], float] = {}
+        self.waiting: dict[str, str] = {}
+        """An error code for each trust whose profile could not spell a confirmation."""
         self._work = work
         self._profiles = profiles
         self._files = files
@@ -102,6 +104,9 @@ class ConfirmationWriter:
                 written += await self._confirm_file(row)
             except FileNotFoundError:  # archive recovery handles it
                 continue
+            except (RecordError, ValueError) as error:  # its profile cannot spell it, which must stop no other trust
+                log.warning("failed to spell confirmation", vpd=row.vpd, file=row.name, error=type(error).__name__)
+                self.waiting[f"{row.vpd}/esr"] = ConfigurationError.code
             except (OSError, StorageUnavailableError, FileRefusedError) as error:
                 # The disk is full, the file is unreadable, or our output is invalid. Continue with the others.
                 log.warning("failed to write confirmation", vpd=row.vpd, file=row.name, error=type(error).__name__)
@@ -131,7 +136,7 @@ class ConfirmationWriter:
                 await store.mark_not_required(uow.connection, locked)
                 return 0
             repeat = locked.answered or locked.status not in ("complete", *_FAILED)
-            await self._write(uow, profile, kind, locked, repeat=repeat)
+            await self._write(uow, profile.for_kind(kind.code), kind, locked, repeat=repeat)
             await store.mark_confirmed(uow.connection, locked, repeat=repeat)
         return 1
 
@@ -139,8 +144,11 @@ class ConfirmationWriter:
         last = await self._last_confirmation(uow, profile, kind, row.vpd)
         number = last.number + 1 if last else profile.control.sequence.start
         now = self._work.clock.now().replace(tzinfo=None, microsecond=0)
-        name = profile.file_name(row.vpd, kind.code, now.date(), number)
         summary, record_details = await self._build_content(uow, profile, kind, row, repeat=repeat)
+        receipt = Receipt(profile, kind, summary.list_facts(profile, row.name))
+        if not receipt.can_be_written:
+            return
+        name = profile.file_name(row.vpd, kind.code, now, number, receipt.envelope)
         staged = self._staging_path(row.vpd, name)
 
         def write(target: BinaryIO) -> None:
@@ -149,14 +157,13 @@ class ConfirmationWriter:
                 profile,
                 kind.code,
                 vpd=row.vpd,
-                date=now.date(),
+                date=now,
                 seq=number,
                 created=now,
                 previous_run=last.current_run if last else None,
                 current_run=now,
-                records=itertools.chain(
-                    [("CFH", summary.columns(profile, row.name))], (("CFD", columns) for _, columns in record_details)
-                ),
+                records=receipt.list_lines(facts for _, facts in record_details),
+                envelope=receipt.envelope,
             )
 
         await asyncio.to_thread(stream_atomically, staged, write)
@@ -261,14 +268,12 @@ def confirmation_kind(profile: Profile, kind: str) -> Kind | None:
 
     A file of unknown kind is confirmed like the feed, if the profile has only one kind of confirmation.
     """
+    if profile.find_usable_kind("receipts") is None:
+        return None
     known = profile.kinds.get(kind)
     if known is not None:
         candidates = {known.confirmed_by} if known.flow == "esr_to_lms" else set()
     else:
-        candidates = {
-            file_kind.code
-            for file_kind in profile.kinds.values()
-            if file_kind.flow == "lms_to_esr" and file_kind.mode == "confirm"
-        }
+        candidates = {file_kind.code for file_kind in profile.kinds.values() if file_kind.role == "receipts"}
     codes = [code for code in candidates if code]
     return profile.kinds[codes[0]] if len(codes) == 1 else None

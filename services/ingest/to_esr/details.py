@@ -12,12 +12,14 @@ from shared.codes import Code, LmsCode, MessageCode
 from shared.esr.faults import Fault, RecordCode
 from shared.esr.profile import Profile
 from shared.esr.reader import Record
+from shared.esr.translation.vocabulary import FROM_ESR
 
 ConfirmationDetail = Literal["exceptions_only", "every_record", "file_only"]
 
 TEXT_LENGTH: Final = 200
 CODE_LENGTH: Final = 10
 REFERENCE_LENGTH: Final = 50
+ID_LENGTH: Final = 30
 
 _PARKED: Final = {
     Fate.PARKED_PERSON_UNKNOWN: RecordCode.B201,
@@ -68,7 +70,7 @@ def build_details(
     codes: Mapping[int, str],
     detail: ConfirmationDetail,
 ) -> Iterator[tuple[RecordResult, dict[str, str]]]:
-    """Yield the result and the CFD columns of each record to report, in file order.
+    """Yield the result and the facts of each record to report, in file order.
 
     ``outcome_of`` takes a line number. ``file_only`` yields nothing, ``exceptions_only`` yields failures and warnings,
     and ``every_record`` yields all.
@@ -78,27 +80,32 @@ def build_details(
     for record in records:
         result = record_result(record, outcome_of(record.line), codes.get(record.line, ""))
         if result.kind or detail == "every_record":
-            yield result, _columns(profile, record, result)
+            yield result, _list_facts(profile, record, result)
 
 
-def _columns(profile: Profile, record: Record, result: RecordResult) -> dict[str, str]:
+def _list_facts(profile: Profile, record: Record, result: RecordResult) -> dict[str, str]:
     layout = profile.records.get(record.code)
-    key = record.fields.get(layout.key[0], "") if layout and layout.key else ""
+    key_name = layout.key[0] if layout and layout.key else ""
+    if key_name not in record.fields and record.routing in FROM_ESR:
+        key_name = FROM_ESR[record.routing].key
+    key = record.fields.get(key_name, "")
     columns = {
         "record_position": str(record.position),
-        "confirmed_record_type": record.code,
+        "record_line": str(record.line),
+        "confirmed_record_type": layout.code if layout else record.code,
         "echoed_reference": sanitise_text(profile, key)[:REFERENCE_LENGTH] or f"line {record.line}",
         "load_status": "FAIL" if result.failed else "SUCCESS",
         "message_type": result.kind,
         "message_code": result.code,
         "message_text": sanitise_text(profile, result.text)[:TEXT_LENGTH],
-        "person_id": sanitise_text(profile, record.fields.get("person_id", ""))[:30],
     }
+    for name in ("person_id", "employee_number", "competence_id"):
+        columns[name] = sanitise_text(profile, record.fields.get(name, ""))[:ID_LENGTH]
     return {name: value for name, value in columns.items() if value.strip()}
 
 
 def sanitise_text(profile: Profile, value: str) -> str:
     """Replace every character that the profile's files cannot contain."""
-    forbidden = f"\0\r\n\ufffd{profile.delimiter}"
+    forbidden = f"\0\r\n\ufffd{profile.syntax.separator}"
     cleaned = "".join("?" if char in forbidden or "\x7f" < char < "\xa0" else char for char in value)  # controls, too
     return cleaned.encode(profile.encoding, "replace").decode(profile.encoding).strip()

@@ -1,4 +1,4 @@
-"""Requests a full file from ESR (CSR, GDR), timed to leave neither a gap nor an overlap."""
+"""Requests a full file from ESR, timed to leave neither a gap nor an overlap."""
 
 from collections.abc import Mapping, Sequence
 from datetime import datetime
@@ -22,7 +22,6 @@ from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import BridgeError, DecisionError
 from shared.esr.contract import prove_file
 from shared.esr.profile import Profile
-from shared.esr.specification.layout import Kind
 from shared.esr.writer import REQUEST_NUMBER, write_file
 
 log = structlog.get_logger(__name__)
@@ -48,10 +47,11 @@ class FullFileRequester:
         Raises FileActionError if the trust's profile has no request file.
         """
         profile = self._profiles.get(vpd)
-        kind = request_kind(profile) if profile else None
+        kind = profile.find_usable_kind("request") if profile else None
         if profile is None or kind is None:
             raise FileActionError(
-                f"trust {vpd} is not on this bridge, or its profile does not support full file requests"
+                f"trust {vpd} is not on this bridge, or its profile does not support full file requests. "
+                "Order a full file from the ESR service desk"
             )
         now = self._work.clock.now()
         async with self._work.unit() as uow:
@@ -70,7 +70,8 @@ class FullFileRequester:
 
     async def on_window_gap(self, vpd: str) -> None:
         """Request a full file after a gap between windows, if the profile enables it. Otherwise an operator decides."""
-        if self._profiles[vpd].control.window.on_break == "hold_and_request_full":
+        profile = self._profiles[vpd]
+        if profile.control.window.on_break == "hold_and_request_full" and profile.find_usable_kind("request"):
             await self.request(vpd, "ingest", "a file's window does not start where the previous one ended (F008)")
 
     async def deliver(self) -> int:
@@ -105,7 +106,7 @@ class FullFileRequester:
 
     def _render(self, row: Row[*tuple[Any, ...]]) -> bytes:
         profile = self._profiles[row.vpd]
-        kind = request_kind(profile)
+        kind = profile.find_usable_kind("request")
         if kind is None:
             raise FileActionError(f"the profile for trust {row.vpd} no longer supports full file requests")
         return write_file(
@@ -119,18 +120,6 @@ class FullFileRequester:
             current_run=row.as_at,
             records=[],
         )
-
-
-def request_kind(profile: Profile) -> Kind | None:
-    """Return the kind of file that requests a full file, or None if the profile has none."""
-    return next(
-        (
-            candidate
-            for candidate in profile.kinds.values()
-            if candidate.mode == "request" and candidate.flow == "lms_to_esr"
-        ),
-        None,
-    )
 
 
 HAS_REQUESTS: Final = has_rows(REQUESTS.fullname)

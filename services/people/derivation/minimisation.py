@@ -6,22 +6,25 @@ from typing import Any, Final
 from services.people.derivation.hierarchy import OrgUnits
 from services.people.derivation.jobs import build_post
 from services.people.derivation.restriction import Restriction
-from services.people.derivation.slices import AssignmentSlice, parse_facts
+from services.people.derivation.slices import DETAIL_ENTITY, AssignmentSlice, parse_facts
+from shared.esr.translation.vocabulary import REPLACES_EARLIER
 from shared.facts import Fact
 
 MINIMISED: Final = "is_minimised"
 """The key that marks a reduced fact. The slices have a field of this name."""
 
-_DATES: Final = ("person_id", "effective_start", "effective_end")
+_DATES: Final = ("person_id", "effective_start", "effective_end", REPLACES_EARLIER)
+_STATUS: Final = ("system_person_type", "user_person_type", "applicant_status", "hire_date", "actual_termination_date")
 _SCOPE_COLUMNS: Final = {
-    "person": (*_DATES, "system_person_type", "user_person_type", "hire_date", "actual_termination_date"),
+    "person": (*_DATES, *_STATUS),
+    DETAIL_ENTITY: ("person_id", *_STATUS),
     "assignment": (
         *_DATES, "assignment_id", "assignment_type", "user_assignment_status", "system_assignment_status",
         "payroll_name", "position_id", "position_name", "organisation_id", "job_name", "assignment_category",
         "assignment_number",
     ),
 }  # fmt: skip
-_BLANKS: Final[dict[str, dict[str, str]]] = {"person": {"first_name": "", "last_name": ""}, "assignment": {}}
+_BLANKS: Final[dict[str, dict[str, str]]] = {"person": {"first_name": "", "last_name": ""}}
 """Columns that every release requires in a stored fact."""
 
 ENTITIES: Final = tuple(_SCOPE_COLUMNS)
@@ -36,4 +39,4 @@ def is_outside(facts: Sequence[Fact], places: OrgUnits, restriction: Restriction
 def minimise(entity: str, data: Mapping[str, Any]) -> dict[str, Any]:
     """Return the data to store instead of a fact's."""
     needed = {name: data[name] for name in _SCOPE_COLUMNS[entity] if name in data}
-    return needed | _BLANKS[entity] | {MINIMISED: True}
+    return needed | _BLANKS.get(entity, {}) | {MINIMISED: True}

@@ -3,15 +3,20 @@
 People, assignments and positions arrive as date slices: each may have several, with their own start and end dates.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from datetime import date
-from typing import Final, TypeVar
+from typing import Any, Final, TypeVar
 
 import msgspec
 
+from shared.esr.translation.vocabulary import OFFERED, REPLACES_EARLIER
 from shared.facts import Fact
 
-APPLICANT_STATUSES: Final = frozenset({"offered post conditional", "offered post unconditional", "offer accepted"})
+DETAIL_ENTITY: Final = "person_detail"
+
+APPLICANT_STATUSES: Final = frozenset(
+    {"offered post conditional", "offered post unconditional", "offer accepted", OFFERED.lower()}
+)
 """Applicant statuses in scope. A temporary account is needed from the conditional offer (ESR CSTF interface)."""
 
 CLOSED_STATUSES: Final = frozenset({"terminated", "assignment costing deletion", "inactive not worked"})
@@ -60,6 +65,7 @@ class PersonSlice(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     actual_termination_date: date | None = None
     contact_email: str = ""
     office_email: str = ""
+    applicant_status: str = ""
     is_minimised: bool = False
 
     @property
@@ -77,6 +83,11 @@ class PersonSlice(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     def may_apply(self) -> bool:
         """Whether the person type allows an open application."""
         return self.system_person_type not in NO_APPLICATION_TYPES
+
+    @property
+    def has_offer(self) -> bool:
+        """Whether the person's own record shows an application in scope, as it must where there are no assignments."""
+        return self.system_person_type.endswith("APL") and self.applicant_status.lower() in APPLICANT_STATUSES
 
     def has_left(self, day: date) -> bool:
         """Return whether the person's last day was before ``day``."""
@@ -99,7 +110,7 @@ class AssignmentSlice(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     earliest_assignment_start: date | None = None
     assignment_end_date: date | None = None
     assignment_type: str
-    user_assignment_status: str
+    user_assignment_status: str = ""
     system_assignment_status: str
     assignment_number: str = ""
     primary_assignment: str = ""
@@ -124,6 +135,8 @@ class AssignmentSlice(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     @property
     def in_scope_application(self) -> bool:
         """Whether this is an application that has reached the offer stage."""
+        if not self.user_assignment_status:
+            return self.assignment_type == "A" and self.system_assignment_status in ("OFFER", "ACCEPTED")
         return self.assignment_type == "A" and self.user_assignment_status.lower() in APPLICANT_STATUSES
 
     @property
@@ -198,24 +211,40 @@ class NonStaff(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 RecordT = TypeVar("RecordT", bound=msgspec.Struct)
 
 
-def parse_facts(facts: Iterable[Fact], entity: str, kind: type[RecordT]) -> list[RecordT]:
+def parse_facts(facts: Sequence[Fact], entity: str, kind: type[RecordT]) -> list[RecordT]:
     """Parse the facts of one entity, omitting slices that ESR has dropped."""
     matching = [fact for fact in facts if fact.entity == entity]
+    details = _merge_details(facts) if entity == "person" else {}
     return [
-        msgspec.convert(fact.data, kind) for fact in matching if len(matching) == 1 or not _is_dropped(fact, matching)
+        msgspec.convert(fact.data | details if details else fact.data, kind)
+        for fact in matching
+        if len(matching) == 1 or not _is_dropped(fact, matching)
     ]
+
+
+def _merge_details(facts: Iterable[Fact]) -> dict[str, Any]:
+    """Return the facts that ESR sent apart from the person. They apply to all of the person's slices."""
+    merged: dict[str, Any] = {}
+    details = [fact for fact in facts if fact.entity == DETAIL_ENTITY]
+    for detail in sorted(details, key=lambda fact: fact.version.order):
+        merged |= {name: detail.data.get(name) for name in detail.slice.split()}
+    return {name: value for name, value in merged.items() if value}
 
 
 def _is_dropped(slice_: Fact, others: Iterable[Fact]) -> bool:
     """Whether a newer file has another slice of the same key that covers this slice's start date.
 
     Slices of one key never overlap in ESR, and no record deletes a single slice, so an overlap means that an end date
-    was moved or a termination was reversed.
+    was moved or a termination was reversed. A current state covers every date, which matters if the profile changes.
     """
     end_column = "effective_to" if slice_.entity == "position" else "effective_end"
     return any(
         other.key == slice_.key
         and other.version.file_no > slice_.version.file_no
-        and other.slice < slice_.slice <= (other.data.get(end_column) or END_OF_TIME.isoformat())
+        and (
+            REPLACES_EARLIER in other.data
+            or REPLACES_EARLIER in slice_.data
+            or other.slice < slice_.slice <= (other.data.get(end_column) or END_OF_TIME.isoformat())
+        )
         for other in others
     )

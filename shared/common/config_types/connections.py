@@ -68,7 +68,7 @@ class Connection(BaseModel):
     pattern: Annotated[str, StringConstraints(min_length=1, pattern=r"^[^\x00-\x1f\x7f/]*$")] | None = None
     """A case-insensitive glob pattern (``*``, ``?``, ``[...]``) that selects the files to collect.
 
-    The default is ``*.DAT`` for ESR and ``*.csv`` for an LMS.
+    The default is the extensions in the profile for ESR, such as ``*.DAT``, and ``*.csv`` for an LMS.
     """
     remove: bool = False
     """Whether to delete a file from the server once it has been stored locally."""

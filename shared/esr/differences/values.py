@@ -32,6 +32,7 @@ _DAYS: Final = (
     "DD.MM.YYYY",
     "DDMMYYYY",
     "MM/DD/YYYY",
+    "DD-MON-YYYY",
 )
 _TIMES: Final = ("", " HHMMSS", "HHMMSS", " HH:MM:SS", "THH:MM:SS")
 TIME_FORMATS: Final = tuple(TimeFormat(day + time) for day in _DAYS for time in _TIMES)

@@ -95,7 +95,7 @@ records:
   LCA:
     - record_type F(3) M
     - location_id X(30) M key
-    - location_code X(60) M
+    - location_code X(60) O
     - location_description X(240) O
     - inactive_date D O
     - address_1 X(240) O
@@ -197,7 +197,7 @@ records:
     - contact_email X(240) C            # extension: unused column 32
     - iat_status X(30) O @iat_status    # extension: unused column 33
     - system_person_type X(30) M @system_person_type
-    - user_person_type X(80) M
+    - user_person_type X(80) O
     - office_email X(240) O
     - nhs_start_date D O
     - unused_38 X(240) U
@@ -267,7 +267,7 @@ records:
     - competency_element_id X(30) M key
     - competency_type X(30) M @competency_type
     - competency_status X(30) O @competency_status
-    - competency_name X(700) M
+    - competency_name X(700) C
     - date_from D C
     - date_to D O
     - proficiency_level X(80) O

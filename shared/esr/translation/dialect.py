@@ -26,6 +26,11 @@ class Dialect:
     messages: tuple[MessagePattern, ...] = ()
     abilities: Abilities = field(default_factory=Abilities)
 
+    @property
+    def has_meaning(self) -> bool:
+        """Whether any layout is translated, rather than routed as it stands."""
+        return any(not rule.is_routed for rules in (*self.incoming.values(), *self.outgoing.values()) for rule in rules)
+
     def list_incoming(self, *records: str) -> list[Rule]:
         """Return the rules that read these records."""
         return [rule for rules in self.incoming.values() for rule in rules if rule.record in records]

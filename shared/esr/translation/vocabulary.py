@@ -201,7 +201,9 @@ _COMPLETION: Final = {
 TO_ESR: Final[Mapping[str, Mapping[str, FactType]]] = {
     COMPLETION: _COMPLETION,
     WITHDRAWAL: _COMPLETION,
-    ANSWER: {name: fact for name, fact in _ANSWER.items() if name != "esr_record_id"},
+    ANSWER: {
+        name: fact for name, fact in _ANSWER.items() if name not in ("esr_record_id", "competence_name", "date_from")
+    },
     SUMMARY: _SUMMARY,
 }
 

@@ -31,7 +31,7 @@ def is_safe(name: str) -> bool:
     )
 
 
-def create_name_filter(pattern: str) -> NameFilter:
-    """Return a filter for safe names that match a glob pattern, ignoring case."""
-    folded = pattern.lower()
-    return lambda name: is_safe(name) and fnmatchcase(name.lower(), folded)
+def create_name_filter(*patterns: str) -> NameFilter:
+    """Return a filter for safe names that match any of the glob patterns, ignoring case."""
+    folded = [pattern.lower() for pattern in patterns]
+    return lambda name: is_safe(name) and any(fnmatchcase(name.lower(), pattern) for pattern in folded)

@@ -12,6 +12,7 @@ from typing import Final, Literal
 
 import msgspec
 
+from shared.esr.translation.vocabulary import OFFERED, UNTRANSLATED
 from shared.events import NON_STAFF_PREFIX
 from shared.formats.names import normalise_name
 from shared.messaging.message import Message
@@ -26,6 +27,7 @@ MANAGER_NUMBER: Final = "supervisor_assignment_number"
 
 _EMPLOYED_TYPES: Final = frozenset({"EMP", "EMP_APL", "CWK"})
 _ENDED_TYPES: Final = frozenset({"EX_EMP", "EX_APL"})
+_ANSWER_DETAILS: Final = ("person_id", "employee_number", "esr_record_id", "message_text")
 _ISO_DATE: Final = re.compile(r"\d{4}-\d\d-\d\d")
 _IDENTITY_PARTS: Final = (("first_name", "last_name"), ("first_name", "date_of_birth"), ("ni_number", "date_of_birth"))
 _CHECK_DIGITS: Final = 4
@@ -75,7 +77,8 @@ def screen(vpd: str, kind: str, fields: Fields, erased: Container[str]) -> Field
     """Return the record without data about erased people, or None if it is to be dropped."""
     if get_owner(vpd, kind, fields) in erased:
         # A confirmation file is matched only if all of its lines are stored.
-        return _without(fields, "person_id", "esr_record_id") if kind.startswith("confirmation.") else None
+        is_answer = kind.startswith("confirmation.") and UNTRANSLATED not in fields
+        return _without(fields, *_ANSWER_DETAILS) if is_answer else None
     if MANAGER_NUMBER in fields and fields.get(MANAGER_ID) in erased:
         return _without(fields, MANAGER_NUMBER)
     return fields
@@ -133,7 +136,8 @@ def is_returning(kind: str, fields: Fields, erased_on: date, today: date) -> boo
         return False
     last_day = fields.get("actual_termination_date") or day
     has_left = fields.get("hire_date", "") <= last_day < day
-    return is_new or (person_type in _EMPLOYED_TYPES and not has_left)
+    has_offer = person_type.endswith("APL") and fields.get("applicant_status") == OFFERED
+    return is_new or has_offer or (person_type in _EMPLOYED_TYPES and not has_left)
 
 
 def _without(fields: Fields, *names: str) -> Fields:

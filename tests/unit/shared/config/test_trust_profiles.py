@@ -3,7 +3,7 @@
 import pytest
 
 from shared.config import BridgeConfig
-from shared.config.trust_profiles import load_profiles
+from shared.config.trust_profiles import load_profiles, require_usable_profile
 from shared.errors import ConfigurationError
 
 
@@ -17,7 +17,9 @@ def test_trusts_that_name_the_same_profile_share_it() -> None:
     assert [profiles[vpd].name for vpd in ("901", "903")] == ["esr-cstf", "esr-go-gdw"]
 
 
-def test_a_shared_profile_has_to_fit_every_trust_that_names_it() -> None:
+def test_a_profile_that_does_not_fit_its_trust_stops_only_that_trust() -> None:
     trusts = BridgeConfig.model_validate({"trusts": [{"vpd": "901"}, {"vpd": "1234"}]}).trusts
+    assert {vpd: profile.is_usable for vpd, profile in load_profiles(trusts).items()} == {"901": True, "1234": False}
+    require_usable_profile(trusts)
     with pytest.raises(ConfigurationError, match="trust 1234"):
-        load_profiles(trusts)
+        require_usable_profile(trusts[1:])

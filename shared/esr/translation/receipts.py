@@ -1,0 +1,51 @@
+"""Spells the receipt that tells ESR what became of one of its files."""
+
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
+
+from shared.errors import FileRefusedError
+from shared.esr.profile import Profile
+from shared.esr.specification.layout import Kind
+from shared.esr.translation.outgoing import spell_record
+from shared.esr.translation.vocabulary import ANSWER, SUMMARY
+
+
+class Receipt:
+    """The receipt for one file. ``summary`` has the facts of its ``confirmation_file`` record."""
+
+    def __init__(self, profile: Profile, kind: Kind, summary: Mapping[str, str]) -> None:
+        self._profile = profile
+        self._kind = kind
+        self._is_loaded = summary["file_status"] in ("SUCCESS", "PARTIAL")
+        self._about = {"confirmed_file": summary["confirmed_file"]}
+        self.envelope: dict[str, str] = {}
+        """The values that the receipt's name and header may repeat."""
+        with suppress(FileRefusedError):
+            name = profile.parse_file_name(summary["confirmed_file"])
+            self._about["confirmed_number"] = str(name.seq)
+            self.envelope = {"confirmed_date": name.date.isoformat(), "confirmed_seq": str(name.seq)}
+        self._summary = spell_record(profile, kind, SUMMARY, {**summary, **self._about})
+        if self._summary.layout == kind.header:
+            self.envelope |= self._summary.columns
+
+    @property
+    def can_be_written(self) -> bool:
+        """Whether the profile has words for what happened.
+
+        Without them, the receipt for a file that was not loaded would read as a success. If it is named after that
+        file, it would also take the name that the file's real receipt needs.
+        """
+        parts = self._profile.for_kind(self._kind.code).names.part_names
+        has_own_name = "seq" in parts and (
+            "confirmed_seq" in self.envelope or parts.isdisjoint({"confirmed_date", "confirmed_seq"})
+        )
+        return self._is_loaded or (has_own_name and not self._summary.faults)
+
+    def list_lines(self, details: Iterable[Mapping[str, str]]) -> Iterator[tuple[str, Mapping[str, str]]]:
+        """Yield the lines for ``write_records``. A record that the profile cannot name is only counted."""
+        if self._summary.layout in self._kind.records:
+            yield self._summary.layout, self._summary.columns
+        for facts in details:
+            line = spell_record(self._profile, self._kind, ANSWER, {**facts, **self._about})
+            if not line.faults:
+                yield line.layout, line.columns
