@@ -14,7 +14,9 @@ from shared.common.upgrade import RELEASE
 
 @returns(
     note="`trusts` (VPDs), and `faults` and `warnings`, each with `file`, `line`, `place`, `text` and `remedy`. Before "
-    "an upgrade, also `upgrade`, with each change's `vpd`, `code`, `text`, `remedy`, `count` and `is_certain`"
+    "an upgrade, also `upgrade`, with each change's `vpd`, `code`, `text`, `remedy`, `count` and `is_certain`. For "
+    "trusts with their own ESR profile, also `profiles`, each with `vpd`, `profile`, `limits` and `rehearsal` (`step`, "
+    "`status` and `text`)"
 )
 def check(
     path: Annotated[Path, typer.Argument(help="Path to bridge.yaml, or the folder that contains it.", exists=True)],
@@ -25,11 +27,17 @@ def check(
         bool, typer.Option("--upgrade", help="List what the upgrade changes even if no database shows that one is due.")
     ] = False,
     json_: JsonOption = False,
+    samples: Annotated[
+        Path | None, typer.Option(help="Write the rehearsal's invented ESR files into this folder.", file_okay=False)
+    ] = None,
 ) -> None:
     """Check settings, profiles and secrets without changing anything.
 
     Lists each error with its file, line and remedy. The exit code is 1 if there are errors. It contacts neither ESR
     nor an LMS; `esrbridge doctor` tests the connections.
+
+    For a trust's own ESR profile, it names every missing fact, says which features it cannot offer, and rehearses a
+    hire, a completion, a correction, a withdrawal, a rejection and a leaver in memory.
 
     If the folder's database, or the one at ESRBRIDGE_ADMIN_DATABASE_URL, is from an earlier release, it also lists what
     the upgrade will change for each trust. The database is only read, and the list does not change the exit code.
@@ -39,6 +47,7 @@ def check(
     """
     from esrbridge.folder import CONFIG
     from esrbridge.settings.agreements import find_warnings
+    from esrbridge.settings.profiles import check_profiles, write_samples
     from esrbridge.settings.requirements import find_rule_warnings
     from esrbridge.settings.upgrade_preview import preview_upgrade
     from esrbridge.settings.validation import find_token_warnings, validate_settings
@@ -50,13 +59,23 @@ def check(
         reading = read_settings(file)
         warnings = [*find_warnings(reading), *find_rule_warnings(reading), *find_token_warnings(reading)]
         changes = preview_upgrade(reading, is_requested=upgrade)
+        profiles = list(check_profiles(reading, with_built_in=samples is not None))
+        sample_count = write_samples(profiles, samples) if samples else 0
+    for profile in profiles:
+        errors += profile.errors
+        warnings += profile.warnings
     if json_:
         report = {"trusts": trusts, "faults": [*map(_to_json, errors)], "warnings": [*map(_to_json, warnings)]}
+        report |= {"profiles": [profile.to_json() for profile in profiles]} if profiles else {}
         print_json(report | ({"upgrade": [change.to_json() for change in changes]} if changes or upgrade else {}))
     else:
         for vpd, group in groupby(changes, key=lambda change: change.vpd):
             typer.echo(f"What the upgrade to {RELEASE} changes for {f'trust {vpd}' if vpd else 'the installation'}:")
             typer.echo("".join(f"  - {change}\n" for change in group))
+        for profile in profiles:
+            typer.echo(str(profile))
+        if samples:
+            typer.echo(f"Wrote {sample_count} sample files to {samples}.")
         for error in errors:
             typer.echo(str(error))
         for warning in warnings:

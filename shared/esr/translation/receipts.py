@@ -4,9 +4,10 @@ from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 
 from shared.errors import FileRefusedError
+from shared.esr.faults import Fault
 from shared.esr.profile import Profile
 from shared.esr.specification.layout import Kind
-from shared.esr.translation.outgoing import spell_record
+from shared.esr.translation.outgoing import OutgoingLine, spell_record
 from shared.esr.translation.vocabulary import ANSWER, SUMMARY
 
 
@@ -41,11 +42,18 @@ class Receipt:
         )
         return self._is_loaded or (has_own_name and not self._summary.faults)
 
+    def list_faults(self, details: Iterable[Mapping[str, str]]) -> list[Fault]:
+        """Return the errors of the lines that the profile has a layout for."""
+        lines = [self._summary, *map(self._spell_detail, details)]
+        return [fault for line in lines if line.layout for fault in line.faults]
+
+    def _spell_detail(self, facts: Mapping[str, str]) -> OutgoingLine:
+        return spell_record(self._profile, self._kind, ANSWER, {**facts, **self._about})
+
     def list_lines(self, details: Iterable[Mapping[str, str]]) -> Iterator[tuple[str, Mapping[str, str]]]:
         """Yield the lines for ``write_records``. A record that the profile cannot name is only counted."""
         if self._summary.layout in self._kind.records:
             yield self._summary.layout, self._summary.columns
-        for facts in details:
-            line = spell_record(self._profile, self._kind, ANSWER, {**facts, **self._about})
+        for line in map(self._spell_detail, details):
             if not line.faults:
                 yield line.layout, line.columns

@@ -1,0 +1,1 @@
+"""Tries a profile on an invented story, in memory, for ``esrbridge check``."""
