@@ -8,6 +8,7 @@ from textwrap import fill
 from typing import Final
 
 from esrbridge.documents.markdown import read_template
+from esrbridge.documents.own_records import describe_own_records
 from shared.esr.differences.record_types import MIN_EVIDENCE_LINES
 from shared.esr.framing import MAX_PARTS
 from shared.esr.lines import MAX_LINE_BYTES
@@ -44,6 +45,7 @@ def as_document() -> str:
         introduction.substitute(parts=MAX_PARTS, kilobytes=MAX_LINE_BYTES // 1024, evidence=MIN_EVIDENCE_LINES),
         "",
     ]
+    lines += describe_own_records()
     lines += ["## How to read the tables", "", *_table(("Type", "Content"), _coded(_TYPES))]
     lines += _table(("Use", "Meaning"), _coded(_USES))
     for name in PROFILES:

@@ -4,12 +4,12 @@ from dataclasses import replace
 from typing import Final
 
 from msgspec.structs import replace as replace_fields
-from services.outbound.model.esr_interface import describe_interface
 
 from esrbridge.rehearsal.feed import FeedStory
 from esrbridge.rehearsal.sample_files import RehearsalError, SampleExchange, SampleFile
 from esrbridge.rehearsal.sample_lines import Facts
 from services.outbound.model.completions import DesiredCompletion, NextStep, PersonSummary
+from services.outbound.model.esr_interface import describe_interface
 from services.outbound.model.esr_records import CompletionContent, completion_record, make_reference
 from services.outbound.model.esr_state import CompletionItem
 from services.outbound.rules.completions import decide_next_step

@@ -76,7 +76,8 @@ class SampleExchange:
 
     def invent(self, kinds: Sequence[Kind], record: str, subject: Subject) -> list[Sample]:
         """Return a line for each rule of a record, the most faithful first. Raises NoSampleError if all fail."""
-        samples, errors = [], []
+        samples: list[Sample] = []
+        errors: list[str] = []
         for kind in kinds:
             for rule in self.profile.dialect.list_incoming(record):
                 if rule.layout in list_layouts(kind, self.profile.dialect.incoming):
@@ -90,7 +91,7 @@ class SampleExchange:
 
     def receive(self, samples: Sequence[Sample]) -> list[Message]:
         """Put lines into ESR's files of the night, and return the messages that they become."""
-        messages = []
+        messages: list[Message] = []
         for kind in dict.fromkeys(sample.kind for sample in samples):
             file = self._write_from_esr(kind, [sample.line for sample in samples if sample.kind == kind])
             self._keep(file)

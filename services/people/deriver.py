@@ -28,6 +28,7 @@ from services.people.store import PersonKey, PersonRow
 from shared import events
 from shared.config import BridgeConfig
 from shared.config.people import PeopleSettings
+from shared.config.trust_profiles import load_profiles
 from shared.db.facts import FactStore
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.events import Cause, Person
@@ -50,6 +51,7 @@ class PersonDeriver:
         self._work = work
         self._config = config
         self._facts = facts
+        self._profiles = load_profiles(config.known)
         self.are_agreements_synced = False
 
     def configured_settings(self, vpd: str) -> PeopleSettings:
@@ -192,12 +194,13 @@ class PersonDeriver:
         await org_units.enqueue_members(uow.connection, changed)
 
     def _needs_ni_numbers(self, vpd: str) -> bool:
-        """Return whether NI numbers are needed to link accounts, also in a merger, or to fill an LMS profile field."""
+        """Return whether NI numbers are needed to link accounts, also in a merger, for an LMS field or by ESR."""
         trust = self._config.last_said_of(vpd)
         if trust is None:
             return False
         return (
             trust.accounts.link.ni_number_field is not None
+            or "ni_number" in self._profiles[vpd].completion_facts
             or any(mapping.source == "ni_number" for mapping in trust.accounts.fields)
             or any(agreement.purpose == "merger" for agreement in trust.agreements)
         )

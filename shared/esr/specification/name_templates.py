@@ -40,6 +40,7 @@ class NameTemplate:
             raise ConfigurationError(f"{location}: in name, {error}.") from error
         except re.error as error:
             raise ConfigurationError(f"{location}: name has the same part twice.") from error
+        self.seq_digits = self._digits.get("seq", 0)
         self.part_names = frozenset(self.pattern.groupindex)
 
     def _read_part(self, name: str, form: str) -> str:

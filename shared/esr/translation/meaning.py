@@ -37,7 +37,7 @@ def read_incoming_rules(
     inputs = {**context, **{column.name: column.is_date for column in layout.kept_columns.values()}}
     records = (ANSWER, SUMMARY) if kind.role == "answers" else FROM_ESR.keys() - {ANSWER, SUMMARY}
     place = f"{meaning.place}, {name}"
-    rules = []
+    rules: list[Rule] = []
     for entry in list_entries(meaning, name):
         if "columns" in entry and kind.role != "answers":
             raise ConfigurationError(f"{place}: write facts for a record from ESR. columns is for a record to ESR.")
