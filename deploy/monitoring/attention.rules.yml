@@ -212,6 +212,17 @@ groups:
           summary: "Trust {{ $labels.vpd }}: a completion is not in ESR, and resending it unchanged will not help ({{ $value }} in total; {{ $labels.code }})"
           description: "Fix the problem shown by the error code. Then resend the completion or abandon it."
           runbook_url: docs/runbook.md#completionsneedsomebody
+      - alert: EsrWorklistOpen
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="esr-worklist"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: ESR holds a wrong training record that only its administrator can change ({{ $value }} in total)"
+          description: "Give the worklist to the trust's ESR administrator."
+          runbook_url: docs/runbook.md#esrworklistopen
       - alert: CompletionsOverdue
         expr: >-
           max by (vpd) (esrbridge_completions_overdue) > 0
@@ -322,6 +333,17 @@ groups:
           summary: "Trust {{ $labels.vpd }}: the trust's settings are not valid, so its previous settings are still active ({{ $value }} in total)"
           description: "Run `esrbridge check` and fix the errors it lists."
           runbook_url: docs/runbook.md#settingsfaulty
+      - alert: ProfileIncomplete
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="profile-incomplete"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: the trust's ESR profile is invalid or lacks something, so files are not being read or written ({{ $value }} in total)"
+          description: "Run `esrbridge check` and fix the errors it lists."
+          runbook_url: docs/runbook.md#profileincomplete
       - alert: UpgradeUnfinished
         expr: >-
           max by (vpd, code) (esrbridge_attention{what="upgrade-unfinished"}

@@ -11,7 +11,7 @@ _INTRODUCTION: Final = """## The bridge's records
 
 A profile's [meaning](your-esr.md#3-say-what-each-layout-means) names these records and facts. A record from the feed
 also has a deletion, such as `person.delete`, which needs only its first fact. `person.detail` has a person's facts,
-except `last_name` and the effective dates. A receipt is written from the facts of `confirmation` and `confirmation_file`.
+except `last_name` and the effective dates. Receipts have the facts of `confirmation` and `confirmation_file`.
 """
 _NOTES: Final = {
     "actual_termination_date": "the last day of employment",
@@ -38,8 +38,8 @@ def describe_own_records() -> list[str]:
             needed = ", ".join(" or ".join(f"`{fact}`" for fact in need) for need in needs)
             lines += [f"**`{describe_record(name)}`** needs {needed}.", "", *_list_facts(record.facts)]
     lines += [
-        "**`completion`** and **`completion.delete`** go to ESR. `date_of_birth` and `ni_number` are sent only if their",
-        "column is mandatory, or is named under `columns`.",
+        "**`completion`** and **`completion.delete`** go to ESR. `date_of_birth` and `ni_number` are sent only if",
+        "their column is mandatory, or is named under `columns`.",
         "",
         *_list_facts(TO_ESR[COMPLETION]),
         "## Reasons for a rejection",

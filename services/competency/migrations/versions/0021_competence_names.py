@@ -4,7 +4,7 @@ import sqlalchemy as sa
 from alembic import op
 
 revision = "competency_0021"
-down_revision = "competency_0019"
+down_revision = "competency_0020"
 branch_labels = None
 depends_on = None
 
