@@ -10,9 +10,10 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.confirmations import stats, store
 from services.confirmations.ledger import completions as ledger
+from services.confirmations.ledger import texts
 from shared.config import BridgeConfig
 from shared.contracts import confirmations as contract
-from shared.contracts.base import Counts
+from shared.contracts.base import Counts, RevealQuery
 from shared.db.engine import TrustReader
 from shared.platform.service.routing import Vpd, handle
 
@@ -46,7 +47,13 @@ def _add_items(router: APIRouter, reader: TrustReader, config: BridgeConfig) -> 
         """
         async with _open_connection(reader, vpd) as connection:
             return await store.list_items(
-                connection, vpd, _get_filters(query), query.after, query.limit, overdue=query.overdue
+                connection,
+                vpd,
+                _get_filters(query),
+                query.after,
+                query.limit,
+                overdue=query.overdue,
+                reveal=query.reveal,
             )
 
     @handle(router, contract.GET_LEDGER)
@@ -54,7 +61,18 @@ def _add_items(router: APIRouter, reader: TrustReader, config: BridgeConfig) -> 
         """List completions with their full history, including every item and confirmation."""
         trust = config.last_said_of(vpd)
         async with _open_connection(reader, vpd) as connection:
-            return await ledger.load_ledger(connection, vpd, _get_filters(query), trust, query.after, query.limit)
+            return await ledger.load_ledger(
+                connection, vpd, _get_filters(query), trust, query.after, query.limit, reveal=query.reveal
+            )
+
+    @handle(router, contract.GET_TEXT)
+    async def get_text(vpd: Vpd, query: contract.TextQuery) -> contract.AnswerText:
+        """Return ESR's text for one answer."""
+        async with reader.trust(vpd) as connection:
+            answer = await texts.load_text(connection, vpd, query)
+        if answer is None:
+            raise HTTPException(404, "no confirmation is stored for this file and line")
+        return answer
 
 
 def _add_totals(router: APIRouter, reader: TrustReader) -> None:
@@ -62,7 +80,9 @@ def _add_totals(router: APIRouter, reader: TrustReader) -> None:
     async def list_sent_files(vpd: Vpd, query: contract.SentFileQuery) -> contract.SentFilePage:
         """List completion files with their totals and open references, newest first."""
         async with _open_connection(reader, vpd) as connection:
-            return await store.list_sent_files(connection, vpd, query.after, query.limit, only=query.file or "")
+            return await store.list_sent_files(
+                connection, vpd, query.after, query.limit, only=query.file or "", reveal=query.reveal
+            )
 
     @handle(router, contract.LIST_NIGHTS)
     async def list_nights(vpd: Vpd, query: contract.DayRange) -> list[contract.NightTotals]:
@@ -71,16 +91,16 @@ def _add_totals(router: APIRouter, reader: TrustReader) -> None:
             return await store.daily_totals(connection, vpd, since=query.since, until=query.until)
 
     @handle(router, contract.LIST_REFUSALS)
-    async def list_refusals(vpd: Vpd) -> list[contract.RefusalGroup]:
+    async def list_refusals(vpd: Vpd, query: RevealQuery) -> list[contract.RefusalGroup]:
         """Count rejections by ESR code, with each code's meaning, recommended action and automatic handling."""
         async with _open_connection(reader, vpd) as connection:
-            return await store.summarise_refusals(connection, vpd)
+            return await store.summarise_refusals(connection, vpd, reveal=query.reveal)
 
     @handle(router, contract.LIST_ANOMALIES)
     async def list_anomalies(vpd: Vpd, query: contract.PageQuery) -> contract.AnomalyPage:
         """List confirmations that match no item or contradict another confirmation."""
         async with _open_connection(reader, vpd) as connection:
-            return await store.list_anomalies(connection, vpd, query.after, query.limit)
+            return await store.list_anomalies(connection, vpd, query.after, query.limit, reveal=query.reveal)
 
 
 def _get_filters(query: contract.CompletionFilter) -> dict[str, str]:

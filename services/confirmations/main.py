@@ -10,7 +10,7 @@ from services.confirmations.ledger import attention
 from services.confirmations.monitor import HAS_WORK, ConfirmationMonitor
 from services.confirmations.republish import PUBLISHERS
 from services.confirmations.schema import METADATA
-from services.confirmations.subject_access import PERSONAL_DATA
+from services.confirmations.subject_access import DELETED_DATA, PERSONAL_DATA, erase
 from shared.config import TrustConfig
 from shared.config.trust_profiles import load_profiles
 from shared.messaging.consumer import Consumer
@@ -36,7 +36,7 @@ def build(context: Context) -> Component:
     confirmations = ConfirmationHandlers(context.work, abilities)
     monitor = build_monitor(context, trusts)
     scheduler = Scheduler(context.work, trusts, [scheduled_tasks.build_overdue_task(monitor)], METADATA)
-    eraser = Eraser(context.work, PERSONAL_DATA)
+    eraser = Eraser(context.work, DELETED_DATA, erase)
     screen = MessageScreen(context.work, eraser)
     republisher = StateRepublisher(context.work, context.broker, context.config.trusts, PUBLISHERS, METADATA)
 

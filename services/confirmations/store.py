@@ -6,7 +6,8 @@ from typing import Any, Final
 from sqlalchemy import ColumnElement, Row, and_, case, exists, func, literal, select, text, tuple_
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.confirmations.schema import ANSWERS, FINDINGS, ITEMS, SENT_FILES
+from services.confirmations.ledger.texts import ITEM_TEXTS, group_unknown_texts, show_text
+from services.confirmations.schema import ANSWERS, FILE_ANSWERS, FINDINGS, ITEMS, SENT_FILES
 from services.confirmations.stats import IS_LATER, LATER, count_where, was_resent
 from shared.codes import ConfirmationCode as C
 from shared.contracts import confirmations as contract
@@ -17,7 +18,7 @@ REFUSAL_LOOKBACK_DAYS: Final = 400
 """Days after which a refusal no longer counts as unresolved."""
 
 
-def describe_item(row: Row[Any]) -> contract.Item:
+def describe_item(row: Row[Any], *, reveal: bool) -> contract.Item:
     """Describe an item: what was sent, its state, and the confirmation line that determined it."""
     return contract.Item(
         sent=contract.SentRecord(
@@ -42,6 +43,7 @@ def describe_item(row: Row[Any]) -> contract.Item:
         revision=row.revision,
         settled_at=row.settled_at,
         answer=contract.FileLine(file=row.answer_file, line=row.answer_line) if row.answer_file else None,
+        text=show_text(row.texts, reveal=reveal),
     )
 
 
@@ -53,29 +55,35 @@ async def list_items(
     limit: int = MAX_ROWS,
     *,
     overdue: bool = False,
+    reveal: bool = False,
 ) -> list[contract.Item]:
     """Return a page of items by file and position.
 
     ``filters`` may hold state, sent_file, reference, person_id, key, code and change. ``overdue`` selects only items
     that ESR should have confirmed and that have not been resent.
     """
-    query = select(ITEMS).where(ITEMS.c.vpd == vpd, *(ITEMS.c[name] == value for name, value in filters.items()))
+    query = select(ITEMS, ITEM_TEXTS).where(
+        ITEMS.c.vpd == vpd, *(ITEMS.c[name] == value for name, value in filters.items())
+    )
     if overdue:
         query = query.where(ITEMS.c.state == "open", ITEMS.c.overdue_at.is_not(None), ~was_resent())
     if after:
         file, _, position = after.rpartition("~")
         query = query.where(tuple_(ITEMS.c.sent_file, ITEMS.c.position) > tuple_(literal(file), literal(int(position))))
     rows = list(await connection.execute(query.order_by(ITEMS.c.sent_file, ITEMS.c.position).limit(limit)))
-    return [describe_item(row) for row in rows]
+    return [describe_item(row, reveal=reveal) for row in rows]
 
 
-async def summarise_refusals(connection: AsyncConnection, vpd: str) -> list[contract.RefusalGroup]:
+async def summarise_refusals(
+    connection: AsyncConnection, vpd: str, *, reveal: bool = False
+) -> list[contract.RefusalGroup]:
     """Return refusals by ESR's code, with the meaning, the remedy, the count and the oldest date.
 
     ``standing`` counts those with nothing sent since for the same completion, within ``REFUSAL_LOOKBACK_DAYS`` of the
     newest completion file.
     """
     newest = select(func.max(SENT_FILES.c.sent_on)).where(SENT_FILES.c.vpd == vpd).scalar_subquery()
+    rejected = and_(ITEMS.c.vpd == vpd, ITEMS.c.state == "rejected")
     unresolved = and_(ITEMS.c.sent_on > newest - REFUSAL_LOOKBACK_DAYS, ~_has_later_item())
     query = (
         select(
@@ -84,12 +92,19 @@ async def summarise_refusals(connection: AsyncConnection, vpd: str) -> list[cont
             count_where(unresolved).label("standing"),
             func.min(ITEMS.c.sent_on).label("oldest"),
         )
-        .where(ITEMS.c.vpd == vpd, ITEMS.c.state == "rejected")
+        .where(rejected)
         .group_by(ITEMS.c.code)
         .order_by(func.count().desc(), ITEMS.c.code)
     )
+    texts = await group_unknown_texts(connection, rejected & unresolved, reveal=reveal)
     return [
-        contract.RefusalGroup(**describe_code(row.code), number=row.number, standing=row.standing, oldest=row.oldest)
+        contract.RefusalGroup(
+            **describe_code(row.code),
+            number=row.number,
+            standing=row.standing,
+            oldest=row.oldest,
+            texts=texts.get(row.code, []),
+        )
         for row in await connection.execute(query)
     ]
 
@@ -105,16 +120,20 @@ def _has_later_item() -> ColumnElement[bool]:
 
 
 async def list_anomalies(
-    connection: AsyncConnection, vpd: str, after: str = "", limit: int = MAX_ROWS
+    connection: AsyncConnection, vpd: str, after: str = "", limit: int = MAX_ROWS, *, reveal: bool = False
 ) -> contract.AnomalyPage:
     """Return a page of unresolved anomalies."""
     elsewhere = exists().where(ITEMS.c.vpd == FINDINGS.c.vpd, ITEMS.c.reference == FINDINGS.c.reference)
     reason = case((and_(FINDINGS.c.reason == C.C102, elsewhere), literal(str(C.C103))), else_=FINDINGS.c.reason)
     sort_key = tuple_(FINDINGS.c.file, FINDINGS.c.line, FINDINGS.c.reason)
-    on = and_(*(ANSWERS.c[name] == FINDINGS.c[name] for name in ("vpd", "file", "line")))
+    on_line, on_summary = (
+        and_(*(table.c[name] == FINDINGS.c[name] for name in ("vpd", "file", "line")))
+        for table in (ANSWERS, FILE_ANSWERS)
+    )
+    said = ANSWERS.c["position", "person_id", "employee_number", "competence_id", "competence_name", "message_text"]
     query = (
-        select(FINDINGS, reason.label("now"), ANSWERS.c.position)
-        .select_from(FINDINGS.outerjoin(ANSWERS, on))
+        select(FINDINGS, reason.label("now"), *said, FILE_ANSWERS.c.message_text.label("summary_text"))
+        .select_from(FINDINGS.outerjoin(ANSWERS, on_line).outerjoin(FILE_ANSWERS, on_summary))
         .where(FINDINGS.c.vpd == vpd, FINDINGS.c.stands)
         .order_by(FINDINGS.c.file, FINDINGS.c.line, FINDINGS.c.reason)
     )
@@ -131,11 +150,22 @@ async def list_anomalies(
             sent_file=row.sent_file,
             position=row.position or 0,
             found_at=row.found_at,
+            about=_describe_content(row),
+            text=show_text([row.message_text, row.summary_text], reveal=reveal),
         )
         for row in rows
     ]
     cursor = f"{rows[-1].file}~{rows[-1].line}~{rows[-1].reason}" if len(rows) == limit else ""
     return contract.AnomalyPage(unmatched=entries, next=cursor)
+
+
+def _describe_content(line: Row[Any]) -> str:
+    parts = {
+        "person": line.person_id,
+        "employee number": line.employee_number,
+        "competence": line.competence_id or line.competence_name,
+    }
+    return ", ".join(f"{label} {value}" for label, value in parts.items() if value)
 
 
 async def daily_totals(
@@ -160,7 +190,13 @@ async def daily_totals(
 
 
 async def list_sent_files(
-    connection: AsyncConnection, vpd: str, after: str = "", limit: int = MAX_ROWS, *, only: str = ""
+    connection: AsyncConnection,
+    vpd: str,
+    after: str = "",
+    limit: int = MAX_ROWS,
+    *,
+    only: str = "",
+    reveal: bool = False,
 ) -> contract.SentFilePage:
     """Return a page of completion files (or just ``only``), newest first."""
     day, _, file = after.partition("~")
@@ -183,7 +219,10 @@ async def list_sent_files(
             open=row.sent - row.confirmed - row.refused,
             overdue=row.overdue,
             named=list(row.named or ()),
-            answers=[contract.WholeFileConfirmation(**answer) for answer in row.answers or ()],
+            answers=[
+                contract.WholeFileConfirmation(**answer | {"text": show_text([answer["text"]], reveal=reveal)})
+                for answer in row.answers or ()
+            ],
         )
         for row in rows
     ]
@@ -216,8 +255,8 @@ _DAILY_TOTALS: Final = text(
 
 _FILES: Final = text(
     f"SELECT f.*, ARRAY{_OPEN_OF.format(same=_SAME_FILE)} AS named, {_OVERDUE_OF.format(same=_SAME_FILE)} AS overdue, "
-    "(SELECT jsonb_agg(jsonb_build_object('file', h.file, 'line', h.line, 'status', h.status, 'code', h.code) "
-    "ORDER BY h.file_no, h.line) FROM confirmations.file_answers h "
+    "(SELECT jsonb_agg(jsonb_build_object('file', h.file, 'line', h.line, 'status', h.status, 'code', h.code, "
+    "'text', h.message_text) ORDER BY h.file_no, h.line) FROM confirmations.file_answers h "
     "WHERE (h.vpd, h.sent_file) = (f.vpd, f.sent_file)) AS answers "
     "FROM confirmations.sent_files f WHERE f.vpd = :vpd AND f.sent > 0 AND (:only = '' OR f.sent_file = :only) "
     "AND (f.sent_on, f.file_number, f.sent_file) < (:day, coalesce((SELECT p.file_number "

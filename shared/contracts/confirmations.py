@@ -1,5 +1,9 @@
-"""HTTP contract of ``confirmations``: records sent to ESR and their confirmations. No names are included."""
+"""HTTP contract of ``confirmations``: records sent to ESR and their confirmations.
 
+Only ``text``, which is ESR's own wording, may hold a name. It is masked unless the request sets ``reveal``.
+"""
+
+from dataclasses import replace
 from datetime import date
 from typing import Final, Literal
 
@@ -15,15 +19,16 @@ from shared.contracts.base import (
     NoParameters,
     RequestModel,
     ResponseModel,
+    RevealQuery,
     Timestamp,
 )
 from shared.contracts.choices import DEFAULT_PAGE_SIZE, MAX_COMPLETION_HISTORIES, MAX_ROWS
 from shared.contracts.command import Command, Each, Option, Table
-from shared.contracts.operation import Operation
+from shared.contracts.operation import Audit, Operation
 from shared.contracts.rights import Right
 
 
-class CompletionFilter(RequestModel):
+class CompletionFilter(RevealQuery):
     """Filters on completions."""
 
     person_id: Identifier | None = None
@@ -52,7 +57,7 @@ class LedgerQuery(CompletionFilter):
     limit: int = Field(default=50, ge=1, le=MAX_COMPLETION_HISTORIES)
 
 
-class PageQuery(RequestModel):
+class PageQuery(RevealQuery):
     """Pagination parameters. Set ``after`` to the previous page's ``next`` cursor."""
 
     after: Cursor = ""
@@ -63,6 +68,13 @@ class SentFileQuery(PageQuery):
     """Query parameters for a page of completion files. Set ``file`` to select one by name."""
 
     file: Identifier | None = None
+
+
+class TextQuery(RevealQuery):
+    """A line in an ESR confirmation file."""
+
+    file: Identifier
+    line: int = Field(ge=1, lt=2**31)
 
 
 class DayRange(RequestModel):
@@ -95,6 +107,19 @@ class FileLine(ResponseModel):
     line: int
 
 
+class AnswerText(FileLine):
+    """ESR's text on a line, which is empty if there is none."""
+
+    text: str = ""
+
+
+class TextGroup(AnswerText):
+    """Rejections whose texts differ only in numbers, dates or names, with one example and the first few references."""
+
+    number: int
+    references: list[str]
+
+
 class Item(ResponseModel):
     """A record sent to ESR, and its status."""
 
@@ -108,9 +133,10 @@ class Item(ResponseModel):
     revision: int
     settled_at: Timestamp | None
     answer: FileLine | None
+    text: str = ""
 
 
-class RecordConfirmation(FileLine):
+class RecordConfirmation(AnswerText):
     """ESR's confirmation of an item. ``odd`` lists any anomaly codes."""
 
     position: int
@@ -221,7 +247,7 @@ class NightTotals(SentTotals):
     files: int
 
 
-class WholeFileConfirmation(FileLine):
+class WholeFileConfirmation(AnswerText):
     """ESR's confirmation of a completion file as a whole."""
 
     status: str
@@ -249,6 +275,8 @@ class RefusalGroup(CodeExplanation):
     number: int
     standing: int
     oldest: date
+    texts: list[TextGroup] = Field(default_factory=list)
+    """Groups the standing rejections, if the code does not say what is wrong."""
 
 
 class Anomaly(CodeExplanation):
@@ -260,6 +288,9 @@ class Anomaly(CodeExplanation):
     sent_file: str
     position: int
     found_at: Timestamp
+    about: str = ""
+    """The person and competence, as far as the line identifies them."""
+    text: str = ""
 
 
 class AnomalyPage(ResponseModel):
@@ -270,25 +301,74 @@ class AnomalyPage(ResponseModel):
 
 
 _PATH: Final = f"{TRUST}/completions"
+_REVEAL: Final = Audit("completions: reveal", default="texts from ESR", only_if="reveal")
+_REVEAL_ITEMS: Final = replace(_REVEAL, subject="{reference}", people=("person_id",))
 
 COUNT_ITEMS: Final = Operation("confirmations", "GET", f"{_PATH}/summary", NoParameters, Counts, right=Right.SEE)
-LIST_ITEMS: Final = Operation("confirmations", "GET", _PATH, ItemQuery, list[Item], right=Right.SEE)
-GET_LEDGER: Final = Operation("confirmations", "GET", f"{_PATH}/ledger", LedgerQuery, LedgerPage, right=Right.SEE)
+LIST_ITEMS: Final = Operation(
+    "confirmations", "GET", _PATH, ItemQuery, list[Item], _REVEAL_ITEMS, right=Right.SEE, reveal_right=Right.REVEAL
+)
+GET_LEDGER: Final = Operation(
+    "confirmations",
+    "GET",
+    f"{_PATH}/ledger",
+    LedgerQuery,
+    LedgerPage,
+    _REVEAL_ITEMS,
+    right=Right.SEE,
+    reveal_right=Right.REVEAL,
+)
 LIST_SENT_FILES: Final = Operation(
-    "confirmations", "GET", f"{_PATH}/files", SentFileQuery, SentFilePage, right=Right.SEE
+    "confirmations",
+    "GET",
+    f"{_PATH}/files",
+    SentFileQuery,
+    SentFilePage,
+    _REVEAL,
+    right=Right.SEE,
+    reveal_right=Right.REVEAL,
 )
 LIST_NIGHTS: Final = Operation("confirmations", "GET", f"{_PATH}/nights", DayRange, list[NightTotals], right=Right.SEE)
 LIST_REFUSALS: Final = Operation(
-    "confirmations", "GET", f"{_PATH}/refused", NoParameters, list[RefusalGroup], right=Right.SEE
+    "confirmations",
+    "GET",
+    f"{_PATH}/refused",
+    RevealQuery,
+    list[RefusalGroup],
+    _REVEAL,
+    right=Right.SEE,
+    reveal_right=Right.REVEAL,
 )
-LIST_ANOMALIES: Final = Operation("confirmations", "GET", f"{_PATH}/unmatched", PageQuery, AnomalyPage, right=Right.SEE)
+LIST_ANOMALIES: Final = Operation(
+    "confirmations",
+    "GET",
+    f"{_PATH}/unmatched",
+    PageQuery,
+    AnomalyPage,
+    _REVEAL,
+    right=Right.SEE,
+    reveal_right=Right.REVEAL,
+)
+GET_TEXT: Final = Operation(
+    "confirmations",
+    "GET",
+    f"{_PATH}/text",
+    TextQuery,
+    AnswerText,
+    replace(_REVEAL, subject="{file}:{line}"),
+    right=Right.SEE,
+    reveal_right=Right.REVEAL,
+    since="0.4.0",
+)
 
+_SHOW_TEXTS: Final = Option("reveal", "Show ESR's texts, which may name people. This is audited.")
 _FILE: Final = Option("file", "Filter by completion file.")
 _FILTERS: Final = (
     Option("person_id", "Filter by ESR person ID.", name="--person"),
     Option("key", "Filter by completion key (the LMS's own reference)."),
     Option("reference", "Filter by the reference sent to ESR."),
     _FILE,
+    _SHOW_TEXTS,
 )
 _TOTALS: Final = {
     "Sent": "{sent:,}",
@@ -322,6 +402,7 @@ COMMANDS: Final = (
                 "Achieved": "{sent.achieved_on}",
                 "Change": "{sent.change}",
                 "State": "{state}[ {code}][, overdue{overdue!x}]",
+                "ESR's text (--reveal)": "[{text}]",
             },
             empty="No sent items match.",
             more="--after {sent.sent_file}~{sent.position}",
@@ -342,6 +423,7 @@ COMMANDS: Final = (
                     "  {sent.reference} ({sent.change}), sent {sent.sent_at}: {state}[ {settled_at}]"
                     "[, overdue{overdue!x}]",
                     "[    {words.code}: {words.meaning}. {words.advice}]",
+                    "[    ESR's text (--reveal): {text}]",
                     of="items",
                     empty="  Key: {key}",
                 ),
@@ -360,10 +442,12 @@ COMMANDS: Final = (
 
         For each file, sent = confirmed + refused + open.
         """,
-        (_FILE,),
+        (_FILE, _SHOW_TEXTS),
         text=(
             Table({"File": "{file}", **_TOTALS}, of="files", empty="No completion files match."),
-            Each("[Open in {file}: {named}]", of="files"),
+            Each(
+                "[Open in {file}: {named}]", Each("[ESR's text in {file} (--reveal): {text}]", of="answers"), of="files"
+            ),
             _NEXT_PAGE,
         ),
     ),
@@ -382,11 +466,16 @@ COMMANDS: Final = (
         LIST_REFUSALS,
         """Show refusals by ESR's code, with the meaning, the advice, the bridge's next step, the count and the age.
 
-        `standing` counts those of the last 400 days whose completion has not been sent again.
+        `standing` counts those of the last 400 days whose completion has not been sent again. Where the code gives no
+        reason, `texts` groups them by ESR's text.
         """,
+        (_SHOW_TEXTS,),
         text=Each(
             "{code}: {meaning}",
             "  {number:refusal} since {oldest}, of which {standing:has/have} not been sent again.",
+            Each(
+                "  {number:refusal} with a text like this (--reveal): {text}", "    Including {references}", of="texts"
+            ),
             "[  {advice}]",
             "[  What happens next: {next}]",
             "  Whose they are: esrbridge completions list {target} --code {code}",
@@ -397,9 +486,11 @@ COMMANDS: Final = (
         "completions unmatched",
         LIST_ANOMALIES,
         "Show confirmations from ESR that match nothing that was sent, or contradict others.",
+        (_SHOW_TEXTS,),
         text=(
             Each(
-                "{file} line {line}[, reference {reference}]: {meaning} ({code})",
+                "{file} line {line}[, reference {reference}][, {about}]: {meaning} ({code})",
+                "[  ESR's text (--reveal): {text}]",
                 "[  {advice}]",
                 of="unmatched",
                 empty="Every confirmation matches what was sent.",

@@ -10,6 +10,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.confirmations.deadlines import due_at
 from services.confirmations.ledger.completion_status import describe_status
+from services.confirmations.ledger.texts import ITEM_TEXTS, show_text
 from services.confirmations.schema import COMPLETIONS, DIFFERENCES, ITEMS
 from services.confirmations.stats import FILE_ORDER
 from services.confirmations.store import describe_item
@@ -29,6 +30,8 @@ async def load_ledger(
     trust: TrustConfig | None = None,
     after: str = "",
     limit: int = MAX_COMPLETION_HISTORIES,
+    *,
+    reveal: bool = False,
 ) -> contract.LedgerPage:
     """Return a page of completions by person and key, and the next cursor (empty after the last page).
 
@@ -36,7 +39,7 @@ async def load_ledger(
     """
     keys, cursor = await _page_keys(connection, vpd, filters, after, limit)
     completions = await _load_completions(connection, vpd, keys)
-    items = await _load_items(connection, vpd, keys, trust)
+    items = await _load_items(connection, vpd, keys, trust, reveal=reveal)
     differences = await _load_differences(connection, vpd, keys)
     return contract.LedgerPage(
         completions=[_ledger_entry(key, completions.get(key), items[key], differences[key]) for key in keys],
@@ -80,15 +83,17 @@ async def _load_completions(
 
 
 async def _load_items(
-    connection: AsyncConnection, vpd: str, keys: Sequence[CompletionKey], trust: TrustConfig | None
+    connection: AsyncConnection, vpd: str, keys: Sequence[CompletionKey], trust: TrustConfig | None, *, reveal: bool
 ) -> dict[CompletionKey, list[contract.LedgerItem]]:
-    query = select(ITEMS).where(ITEMS.c.vpd == vpd, tuple_(ITEMS.c.person_id, ITEMS.c.key).in_(keys))
+    query = select(ITEMS, ITEM_TEXTS).where(ITEMS.c.vpd == vpd, tuple_(ITEMS.c.person_id, ITEMS.c.key).in_(keys))
     rows = list(await connection.execute(query.order_by(*ITEMS.c[FILE_ORDER], ITEMS.c.position)))
-    answers = await _load_confirmations(connection, vpd, rows)
+    answers = await _load_confirmations(connection, vpd, rows, reveal=reveal)
     grouped: dict[CompletionKey, list[contract.LedgerItem]] = defaultdict(list)
     for row in rows:
         item = contract.LedgerItem(
-            **dict(describe_item(row)), due_at=_deadline(trust, row), answers=answers[row.sent_file, row.reference]
+            **dict(describe_item(row, reveal=reveal)),
+            due_at=_deadline(trust, row),
+            answers=answers[row.sent_file, row.reference],
         )
         if row.code:
             item.words = contract.CodeExplanation(**describe_code(row.code))
@@ -97,7 +102,7 @@ async def _load_items(
 
 
 async def _load_confirmations(
-    connection: AsyncConnection, vpd: str, rows: Sequence[Row[Any]]
+    connection: AsyncConnection, vpd: str, rows: Sequence[Row[Any]], *, reveal: bool
 ) -> dict[tuple[str, str], list[contract.RecordConfirmation]]:
     pairs = sorted({(row.sent_file, row.reference) for row in rows})
     columns = {"vpd": vpd, "file": [file for file, _ in pairs], "reference": [reference for _, reference in pairs]}
@@ -113,6 +118,7 @@ async def _load_confirmations(
                 level=row.kind,
                 code=row.code,
                 esr_record_id=row.esr_record_id,
+                text=show_text([row.message_text], reveal=reveal),
                 odd=list(row.odd or ()),
             )
         )

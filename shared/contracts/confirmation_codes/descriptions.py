@@ -23,6 +23,11 @@ NEXT_STEPS: Final[dict[Remedy, str]] = {
 
 _THEN_RESEND: Final = "Then resend the file's records (`esrbridge completions resend`)."
 _CORRECT_VALUE: Final = "Correct the value in the LMS or the mapping, or in ESR if it is about the person."
+_CLASSIFY: Final = (
+    "Read ESR's text, and classify it under `messages` in the profile (docs/your-esr.md), so that the bridge knows "
+    "what to do next time. Fix the cause and resend these records (`esrbridge completions resend`), or abandon those "
+    "that ESR should not have (`esrbridge completions settle`)."
+)
 
 OUTBOUND_ADVICE: Final[dict[str, str]] = {
     "F000": "Check the file's rejected records. Each has its own code.",
@@ -56,6 +61,7 @@ OUTBOUND_ADVICE: Final[dict[str, str]] = {
     "R106": f"A value contains a character that is not allowed in ESR files. {_CORRECT_VALUE}",
     "R107": f"A value is not in the format that ESR expects. {_CORRECT_VALUE}",
     "R108": "A completion record column is missing from the profile. Compare it with the built-in profile.",
+    "X200": _CLASSIFY,
 }
 """Advice for codes that mean something different for files we send than for files we receive."""
 
@@ -63,7 +69,7 @@ _CODES: Final[dict[str, Code]] = {
     str(code): code for code in chain(RecordCode, FileCode, ConfirmationCode, MatchCode, CompletionCode)
 }
 
-CLASSIFIED_CODES: Final = frozenset(_CODES) - {"X200"}
+CLASSIFIED_CODES: Final = frozenset(_CODES) - {RecordCode.X200}
 
 
 def is_classified(code: str) -> bool:
@@ -77,8 +83,7 @@ def describe_code(code: str) -> dict[str, str]:
     description = {
         "code": code,
         "meaning": known.meaning if known else "this release does not recognise the code",
-        "advice": OUTBOUND_ADVICE.get(code)
-        or (known.advice if known else "Ask ESR what the code means, then decide what to do with these records."),
+        "advice": OUTBOUND_ADVICE.get(code) or (known.advice if known else f"Ask ESR what the code means. {_CLASSIFY}"),
     }
     if isinstance(known, ConfirmationCode | MatchCode | CompletionCode):
         return description

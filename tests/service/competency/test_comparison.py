@@ -218,3 +218,14 @@ async def test_deletion_in_esr_is_a_conflict_unless_the_bridge_withdrew_that_rec
             await deliver_events(rig, *arrived)
             histories = [item for item in rig.published if isinstance(item, events.TrainingHistoryChanged)]
             assert [conflict.code for conflict in histories[-1].conflicts] == expected
+
+
+async def test_last_item_sent_is_found_by_number_and_by_name_only_without_one(database, passwords) -> None:
+    async with running_rig(database, passwords) as rig:
+        await rig.deliver_records(lms_completion("3"))
+        rejection = {"kind": events.CompletionRejected, "code": "B201"}
+        await deliver_events(rig, confirmation(rig, "3", file="A.DAT", file_number=2))
+        await deliver_events(rig, confirmation(rig, "3", file="Z.DAT", file_number=1, **rejection))
+        assert await esr_result(rig, "3") == "confirmed"
+        await deliver_events(rig, confirmation(rig, "3", file="B.DAT", **rejection))
+        assert await esr_result(rig, "3") == "rejected B201"

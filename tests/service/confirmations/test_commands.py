@@ -78,6 +78,11 @@ def test_the_ledger_shows_a_completion_from_the_lms_to_now(folder: Path) -> None
     assert run("show", folder, "--key", completion["key"])["completions"] == [completion]
 
 
+def test_text_from_esr_needs_reveal(folder: Path) -> None:
+    assert [item["text"] for item in run("list", folder)] == ["", "***"]
+    assert [item["text"] for item in run("list", folder, "--reveal")] == ["", "Last name does not match"]
+
+
 def test_files_and_nights_add_up(folder: Path) -> None:
     (file,) = run("files", folder)["files"]
     assert (file["file"], file["sent"], file["confirmed"], file["refused"], file["open"]) == (SENT_FILE, 2, 1, 1, 0)

@@ -46,7 +46,7 @@ IMPERSONAL_TABLES: Final = {
         "gates", "waiting", "heard", "outfiles", "counters", "delivered", "hierarchy", "guards", "policies", "sites",
         "reconciliations", "observed_pages", "stages", "plans", "plan_totals", "erased_suspensions", "hold_lists",
     },
-    "confirmations": {"sent_files", "file_answers", "cmc_files", "files_read"},
+    "confirmations": {"sent_files", "cmc_files", "files_read"},
     "ingest": {
         "files", "line_codes", "answers", "requests", "actions", "feeds", "alarms", "collected", "moodle_reads",
         "totara_reads", "feed_findings",

@@ -390,3 +390,31 @@ def use_real_services(site: ConsoleRig, **clients: httpx2.AsyncClient) -> None:
     """Point the pages at real services instead of the stubs."""
     site.services.update(clients)
     site.site.client._connect.cache_clear()
+
+
+async def test_file_without_a_summary_is_answered_by_its_records(site: ConsoleRig) -> None:
+    answered = SENT_FILE | {"answers": [], "confirmed": 4, "open": 0, "named": []}
+    site.responses["confirmations/completions/files"] = {"files": [answered], "next": ""}
+    assert ">Received<" in await get_page(site, f"{COMPLETIONS_PAGE}/files")
+    assert "ESR has answered every record" in await get_page(site, f"{COMPLETIONS_PAGE}/files/{FILE}")
+
+
+async def test_text_from_esr_is_linked_and_shown_only_for_an_audited_reason(site: ConsoleRig) -> None:
+    place, page = {"file": CMC, "line": 3, "text": "***"}, f"{COMPLETIONS_PAGE}/text?file={CMC}&line=3"
+    history = HISTORY | {"items": [HISTORY["items"][0] | {"answers": [ANSWER | place]}]}
+    site.responses |= {
+        "confirmations/completions": [ITEM | {"text": "***"}],
+        "confirmations/completions/ledger": {"completions": [history], "next": ""},
+        "confirmations/completions/refused": [REFUSED | {"texts": [place | {"number": 2, "references": [REFERENCE]}]}],
+        "confirmations/completions/unmatched": {"unmatched": [ANOMALY | place], "next": ""},
+        "confirmations/completions/text": place | {"text": "<b>Sampleton</b> has left"},
+    }
+    for name in ("items", "refused", "unmatched", f"files/{FILE}", f"references/{REFERENCE}"):
+        assert page.replace("&", "&amp;") in await get_page(site, f"{COMPLETIONS_PAGE}/{name}")
+    await get_page(site, f"{page}x", 404)
+    assert "Sampleton" not in await get_page(site, page) + (await site.post(page, why="")).text
+    assert "&lt;b&gt;Sampleton" in (await site.post(page, why="ticket 12")).text
+    assert (await last_audit_event(site))[1:] == ("revealed", "ticket 12")
+    await site.sign_in("viewer")
+    await get_page(site, page, 403)
+    assert "text is hidden" in await get_page(site, f"{COMPLETIONS_PAGE}/items")

@@ -17,7 +17,7 @@ from services.console.web.page_helpers import (
     form_reason,
     load_person_hasher,
 )
-from services.console.web.pages.completions import lists
+from services.console.web.pages.completions import lists, texts
 from services.console.web.pages.completions.decisions import available_decisions, fetch_decisions
 from shared.contracts import confirmations, outbound
 from shared.contracts.people import SEARCH_PEOPLE
@@ -244,6 +244,8 @@ PAGES: Final = {
     ("GET", f"{_BASE_PATH}/files"): Page(lists.list_files, Right.SEE),
     ("GET", f"{_BASE_PATH}/files/{{name}}"): Page(lists.file_detail, Right.SEE),
     ("GET", f"{_BASE_PATH}/references/{{reference}}"): Page(show_history, Right.SEE),
+    ("GET", f"{_BASE_PATH}/text"): Page(texts.ask_reason, Right.REVEAL),
+    ("POST", f"{_BASE_PATH}/text"): Page(texts.reveal, Right.REVEAL),
     ("POST", f"{_BASE_PATH}/decide"): Page(decide, Right.RESOLVE),
     ("POST", f"{_BASE_PATH}/write"): Page(write_file, Right.RESOLVE),
 }
