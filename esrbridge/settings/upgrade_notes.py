@@ -1,6 +1,7 @@
-"""What the upgrade from the last release changes, whom each change concerns, and what to do about it.
+"""What the upgrade from a release before 0.3.0 changes, whom each change concerns, and what to do about it.
 
-Each release replaces these. Their SQL runs on the last release's tables, and must also work after the migration.
+A release with notes of its own replaces these. Their SQL runs on the tables of ``LAST_RELEASE``, and must also work
+after the migration.
 """
 
 from collections.abc import Callable, Iterable

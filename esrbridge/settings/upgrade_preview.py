@@ -60,16 +60,16 @@ class StoredState:
 
 
 def preview_upgrade(reading: LoadedSettings, *, is_requested: bool) -> list[UpgradeChange]:
-    """Return what the upgrade changes, if that is requested or the database is known to be from an earlier release."""
+    """Return what the upgrade changes, if the database has it ahead, or on request if the database is unread."""
     trusts = [section.trust for section in reading.sections if section.trust]
     cluster = reading.path.parent / STATE / "postgres"
     is_folder = os.path.isdir(cluster)  # noqa: PTH112 - also false if this account may not look
     try:
         with _open_database(cluster if is_folder else None) as url:
-            state = asyncio.run(_read_state(url, trusts, is_requested=is_requested))
+            state = asyncio.run(_read_state(url, trusts))
     except (BridgeError, SQLAlchemyError, PostgresError, OSError) as error:
         state = StoredState(problem=error.sentence if isinstance(error, BridgeError) else get_error_code(error))
-    if not (is_requested or state.is_behind):
+    if not (state.is_behind or (is_requested and state.problem)):
         return []
     general = [_describe_unread(state.problem)] if state.problem else []
     general += [notes.FROM_FIRST_RELEASE] if state.is_before_last_release else []
@@ -93,7 +93,8 @@ def _select_notes(trust: TrustConfig, state: StoredState) -> Iterator[UpgradeCha
 def _describe_unread(problem: str) -> UpgradeNote:
     return UpgradeNote(
         "database-unread",
-        f"the database was not read ({problem}), so the list includes changes that may not apply",
+        f"the database was not read ({problem}), so the list includes changes that may not apply. None applies "
+        "to an installation that is already on 0.3.0",
         f"For an exact list, set {ADMINISTRATORS_URL}, or run this on the bridge's folder as its owner.",
     )
 
@@ -112,7 +113,7 @@ def _open_database(cluster: Path | None) -> Iterator[str]:
     yield url
 
 
-async def _read_state(url: str, trusts: Sequence[TrustConfig], *, is_requested: bool) -> StoredState:
+async def _read_state(url: str, trusts: Sequence[TrustConfig]) -> StoredState:
     engine = make_engine(url, name="esrbridge-check", pool=1)
     try:
         async with engine.connect() as connection:
@@ -122,7 +123,7 @@ async def _read_state(url: str, trusts: Sequence[TrustConfig], *, is_requested: 
                 return StoredState(problem="it is empty")
             revision = await connection.scalar(text("SELECT max(version_num) FROM outbound.alembic_version")) or ""
             is_behind = revision < notes.FIRST_NEW_REVISION
-            counts = await _count_affected(connection, trusts) if is_behind or is_requested else {}
+            counts = await _count_affected(connection, trusts) if is_behind else {}
             return StoredState(is_behind, revision < notes.LAST_RELEASE_REVISION, counts)
     finally:
         await engine.dispose()

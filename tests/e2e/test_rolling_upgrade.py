@@ -15,7 +15,7 @@ from bench.release import prepare_release
 from shared.db.releases import SERVICES
 from tests.e2e.rolling import ROOT, RollingStack, Traffic, running_release, unpack_release
 
-FIRST_RELEASE, LAST_RELEASE = "efb387da", "e028b645"
+FIRST_RELEASE, LAST_RELEASE = "efb387da", "2601a7f9"
 CONTROL, UPGRADED = VPDS = ["901", "902"]
 PROCESSES = (*SERVICES, "outbound.2", "competency.2")
 ORDERS = [(1, 3), *(pytest.param(seed, 1, marks=pytest.mark.release) for seed in range(2, 6))]

@@ -23,7 +23,7 @@ from esrbridge.local import postgres
 from esrbridge.once import run_once
 from esrbridge.settings import upgrade_notes
 from esrbridge.simulation import trust_section, write_config
-from shared.common.upgrade import RELEASE
+from shared.common.upgrade import is_earlier
 from shared.db.engine import make_engine
 from shared.db.migrate import migrate
 from shared.db.releases import MIGRATION_PACKAGES
@@ -100,9 +100,10 @@ async def test_check_reads_a_released_database_and_leaves_it_unmigrated(release:
     before = await read_rows(empty_database, tables)
     write_config(tmp_path, [trust_section(vpd, "Example") for vpd in ("901", "999")])
     environment = {"ESRBRIDGE_ADMIN_DATABASE_URL": empty_database}
-    result = await asyncio.to_thread(run_cli, "check", tmp_path, "--json", "--no-secrets", env=environment)
+    result = await asyncio.to_thread(run_cli, "check", tmp_path, "--json", "--no-secrets", "--upgrade", env=environment)
     codes = {change["code"] for change in json.loads(result.stdout).get("upgrade", ())}
-    assert ("network-rules" in codes, "skips-a-release" in codes) == (release != RELEASE, release == "0.1.0")
+    assert ("network-rules" in codes, "skips-a-release" in codes) == (is_earlier(release, "0.3.0"), release == "0.1.0")
+    assert bool(codes) == is_earlier(release, "0.3.0")
     assert "database-unread" not in codes
     assert (await rows_of(empty_database, _TABLES), await read_rows(empty_database, tables)) == (tables, before)
 
