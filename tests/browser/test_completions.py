@@ -35,6 +35,7 @@ def busy(console: RunningConsole) -> RunningConsole:
         ("completion-cases", f"{COMPLETIONS_PAGE}/cases"),
         ("completion-files", f"{COMPLETIONS_PAGE}/files"),
         ("completion-file", f"{COMPLETIONS_PAGE}/files/{FILE}"),
+        ("completion-text", f"{COMPLETIONS_PAGE}/text?file=answers.DAT&line=3"),
         ("completion-life", HISTORY_PAGE),
     ],
 )

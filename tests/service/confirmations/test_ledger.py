@@ -194,7 +194,10 @@ async def test_file_and_night_totals_add_up_and_list_open_items(rig: Confirmatio
         (OTHER, 1, 0, 0, 1, 0, ["R4"]),
         (SENT, 3, 1, 1, 1, 1, ["R3"]),
     ]
-    assert (files[1]["answers"], last) == ([{"file": cmc(1), "line": 2, "status": "PARTIAL", "code": ""}], "")
+    assert (files[1]["answers"], last) == (
+        [{"file": cmc(1), "line": 2, "status": "PARTIAL", "code": "", "text": ""}],
+        "",
+    )
     first = await rig.read(lambda connection: store.list_sent_files(connection, VPD, "", 1))
     rest = await rig.read(lambda connection: store.list_sent_files(connection, VPD, first.next, 1))
     assert [entry.file for entry in (*first.files, *rest.files)] == [OTHER, SENT]

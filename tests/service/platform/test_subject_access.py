@@ -90,6 +90,9 @@ def row_about(table: Table, person: str) -> dict[str, Any]:
     identifiers |= {"person_id": person, "owner": person, "human": person, "user_idnumber": f"991-{person}"}
     identifiers |= {"key": f"user/991-{person}"} if table.name == "site_memory" else {}
     identifiers |= {"position": len(person) + ord(person[0])} if table.name == "plan_items" else {}
+    if table.schema == "confirmations":  # a summary is about those whose items it rejected
+        identifiers |= {"state": "rejected", "answer_file": f"file-{person}", "answer_line": 2, "line": 2}
+        identifiers |= {"message_text": person}
     subject = f"0 {person}" if table.name == "actions" else person
     values = sample_row(table, "991") | {name: value for name, value in identifiers.items() if name in table.c}
     return values | ({"subject": subject} if "subject" in table.c else {})

@@ -77,6 +77,7 @@ LEDGER: dict[str, Any] = {
     "confirmations/completions/unmatched": {"unmatched": [ANOMALY], "next": f"{CMC}~5~C102"},
     "confirmations/completions/ledger": {"completions": [HISTORY], "next": ""},
     f"confirmations/completions/ledger?person_id={PERSON}": {"completions": [HISTORY, WAITING], "next": ""},
+    "confirmations/completions/text": {"file": CMC, "line": 3, "text": "***"},
     "outbound/completion-cases": [CASE, UNSENT],
     "people/people?q=20001234": [{"person_id": PERSON, "state": "employee"}],
     "POST outbound/completion-decisions": {"decision": "resend", "completions": 1},
@@ -412,8 +413,8 @@ async def test_text_from_esr_is_linked_and_shown_only_for_an_audited_reason(site
     for name in ("items", "refused", "unmatched", f"files/{FILE}", f"references/{REFERENCE}"):
         assert page.replace("&", "&amp;") in await get_page(site, f"{COMPLETIONS_PAGE}/{name}")
     await get_page(site, f"{page}x", 404)
-    assert "Sampleton" not in await get_page(site, page) + (await site.post(page, why="")).text
-    assert "&lt;b&gt;Sampleton" in (await site.post(page, why="ticket 12")).text
+    assert "Sampleton" not in await get_page(site, page) + (await site.form(page, page, why="")).text
+    assert "&lt;b&gt;Sampleton" in (await site.form(page, page, why="ticket 12")).text
     assert (await last_audit_event(site))[1:] == ("revealed", "ticket 12")
     await site.sign_in("viewer")
     await get_page(site, page, 403)
