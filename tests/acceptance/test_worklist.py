@@ -1,5 +1,7 @@
 """An ESR without withdrawals: its administrator works through a list, and the bridge follows."""
 
+from datetime import UTC, datetime, time
+
 from tests.acceptance.trust import FIRE, account
 
 PROFILE = "extends: esr-cstf\nkinds_records: {CMP: [TCA]}\n"
@@ -10,6 +12,7 @@ def test_entries_close_by_the_feed_by_hand_or_when_no_longer_needed(trust, tmp_p
     trust.settings["profile"] = str(tmp_path / "own.yaml")
     people, day = [trust.employ() for _ in range(4)], trust.ago(20)
     removed, barred, restored, by_hand = people
+    entered_again = datetime.combine(day, time(14, 30), UTC)
     trust.run_nights()
     for person in people:
         trust.lms.complete(account(person), "FIRE", day)
@@ -29,11 +32,11 @@ def test_entries_close_by_the_feed_by_hand_or_when_no_longer_needed(trust, tmp_p
         trust.esr.delete(entries[person]["esr_record_id"])
     trust.run("completions done", "--reference", entries[by_hand]["reference"], "--why", "seen in ESR")
     assert len(trust.run("completions worklist")) == 3
-    trust.lms.complete(account(restored), "FIRE", day)
+    trust.lms.complete(account(restored), "FIRE", entered_again)
     trust.run_nights()
     assert (trust.run("completions worklist"), trust.people_needing_attention()) == ([], set())
 
-    trust.lms.complete(account(removed), "FIRE", day)
+    trust.lms.complete(account(removed), "FIRE", entered_again)
     trust.run("completions withdraw", *withdrawal, "--undo")
     trust.run_nights(2)
     assert [trust.esr.days(person, FIRE) for person in people] == [[day], [day], [day], []]
