@@ -261,6 +261,13 @@ ANSWERS: Final = Table(
     Column("file_number", Integer, nullable=False, server_default="0"),
 )
 
+SUPERSEDED_RECORDS: Final = Table(
+    "superseded_records",
+    METADATA,
+    *(Column(name, Text, primary_key=True) for name in ("vpd", "person_id", "reference")),
+)
+"""Each ``RecordSuperseded``. These records are not looked for in full files."""
+
 COMPARISONS: Final = Table(
     "comparisons",
     METADATA,

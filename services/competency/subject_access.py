@@ -16,6 +16,7 @@ from services.competency.schema import (
     REDERIVE_QUEUE,
     SHARED_UPDATES,
     STAFF,
+    SUPERSEDED_RECORDS,
     UPLOADS,
 )
 from shared.db.conditions import one_of
@@ -56,6 +57,12 @@ PERSONAL_DATA: Final = (
     ),
     PersonalDataTable(
         ANSWERS, "ESR's confirmations of the completions sent to it", KEPT_INDEFINITELY, by_person(ANSWERS)
+    ),
+    PersonalDataTable(
+        SUPERSEDED_RECORDS,
+        "records that ESR need not hold as they were sent",
+        KEPT_INDEFINITELY,
+        by_person(SUPERSEDED_RECORDS),
     ),
     PersonalDataTable(
         DIFFERENCES, "differences found in ESR's last full file", KEPT_WHILE_CURRENT, by_person(DIFFERENCES)

@@ -67,6 +67,7 @@ from shared.events.outbound import (
     DeliveryFailed,
     PersonLinked,
     PersonMatchNeeded,
+    RecordSuperseded,
     SuspensionsHeld,
     WithdrawalRejected,
 )
@@ -155,6 +156,7 @@ __all__ = [
     "PersonMatchNeeded",
     "PersonState",
     "RecordLink",
+    "RecordSuperseded",
     "SnapshotRequested",
     "SuspensionsHeld",
     "Told",

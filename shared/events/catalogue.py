@@ -53,6 +53,7 @@ from shared.events.outbound import (
     DeliveryFailed,
     PersonLinked,
     PersonMatchNeeded,
+    RecordSuperseded,
     SuspensionsHeld,
     WithdrawalRejected,
 )
@@ -127,6 +128,7 @@ _EVENTS_BY_SERVICE: Final = {
         CompletionSent,
         CompletionWithheld,
         WithdrawalRejected,
+        RecordSuperseded,
     ),
     "confirmations": (
         CompletionConfirmed,

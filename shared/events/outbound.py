@@ -107,6 +107,13 @@ class CompletionSent(Event, frozen=True, kw_only=True):
     competence_name: str = ""
 
 
+class RecordSuperseded(Event, frozen=True, kw_only=True):
+    """ESR need not show a record as it was sent: it went on the worklist, or a renewal has overwritten it."""
+
+    person_id: str
+    reference: str
+
+
 class WithdrawalRejected(Event, frozen=True, kw_only=True):
     """An operator rejected a completion's withdrawal from ESR, so the completion counts again."""
 

@@ -112,6 +112,7 @@ QUEUES: Final = (
             "ingest.CertificationsListed",
             "outbound.CertificationDelivered",
             "outbound.WithdrawalRejected",
+            "outbound.RecordSuperseded",
         ),
     ),
     Queue("confirmations.records", _bind(RECORDS, "confirmation.*", "confirmation_file.*")),

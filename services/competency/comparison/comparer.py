@@ -43,6 +43,8 @@ class FullFileComparer:
 
     async def on_events(self, uow: UnitOfWork, messages: Sequence[Message], received: Sequence[events.Event]) -> None:
         """Queue the feed's completed full files, and record the events received for the barrier."""
+        superseded = [event for event in received if isinstance(event, events.RecordSuperseded)]
+        await store.save_superseded(uow.connection, superseded)
         completed = [event for event in received if isinstance(event, events.FileCompleted)]
         full = [event for event in completed if self._lists_all_training(event)]
         await store.enqueue(

@@ -12,9 +12,10 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.comparison.compare import NOT_LOADED_CODES, ConfirmedCompletion, Difference
 from services.competency.esr_confirmations import LAST_SENT_FIRST
-from services.competency.schema import COMPARISONS, DIFFERENCES, GATES
+from services.competency.schema import COMPARISONS, DIFFERENCES, GATES, SUPERSEDED_RECORDS
 from shared.contracts import competency as contract
 from shared.db.conditions import has_rows
+from shared.events import RecordSuperseded
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,6 +26,12 @@ class PendingComparison:
     file: str
     file_no: int
     snapshot_at: datetime
+
+
+async def save_superseded(connection: AsyncConnection, received: Sequence[RecordSuperseded]) -> None:
+    """Leave these records out of later comparisons."""
+    if rows := sorted({(event.vpd, event.person_id, event.reference) for event in received}):
+        await connection.execute(insert(SUPERSEDED_RECORDS).values(rows).on_conflict_do_nothing())
 
 
 async def enqueue(connection: AsyncConnection, files: Sequence[PendingComparison]) -> None:
@@ -156,6 +163,8 @@ JOIN competency.decisions d ON (d.vpd, d.person_id, d.source, d.key) = (:vpd, la
 JOIN competency.people p ON (p.vpd, p.person_id) = (:vpd, last.person_id)
 WHERE last.change <> 'withdrawal' AND last.heard_at < :shows AND NOT last.code = ANY(CAST(:not_loaded AS text[]))
     AND last.achieved_on <> '' AND d.verdict = 'to_esr' AND p.state IN ('employee', 'applicant')
+    AND NOT EXISTS (SELECT FROM competency.superseded_records s
+        WHERE (s.vpd, s.person_id, s.reference) = (:vpd, last.person_id, last.reference))
 ORDER BY last.person_id, last.key
 """)
 """Excludes leavers, who are not always in a full file. A completion changed since is compared as last confirmed."""

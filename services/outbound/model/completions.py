@@ -133,6 +133,8 @@ class NextStep:
     context: ItemContext = NO_CONTEXT
     tasks: tuple[EsrTask, ...] = ()
     amendments: Amendments = field(default_factory=dict)
+    overwritten: tuple[str, ...] = ()
+    """The references whose records ESR has since renewed in place."""
 
     @classmethod
     def repeat(cls, item: CompletionItem) -> "NextStep":

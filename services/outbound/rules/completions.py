@@ -59,7 +59,7 @@ def decide_next_step(
     tasks = () if desired.abandoned else plan.list_tasks()
     if step.change or count_unconfirmed_sends(items):  # the answer may show that ESR has overwritten the record
         tasks = tuple(task for task in tasks if task in known.tasks)
-    return replace(step, tasks=tasks, amendments=plan.amendments)
+    return replace(step, tasks=tasks, amendments=plan.amendments, overwritten=plan.list_overwritten())
 
 
 def decide_case(case: CompletionCase, policy: CompletionPolicy, day: date, esr: EsrInterface) -> NextStep:

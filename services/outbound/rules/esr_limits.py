@@ -61,6 +61,10 @@ class LimitedEsrPlan:
         stuck = (record for record in self._wrong if record is not self._to_correct and not self._can_withdraw(record))
         return tuple(map(self._build_task, stuck))
 
+    def list_overwritten(self) -> tuple[str, ...]:
+        """Return the references whose records ESR has since renewed in place."""
+        return tuple(record.item.reference for record in self._own if record.is_held and self._is_overwritten(record))
+
     def choose_step(self) -> NextStep:
         """Return the step towards the desired state, whether or not it has been tried before."""
         if self._right and (item := self._right.item).state != "confirmed":

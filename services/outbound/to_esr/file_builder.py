@@ -162,6 +162,7 @@ class CompletionFileBuilder:
             if case.barred and next_step.state == "withdrawn":
                 next_step = replace(next_step, code="O203")
             _publish_if_withheld(uow, self._vpd, case, next_step)
+            _publish_superseded(uow, self._vpd, case, next_step)
             decided.append((case, next_step, record))
         return decided
 
@@ -238,6 +239,15 @@ def next_window_end(last: datetime | None, now: datetime) -> datetime:
     """
     local = now.replace(tzinfo=None, microsecond=0)
     return local if last is None or local > last else last + timedelta(seconds=1)
+
+
+def _publish_superseded(uow: UnitOfWork, vpd: str, case: CompletionCase, next_step: NextStep) -> None:
+    """Publish a task when it opens, because ESR's next full file may already show that it was done."""
+    listed = [task.reference for task in next_step.tasks if task not in case.known.tasks]
+    amended = next_step.amendments.keys() - case.known.amendments.keys()
+    for reference in sorted({*listed, *amended, *next_step.overwritten}):
+        event = events.RecordSuperseded(vpd=vpd, cause=NO_CAUSE, person_id=case.person_id, reference=reference)
+        uow.emit(event, reference)
 
 
 def _publish_if_withheld(uow: UnitOfWork, vpd: str, case: CompletionCase, next_step: NextStep) -> None:

@@ -121,6 +121,27 @@ async def test_rejection_undoes_only_the_withdrawal_that_it_names(database: str,
         assert published == [completed, withdrawn, completed, withdrawn]
 
 
+async def test_superseded_record_is_not_missed_in_a_full_file(database: str, passwords: Mapping[str, str]) -> None:
+    async with running_rig(database, passwords) as rig:
+        await rig.deliver_records(lms_completion("3"))
+        await deliver_events(rig, confirmation(rig, "3"), full_file_completed(50, "2026-04-01T00:00:00"))
+        assert "L991-3" in str(await run_comparison(rig))
+        superseded = events.RecordSuperseded(vpd=VPD, cause=NO_CAUSE, person_id="3", reference="L991-3")
+        await deliver_events(rig, superseded, full_file_completed(51, "2026-04-02T00:00:00"))
+        assert "L991-3" not in str(await run_comparison(rig))
+
+
+async def test_only_an_unseen_deletion_under_an_own_profile_is_published(
+    database: str, passwords: Mapping[str, str]
+) -> None:
+    async with running_rig(database, passwords) as rig:
+        deletions = [("competency_element.delete", {"competency_element_id": key}) for key in ("771", "772", "773")]
+        await rig.deliver_records(deletions[0], element("772", "3"))
+        rig.competency.deriver.with_own_profile.add(VPD)
+        await rig.deliver_records(*deletions[1:])
+        assert [item.record_id for item in rig.published if isinstance(item, events.UnseenRecordDeleted)] == ["773"]
+
+
 async def test_newest_confirmation_wins_in_any_order(database: str, passwords: Mapping[str, str]) -> None:
     async with running_rig(database, passwords) as rig:
         await rig.deliver_records(lms_completion("3"))

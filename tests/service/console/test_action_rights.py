@@ -168,6 +168,7 @@ FORMS = {
     "requirements.SAVE_DRAFT": ("requirements/versions/0", {}),
     "outbound.WRITE_COMPLETION_FILE": ("completions/write", {}),
     "outbound.DECIDE_COMPLETION": ("completions/decide", {"decision": "resend", "code": "B201"}),
+    "outbound.CLOSE_WORKLIST_ENTRY": ("worklist", {"reference": "L991-0000000001"}),
     "people.FIND_PEOPLE": ("people", {"text": "a"}),
     "plan.REQUEST_PLAN": ("plan/make", {}),
     "plan.APPROVE_STAGE": ("plan/apply", {"stage": "accounts", "plan": "1", "organisation": "*"}),

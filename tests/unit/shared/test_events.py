@@ -44,6 +44,8 @@ def sample_json(kind: type[msgspec.Struct], *, optional: bool) -> dict[str, Any]
 
 
 def sample_value(kind: Any, number: int) -> Any:
+    if type(None) in get_args(kind):
+        kind = get_args(kind)[0]
     if kind is Cause:
         return {"stream": "feed", "file": "A.DAT", "file_no": 7}
     if kind is Person:

@@ -96,6 +96,7 @@ async def test_rollback_lasts_until_esr_deletes_a_record_that_it_never_showed(be
     await start_rollback(bench.work, bench.trust, StageRollback(who="a", why="b", stage="completions"))
     assert (await run_night(bench), await list_entries(bench)) == ([], [("delete", "E1")])
     assert await bench.query("SELECT stage FROM outbound.stages")
+    assert [event.reference for event in bench.events_of(events.RecordSuperseded)][:1] == ["L999-0000000001"]
     await bench.handle_events(DELETED)
     assert (await run_night(bench), await bench.query("SELECT stage FROM outbound.stages")) == ([], [])
 
@@ -119,6 +120,7 @@ async def test_renewal_in_place_survives_the_older_withdrawal_and_gives_way_when
     assert await run_night(bench) == []
     await bench.send_completion()
     assert await run_night(bench) == []
+    assert [event.reference for event in bench.events_of(events.RecordSuperseded)][:1] == ["L999-0000000001"]
     await bench.handle_events(bench.withdrawn(key="a"))
     assert await run_night(bench) == ["DEL~E1"]
     assert await run_night(bench) == ["CMP~N~9000001~5001~~20260301~"]
