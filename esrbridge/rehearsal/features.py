@@ -63,6 +63,8 @@ def list_limits(profile: Profile) -> Iterator[str]:
     for feature in _FEATURES:
         if dialect.list_received_facts(*feature.records).isdisjoint(feature.facts):
             yield feature.without
+    if any(map(_starts_with_employee_number, dialect.list_incoming(PERSON))):
+        yield "People are known by their employee number, so the line of an applicant without one fails."
     if not states_applications(dialect):
         yield "Applicants have no status, so each one whom ESR sends gets an account."
     elif "applicant_status" not in dialect.list_received_facts(*_PEOPLE):
@@ -125,8 +127,12 @@ def _list_known_columns(rule: Rule) -> set[str]:
 
 
 def find_mixed_identities(profile: Profile) -> Iterator[Gap]:
-    """Yield each layout that takes the person's ID from a column that is another of the person's facts."""
+    """Yield each layout that would give one person two IDs."""
     people = profile.dialect.list_incoming(PERSON)
+    for rule in people:
+        if len(rule.sources["person_id"].names) > 1 and _starts_with_employee_number(rule):
+            text = f"person_id of {rule.layout} changes when an applicant is hired, who would get a second account"
+            yield Gap(None, text, "Put first the column that stays the same, or use the employee number alone.")
     id_columns = {name for rule in people for name in rule.sources["person_id"].names}
     other_columns = {name for rule in people for name in rule.inputs} - id_columns
     for rule in profile.dialect.list_incoming(ELEMENT, ASSIGNMENT, PERSON_DETAIL, "person.delete", ANSWER):
@@ -134,3 +140,8 @@ def find_mixed_identities(profile: Profile) -> Iterator[Gap]:
         if source and source.names and set(source.names) <= other_columns:
             text = f"{rule.layout} identifies a person by {source.names[0]}, but {people[0].layout} does not"
             yield Gap(None, text, "Take person_id from the same value in every layout.")
+
+
+def _starts_with_employee_number(rule: Rule) -> bool:
+    identity, number = rule.sources.get("person_id"), rule.sources.get("employee_number")
+    return bool(identity and number and identity.joiner is None and identity.names[:1] == number.names)

@@ -108,6 +108,8 @@ class SampleLine:
             return next(iter([*words, *source.words]), "")
         if column is None or column.is_date:
             return value
+        if column.type == "F" and not (fact.words or column.list):
+            return value.zfill(column.length)[: column.length]
         words = sorted(column.list.values) if column.list else [value, *map(str.upper, fact.words)]
         return next(
             (word for word in words if means_the_same(word) and len(word) <= column.length), value[: column.length]

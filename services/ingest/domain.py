@@ -244,7 +244,12 @@ class _AdmissionPlanner:
         expected = numbers[-1] + 1 if numbers else file.seq
         while expected in skipped and expected != file.seq:  # a discarded number may arrive again, corrected
             expected += 1
-        if self._policy.hold_gaps and file.seq != expected:
+        # A full file with its own counter covers the changes before it, whose numbers it cannot show.
+        follows_full_file = self._is_ordered_by_time and any(
+            last.mode == "full" and not self._list_numbers(file, [last]) and (file.day - last.day).days <= 1
+            for last in related[-1:]
+        )
+        if self._policy.hold_gaps and file.seq != expected and not follows_full_file:
             return FileCode.F006, f"expected number {expected:08d}, received {file.seq:08d}. An earlier file is missing"
         has_window = (
             self._stream == FEED_STREAM and file.mode == "changes" and self._policy.get_kind(file.kind).has_window

@@ -171,7 +171,8 @@ def _add_job_details(person: events.Person, inputs: _PersonInputs) -> events.Per
 def _derive_state(inputs: _PersonInputs) -> events.PersonState:
     current, day = inputs.current, inputs.day
     left = current.has_left(day)
-    if current.employed and not left:
+    is_working_notice = current.replaces_earlier and current.system_person_type in LEFT_TYPES and current.last_day(day)
+    if (current.employed or is_working_notice) and not left:
         hired_later = current.hire_date is not None and current.hire_date > day
         return "applicant" if hired_later else "employee"
     if _is_applying(inputs):
@@ -207,7 +208,7 @@ def _assignments_for_restriction(inputs: _PersonInputs, state: str) -> list[Assi
 
 def _current_slice(people: Sequence[PersonSlice], day: date) -> PersonSlice | None:
     """Return the slice that applies on ``day``, or None before the first one begins."""
-    begun = [record for record in people if record.effective_start <= day]
+    begun = [record for record in people if record.effective_start <= day or record.replaces_earlier]
     active = [record for record in begun if day <= record.effective_end]
     return max(active or begun, key=lambda record: record.effective_start, default=None)
 

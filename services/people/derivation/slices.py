@@ -66,6 +66,8 @@ class PersonSlice(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     contact_email: str = ""
     office_email: str = ""
     applicant_status: str = ""
+    replaces_earlier: str = ""
+    """Set on a current state, which applies at once because no earlier slice is left."""
     is_minimised: bool = False
 
     @property

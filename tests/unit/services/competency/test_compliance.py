@@ -161,7 +161,7 @@ def test_report_row_counts_only_if_it_has_its_dates() -> None:
 def test_training_whose_renewal_period_cannot_be_read_does_not_count_for_ever() -> None:
     unreadable = Definition(
         competence_id="1", competence_name=FIRE, date_from=date(2020, 1, 1), renewal_period_frequency="3",
-        renewal_period_units="Y",
+        renewal_period_units="Annum",
     )  # fmt: skip
     with_unreadable = Catalogue(DEFINITIONS | {"1": unreadable}, CATALOGUE.mapping_set)
     assert holdings(element("E", "1", "2015-05-01"), completion("FIRE", "2016-05-01"), catalogue=with_unreadable) == []

@@ -11,6 +11,7 @@ from shared.accounting import Fate
 from shared.esr import RecordCode, load_profile
 from shared.esr.faults import Fault
 from shared.esr.reader import Record, check_fields
+from shared.esr.translation.outgoing import spell_record
 
 PROFILE = load_profile("esr-cstf")
 LONG = Fault(RecordCode.R102, 4, "last_name", "last_name is longer than 150")
@@ -29,7 +30,7 @@ def details_for(
     detail: ConfirmationDetail = "exceptions_only",
 ) -> list[dict[str, str]]:
     details = build_details(PROFILE, records, lambda line: fates.get(line, Fate.APPLIED), codes or {}, detail)
-    return [columns for _, columns in details]
+    return [spell_record(PROFILE, PROFILE.kinds["CTC"], "confirmation.upsert", facts).columns for _, facts in details]
 
 
 def test_accepted_record_is_not_listed() -> None:

@@ -159,9 +159,20 @@ def test_from_the_conditional_offer_on_someone_is_an_applicant(status: str) -> N
     assert state(person("APL"), application(status)) == "applicant"
 
 
-@pytest.mark.parametrize("status", ["Active Application", "Shortlisted", "Interview 1", "Withdrawn", ""])
+@pytest.mark.parametrize("status", ["Active Application", "Shortlisted", "Interview 1", "Withdrawn"])
 def test_before_the_offer_or_after_withdrawing_someone_is_out_of_scope(status: str) -> None:
     assert state(person("APL"), application(status)) == "out_of_scope"
+
+
+@pytest.mark.parametrize(("system", "expected"), [("OFFER", "applicant"), ("ACTIVE_APL", "out_of_scope")])
+def test_without_a_user_status_the_system_status_shows_the_offer(system: str, expected: str) -> None:
+    assert state(person("APL"), assignment("A", "", system=system)) == expected
+
+
+def test_a_current_state_that_is_dated_ahead_closes_no_account_early() -> None:
+    leaving = person("EX_EMP", TOMORROW, left=TODAY, replaces_earlier="Y")
+    assert (state(leaving), state(leaving, day=TOMORROW)) == ("employee", "leaver")
+    assert state(person("EMP", TOMORROW, hire_date=str(TOMORROW), replaces_earlier="Y")) == "applicant"
 
 
 def test_the_status_of_an_offer_counts_only_on_an_application() -> None:

@@ -1,0 +1,105 @@
+"""``esrbridge check`` refuses a profile that cannot carry the loop, and says what is missing."""
+
+import json
+
+import pytest
+
+from tests.support.cli import run_cli
+from tests.support.profiles import MARKED_DELETIONS, vary_example
+
+STEPS = ["hire", "completion", "correction", "withdrawal", "rejection", "leaver"]
+
+
+def check(folder, profile, *options, code=0, settings=""):
+    (folder / "ours.yaml").write_text(profile, "utf-8")
+    (folder / "bridge.yaml").write_text(f"trusts: [{{vpd: '901', profile: ours.yaml, {settings}}}]", "utf-8")
+    return json.loads(run_cli("check", folder, "--json", *options, code=code).stdout)
+
+
+def list_errors(folder, profile, settings=""):
+    faults = check(folder, profile, code=1, settings=settings)["faults"]
+    return "\n".join(f"{fault['text']}. {fault['remedy']}" for fault in faults)
+
+
+@pytest.mark.parametrize(
+    "changes",
+    [
+        "",
+        "records: {CFH: remove}",
+        "records: {TCD: remove}",
+        "records: {ASA: remove, ASD: remove}",
+        "records: {CMA: {remove: [competency_type, competency_status]}}",
+        "records: {TCA: {remove: [source_course, change_reason, replaces_reference], change: [date_of_birth M]}}",
+        "records: {HDR: {remove: [previous_run, current_run], add: [supplier X(4) M = LMS1]}}",
+        "control: {confirm_detail: {CMC: exceptions_only}}",
+        "control: {confirm_detail: {CMC: file_only, CTC: every_record}}",
+        "physical: {delimiter: '|', quoting: always, date: DD-MON-YYYY, timestamp: 'DD-MON-YYYY HH24:MI'}",
+        "kinds: {CTC: remove, CSR: remove}",
+        "kinds: {CMP: remove, LRN: {role: completions, name: 'L{seq}', header: none, trailer: TRL, records: [TCA]}}",
+        """lists: {load_status: {values: [S, F]}}
+meaning: {CFD: {record: confirmation, facts: {load_status: {values: {S: SUCCESS, F: FAIL}}}}}""",
+    ],
+)
+def test_a_difference_from_the_built_in_profile_is_rehearsed(tmp_path, changes):
+    (report,) = check(tmp_path, f"extends: esr-cstf\n{changes}")["profiles"]
+    assert [step["step"] for step in report["rehearsal"] if step["status"] == "passed"][:6] == STEPS
+
+
+def test_the_example_s_limits_are_told_and_its_samples_follow_the_specification(tmp_path):
+    (report,) = check(tmp_path, vary_example(), "--samples", tmp_path)["profiles"]
+    assert any("cannot withdraw" in limit for limit in report["limits"])
+    assert "worklist" in report["rehearsal"][3]["text"]
+    name = "GI_901_CSF_CMP_20260305_00000002.DAT"
+    assert (tmp_path / "901" / "samples-to-esr" / name).read_text().splitlines() == [
+        f"HDR~{name}~20260305 023000~901~LMS1",
+        "CMP~U~9001~6001~8101~20260225~20280225",
+        "TRL~3",
+    ]
+    run_cli("validate", tmp_path / "901" / "samples-from-esr", "--profile", tmp_path / "ours.yaml")
+
+
+def test_every_missing_fact_is_named_at_once(tmp_path):
+    profile = vary_example("""
+records:
+  PRA: [record_type F(3) M, person_id X(30) M]
+  CMA: [record_type F(3) M, competency_element_id X(30) M]
+  CNF: [record_type F(3) M, message_text X(30) O]
+  HDR_GI: [record_type F(3) M, supplier X(4) M]
+""")
+    errors = list_errors(tmp_path, profile)
+    expected = (
+        "PRA lacks last_name", "PRA lacks system_person_type", "CMA lacks person_id", "CMA lacks date_from",
+        "CMA lacks competence_id or competency_name", "CNF lacks load_status", "which completion it answers",
+        "mandatory column supplier",
+    )  # fmt: skip
+    assert [text for text in expected if text not in errors] == []
+
+
+@pytest.mark.parametrize(
+    ("profile", "message"),
+    [
+        (vary_example().replace("actual_termination_date", "termination_date"), "Did you mean actual_termination_date"),
+        (vary_example().replace("- competency_name X", "- action X"), "the column action of CMA has no meaning"),
+        (vary_example().replace("element_id X(30) O", "element_id X(30) M"), "the completion fails"),
+        (vary_example("kinds: {CNF: {detail: exceptions_only}}"), "nothing says which file they cover"),
+        (vary_example("kinds: {CMP: {name: 'L{date}'}}"), "would have the same name"),
+        (vary_example("kinds: {CNF: {name: 'GI_{vpd}_CSF_CMP_{date}_{seq}.DAT'}}"), "their names are alike"),
+        (vary_example("abilities: {correction: replace}"), "replaces_reference"),
+        (vary_example(MARKED_DELETIONS.replace("staff", "employee_number")), "identifies a person by employee_number"),
+        (vary_example("meaning: {CMA: [competency_element, competency_element.delete], CMD: none}"), "ESR deletes"),
+        (
+            vary_example("meaning: {PRA: {record: person, facts: {person_id: [employee_number, person_id]}}}"),
+            "is hired",
+        ),
+        (vary_example("meaning: {CNF: {record: confirmation, facts: {load_status: {constant: SUCCESS}}}}"), "as FAIL"),
+        ("extends: esr-cstf\nlists: {load_status: {values: [S, F]}}", "the unknown words F, S"),
+        ("extends: esr-cstf\nrecords: {TCA: {change: [lms_reference X(10)]}}", "lms_reference is longer than 10"),
+    ],
+    ids=lambda value: value if len(value) < 45 else "",
+)
+def test_a_profile_that_would_go_wrong_is_refused(tmp_path, profile, message):
+    assert message in list_errors(tmp_path, profile)
+
+
+def test_a_restriction_needs_assignments(tmp_path):
+    assert "choose by assignment" in list_errors(tmp_path, vary_example(), "people: {include: {payrolls: [Monthly]}}")

@@ -1,0 +1,73 @@
+"""Admission of a feed whose files are not one numbered sequence."""
+
+from datetime import datetime
+
+from services.ingest.checking.admission import build_policy
+from services.ingest.domain import FEED_STREAM, StreamFile, decide_admissions
+from services.ingest.esr.feed import build_feed_calendar, list_name_patterns
+from shared.config import FileCalendar, TrustConfig
+from tests.support.profiles import load_example, vary_example
+
+SPLIT = """
+records: {HDR: [record_type F(3) M, created T M]}
+kinds:
+  GOF: {records: [PRA]}
+  GOC: {records: [PRA, PRD]}
+  LF: {role: full, counter: learning, name: "LF{date}{seq}.csv", header: HDR, trailer: TRL, records: [CDA, CMA]}
+  LC: {role: changes, counter: learning, name: "LC{date}{seq}.csv", header: HDR, trailer: TRL, records: [CMA, CMD, CDD]}
+"""
+
+
+def file(kind, day, seq, status="complete"):
+    mode = "full" if kind.endswith("F") else "changes"
+    previous, current = (datetime.fromisoformat(f"2026-03-{number:02d}") for number in (day - 1, day))
+    number = int(f"202603{day:02d}{seq:08d}")
+    return StreamFile(f"{kind}{number}", "a", number, seq, mode, status, "", previous, current, kind=kind)
+
+
+def admit(changes, *files):
+    (decision,) = decide_admissions(FEED_STREAM, files, build_policy(FileCalendar(), load_example(changes)))
+    return decision
+
+
+def test_files_with_the_same_date_and_number_get_rising_versions():
+    people = file("GOF", 2, 1)
+    decision = admit(SPLIT, people, file("LF", 2, 1, "checked"))
+    assert (decision.status, decision.file.number) == ("ready", people.number + 1)
+
+
+def test_a_late_training_file_follows_a_newer_file_of_people():
+    newest = file("GOC", 4, 3)
+    decision = admit(SPLIT, file("LF", 2, 1), newest, file("LC", 3, 2, "checked"))
+    assert (decision.status, decision.file.number) == ("ready", newest.number + 1)
+
+
+def test_each_counter_has_its_own_gaps_and_its_own_first_full_file():
+    assert admit(SPLIT, file("LF", 2, 1), file("GOC", 3, 2), file("LC", 4, 3, "checked")).code == "F006"
+    assert admit(SPLIT, file("GOF", 2, 1), file("LC", 3, 2, "checked")).code == "F016"
+
+
+def test_changes_from_before_a_full_file_with_its_own_counter_are_refused():
+    own_counter = "kinds: {GOF: {counter: full}}"
+    assert admit(own_counter, file("GOF", 4, 1), file("GOC", 3, 57, "checked")).code == "F015"
+    assert admit(own_counter, file("GOF", 4, 1), file("GOC", 5, 59, "checked")).status == "ready"
+
+
+def test_a_full_file_with_its_own_counter_covers_a_gap_in_the_changes():
+    files = file("GOC", 2, 56), file("GOF", 4, 2), file("GOC", 5, 59, "checked")
+    assert admit("kinds: {GOF: {counter: full}}", *files).status == "ready"
+
+
+def test_files_without_numbers_are_still_checked_by_their_windows():
+    unnumbered = "kinds: {GOF: {name: 'F{date}'}, GOC: {name: 'C{date}'}}"
+    assert admit(unnumbered, file("GOF", 2, 0), file("GOC", 3, 0, "checked")).status == "ready"
+    assert admit(unnumbered, file("GOF", 2, 0), file("GOC", 4, 0, "checked")).code == "F008"
+
+
+def test_every_extension_of_the_profile_is_collected():
+    assert list_name_patterns(load_example(SPLIT)) == {"*.DAT", "*.csv"}
+
+
+def test_no_file_is_due_from_an_esr_that_skips_quiet_nights(tmp_path):
+    (tmp_path / "ours.yaml").write_text(vary_example("abilities: {skips_quiet_nights: true}"))
+    assert build_feed_calendar(TrustConfig(vpd="901", profile=str(tmp_path / "ours.yaml"))).days == ()

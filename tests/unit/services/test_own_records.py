@@ -1,0 +1,106 @@
+"""The services understand the records that a profile translates ESR's lines into."""
+
+from datetime import date
+
+import pytest
+
+from services.competency import record_parsing as training
+from services.people import record_parsing as people
+from services.people.derivation.minimisation import minimise
+from services.people.domain import derive_person
+from shared import records
+from shared.esr import read_records
+from shared.esr.translation.vocabulary import FROM_ESR
+from shared.messaging.message import Message
+from tests.support.profiles import build_feed, build_person, load_example, load_text, vary_example
+
+SERVICES = {"people": people, "competency": training}
+LEAVER_LINE = """
+kinds: {GOC: {records: [PRA, PRD, CDA, CDD, CMA, CMD, LVR]}}
+records: {LVR: [record_type F(3) M, person_id X(9) M, actual_termination_date D O, contact_email X(40) O]}
+meaning: {LVR: person.detail}
+"""
+
+
+def sort_out(routing, fields, number=1):
+    body = records.encode(fields)
+    message = Message(exchange="", type=routing, message_id="", vpd="901", body=body, file="F", file_no=number, line=2)
+    service = SERVICES[FROM_ESR[routing].service]
+    return records.sort_out([message], service.parse_fact, service.parse_deletion)
+
+
+def load_facts(profile, *lines):
+    """Return the facts that are left after a file for each line."""
+    facts = {}
+    for number, line in enumerate(lines, start=1):
+        name, content = build_feed(line, number=number)
+        (record,) = read_records(content, profile, name=name)
+        batch = sort_out(record.routing, record.fields, number)
+        assert batch.faulty == []
+        facts |= {fact.identity: fact for _, fact in batch.facts}
+    return list(facts.values())
+
+
+def derive(profile, *lines):
+    return derive_person("9001", load_facts(profile, *lines), date(2026, 3, 9)).person
+
+
+@pytest.mark.parametrize("routing", [name for name, record in FROM_ESR.items() if record.service in SERVICES])
+def test_the_declared_needs_are_all_that_a_service_needs(routing):
+    record = FROM_ESR[routing]
+    defaults = {name: fact.default for name, fact in record.facts.items() if fact.default}
+    needed = {need[0]: "2026-01-01" for need in record.needs}
+    assert sort_out(routing, defaults | needed).faulty == []
+
+
+@pytest.mark.parametrize(
+    ("kind", "status", "state"),
+    [
+        ("APL", "Offered Post Conditional", "applicant"),
+        ("APL", "Shortlisted", "out_of_scope"),
+        ("EX_APL", "Offer Accepted", "out_of_scope"),
+        ("EX_EMP_APL", "Offer Accepted", "applicant"),
+        ("EX_EMP", "Offer Accepted", "leaver"),
+    ],
+)
+def test_an_applicant_s_status_may_be_on_the_person(kind, status, state):
+    assert derive(load_example(), build_person(kind=kind, status=status)).state == state
+
+
+def test_without_any_status_an_applicant_counts_because_esr_sent_them():
+    profile = load_text(vary_example().replace("applicant_status X(80) O", "spare X(80) I"))
+    assert derive(profile, build_person(kind="APL")).state == "applicant"
+    assert derive(profile, build_person(kind="OTHER")).state == "out_of_scope"
+
+
+def test_a_current_state_replaces_a_later_start():
+    leaver = build_person("20260301", "EX_EMP", left="20260228")
+    reinstated = build_person().replace("20200106~~", "20200106~20260228~")
+    assert derive(load_example(), leaver, reinstated).state == "leaver"
+    assert derive(load_example("abilities: {feed: current_state}"), leaver, reinstated).state == "employee"
+
+
+def test_a_detail_adds_to_its_person_in_either_order_and_a_blank_takes_it_back():
+    profile, left = load_example(LEAVER_LINE), "LVR~9001~20260228~"
+    assert derive(profile, left, build_person()).state == derive(profile, build_person(), left).state == "leaver"
+    assert derive(profile, build_person(), left, "LVR~9001~~").state == "employee"
+
+
+def test_a_detail_is_minimised_too():
+    (fact,) = load_facts(load_example(LEAVER_LINE), "LVR~9001~20260228~fern@home.example")
+    assert set(minimise(fact.entity, fact.data)) == {"person_id", "actual_termination_date", "is_minimised"}
+
+
+def test_one_line_gives_a_person_and_their_assignment():
+    profile = load_example("""
+meaning:
+  PRA: [{record: assignment, facts: {assignment_id: employee_number, position_name: {constant: Nurse}}}, person]
+""")
+    person = derive(profile, build_person())
+    assert (person.last_name, [job.position_name for job in person.jobs]) == ("Sampleton", ["Nurse"])
+
+
+def test_a_line_is_stored_whole_or_not_at_all():
+    fields = {"also": "location.upsert", "location.upsert:location_id": "1", "position_id": "2"}
+    batch = sort_out("position.upsert", fields)
+    assert (batch.facts, len(batch.faulty)) == ([], 1)
