@@ -66,7 +66,8 @@ class LineTranslator:
         if self._rules[0].is_routed:
             return self._pack([(self._rules[0], self._readers[0].constants | columns)], faults)
         found = list(faults)
-        readers = self._select_readers(columns, found, line) if self._conditions else self._readers
+        has_choice = self._conditions or len(self._readers) > 1
+        readers = self._select_readers(columns, found, line) if has_choice else self._readers
         if not _has_error(found):
             records = [(reader.rule, reader.read(columns, found, line)) for reader in readers if reader.rule.record]
             if not _has_error(found):
