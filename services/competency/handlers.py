@@ -193,12 +193,12 @@ class CompetencyHandlers:
         A new or changed definition affects everyone who holds the competence. An unchanged definition is ignored.
         """
         affected = {(fact.vpd, fact.owner): NO_CAUSE for _, fact in changed_facts if fact.owner}
-        # An unchanged completion matters if it takes back a correction of itself.
-        if (
-            others := {(fact.vpd, fact.owner) for _, fact in batch.facts if fact.entity == "completion"}
-            - affected.keys()
-        ):
-            affected |= dict.fromkeys(await queue.find_with_repeated_references(uow.connection, others), NO_CAUSE)
+        # An unchanged row matters if it takes back a correction of itself, or the removal of its completion.
+        finders = {"completion": queue.find_with_repeated_references, "certification": queue.find_with_removals}
+        for entity, find in finders.items():
+            owners = {(fact.vpd, fact.owner) for _, fact in batch.facts if fact.entity == entity}
+            if others := owners - affected.keys():
+                affected |= dict.fromkeys(await find(uow.connection, others), NO_CAUSE)
         definitions: dict[str, list[Record]] = defaultdict(list)
         for record, fact in changed_facts:
             if fact.entity == "competence":

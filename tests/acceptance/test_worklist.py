@@ -32,7 +32,7 @@ def test_entries_close_by_the_feed_by_hand_or_when_no_longer_needed(trust, tmp_p
         trust.esr.delete(entries[person]["esr_record_id"])
     trust.run("completions done", "--reference", entries[by_hand]["reference"], "--why", "seen in ESR")
     assert len(trust.run("completions worklist")) == 3
-    trust.lms.complete(account(restored), "FIRE", entered_again)
+    trust.lms.complete(account(restored), "FIRE", day)
     trust.run_nights()
     assert (trust.run("completions worklist"), trust.people_needing_attention()) == ([], set())
 
