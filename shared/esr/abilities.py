@@ -24,6 +24,8 @@ class Abilities:
     feed: Feed = "date_slices"
     skips_quiet_nights: bool = False
     """ESR sends no file after a day without changes."""
+    renews_in_place: bool = False
+    """ESR keeps one record for each person and competence, and a renewal overwrites it."""
     correction: Correction = "replace"
     correction_needs_record_id: bool = False
     can_withdraw: bool = True

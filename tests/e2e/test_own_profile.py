@@ -84,3 +84,16 @@ async def test_a_wrong_profile_stops_only_its_own_trust_and_loses_nothing(folder
             issues = (await collect_report(bridge))["trusts"][stopped]["needs_somebody"]
         assert [len(open_lms(folder, vpd).accounts()) for vpd in (stopped, other)] == [accounts, 1]
         assert any(issue["what"] == "profile-incomplete" for issue in issues) == (profile is wrong)
+
+
+@pytest.mark.parametrize(("in_place", "history"), [(True, ["2024-06-01"]), (False, [])])
+async def test_a_renewal_in_place_keeps_the_earlier_training_and_a_correction_does_not(folder, vpds, in_place, history):
+    (folder / "in-place.yaml").write_text(vary_example(f"abilities: {{renews_in_place: {in_place}}}"))
+    async with open_trust(folder, next(vpds), profile="in-place.yaml") as trust:
+        for number, day in enumerate(("20240601", "20260201", "20260210"), start=1):
+            await run_file(trust, number, DEFINITION, build_person(), f"CMA~9001~8~6~~{day}~")
+    held = open_lms(folder, trust.vpd).certifications()
+    assert {name: [row["completed_on"] for row in rows] for name, rows in held.items()} == {
+        "current": ["2026-02-10"],
+        "history": history,
+    }

@@ -17,6 +17,9 @@ WITHDRAWAL_GRACE_DAYS: Final = 7
 MAX_WAIT_DAYS: Final = 31
 """How far ahead an achievement may be dated and still wait for its day without needing attention."""
 
+MIN_RENEWAL_DAYS: Final = 92
+"""Where ESR renews a record in place, a date that moves on by more is a renewal. A smaller move is a correction."""
+
 
 def record_provenance(decision: Decision, achieved: Achievement, validity: Expiry, context: PersonContext) -> Decision:
     """Return the decision with its copies, validity and any conflict."""
@@ -48,7 +51,7 @@ def record_provenance(decision: Decision, achieved: Achievement, validity: Expir
         conflict=conflict,
         review_on=review_on,
         copies=copies,
-        retired=_find_retired(decision, copies, context) if before else (),
+        retired=_find_retired(decision, _leave_out_history(copies, achieved), context) if before else (),
         basis=achieved.basis,
         valid_until=valid_until if valid_until != decision.expires_on else "",
     )
@@ -67,6 +70,18 @@ def _describe_certification_day(achieved: Achievement) -> str:
         f"ESR's achievement counts from its Date From, {achieved.day}, but its Certification Date is "
         f"{achieved.unused_certification_day}. To choose for all such records, set 'dates.achieved' in the mappings "
         "to certification-date or date-from."
+    )
+
+
+def _leave_out_history(copies: tuple[LmsCopy, ...], achieved: Achievement) -> tuple[LmsCopy, ...]:
+    """Return the copies, except those of earlier training that ESR has renewed in place. That stays in the LMS."""
+    if not achieved.element.renews_in_place:
+        return copies
+    return tuple(
+        copy
+        for copy in copies
+        if copy.competence_id != achieved.definition.competence_id
+        or (achieved.day - date.fromisoformat(copy.day)).days <= MIN_RENEWAL_DAYS
     )
 
 

@@ -29,6 +29,7 @@ class Element(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     certification_date: str = ""
     """Text, because a trust's profile may not check this optional column."""
     last_update: str = ""
+    renews_in_place: str = ""
 
     @property
     def earlier_certification_day(self) -> date | None:

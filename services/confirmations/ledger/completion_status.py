@@ -33,7 +33,7 @@ def _next_step(state: str, *, withdrawn: bool, differs: bool) -> str:
     if state == "withdrawn":
         return "nothing, because ESR has removed it"
     if withdrawn:
-        return "the LMS has withdrawn it, so a withdrawal will be sent in the next file"
+        return "the LMS has withdrawn it, so a withdrawal will be sent in the next file, or go on the worklist"
     return "a later ESR full file shows different details. An operator needs to compare them" if differs else "nothing"
 
 

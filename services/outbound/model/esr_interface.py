@@ -7,8 +7,6 @@ from shared.esr.profile import Profile
 from shared.esr.translation.vocabulary import WITHDRAWAL
 
 _ID_FACTS: Final = frozenset({"esr_record_id", "held_record_id"})
-_DISTINGUISHING_FACTS: Final = frozenset({"lms_reference", "esr_record_id", "date_from", "previous_date_from"})
-"""Any of them tells apart a person's records of one competence."""
 
 
 def describe_interface(profile: Profile) -> EsrInterface:
@@ -16,11 +14,11 @@ def describe_interface(profile: Profile) -> EsrInterface:
     abilities, facts = profile.abilities, profile.completion_facts
     withdrawal_facts = profile.dialect.list_sent_facts(WITHDRAWAL)
     uses_references = abilities.correction == "replace" and "lms_reference" in withdrawal_facts
-    withdraws_whole_competence = abilities.can_withdraw and not withdrawal_facts & _DISTINGUISHING_FACTS
+    uses_references &= not abilities.renews_in_place
     return EsrInterface(
         abilities,
         tracks_references=uses_references and not (facts | withdrawal_facts) & _ID_FACTS,
-        renews_in_place="held_record_id" in facts or withdraws_whole_competence,
+        renews_in_place=abilities.renews_in_place,
         takes_held_record_id="held_record_id" in facts | withdrawal_facts,
         takes_expiry="date_to" in facts,
     )

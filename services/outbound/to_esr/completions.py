@@ -243,7 +243,7 @@ class SequenceGuard:
     def _parse_sent_file(self, vpd: str, name: str, until: datetime | None) -> tuple[SentFileMarker, str]:
         profile = self._profiles.get(vpd)
         with suppress(FileRefusedError):
-            if profile and (parts := profile.parse_file_name(name)).vpd == vpd:
+            if profile and (parts := profile.parse_file_name(name)).vpd in (vpd, ""):
                 kind = profile.kinds[parts.kind]
                 if kind.role in ("completions", "receipts"):
                     return build_sent_marker(parts, until), kind.code

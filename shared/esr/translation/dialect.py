@@ -107,7 +107,7 @@ def _list_context(kind: Kind, records: Mapping[str, RecordLayout], name_parts: C
 
 def _read_abilities(section: Section, dialect: Dialect, detail: AnswerDetail) -> Abilities:
     """Return the stated abilities. The others follow from the layouts, or else are cautious."""
-    section.only(("feed", "skips_quiet_nights", "correction", "detects_repeats"))
+    section.only(("feed", "skips_quiet_nights", "renews_in_place", "correction", "detects_repeats"))
     has_slices = "effective_start" in dialect.list_received_facts(PERSON)
     correction_facts = {fact for rule in dialect.list_correction_rules() for fact in rule.inputs}
     can_withdraw = bool(dialect.list_outgoing(WITHDRAWAL))
@@ -122,6 +122,9 @@ def _read_abilities(section: Section, dialect: Dialect, detail: AnswerDetail) ->
     return Abilities(
         feed=cast("Feed", section.one_of("feed", get_args(Feed), "date_slices" if has_slices else "current_state")),
         skips_quiet_nights=section.flag("skips_quiet_nights", default=False),
+        renews_in_place=section.flag(
+            "renews_in_place", default="held_record_id" in dialect.list_sent_facts(COMPLETION)
+        ),
         correction=correction,
         correction_needs_record_id=correction in ("replace", "update") and "esr_record_id" in correction_facts,
         can_withdraw=can_withdraw,

@@ -7,7 +7,7 @@ from shared.esr.faults import Fault, RecordCode
 from shared.esr.profile import Profile
 from shared.esr.specification.layout import RecordLayout
 from shared.esr.translation.incoming import LineTranslator, Translation
-from shared.esr.translation.vocabulary import FROM_ESR, REPLACES_EARLIER, SUMMARY, UNTRANSLATED
+from shared.esr.translation.vocabulary import FROM_ESR, RENEWS_IN_PLACE, REPLACES_EARLIER, SUMMARY, UNTRANSLATED
 
 _DERIVED_FACTS: Final = ("file_status", "records_listed")
 """What a summary got from the rest of its file, which is not at hand any more."""
@@ -58,4 +58,8 @@ def _is_added(field: str, layout: RecordLayout, routing: str) -> bool:
     if field in layout.kept_columns:
         return False
     is_fact = routing in FROM_ESR and field in FROM_ESR[routing].facts
-    return is_fact or "." in field or field in (UNTRANSLATED, REPLACES_EARLIER, "person_id", *_DERIVED_FACTS)
+    return (
+        is_fact
+        or "." in field
+        or field in (UNTRANSLATED, RENEWS_IN_PLACE, REPLACES_EARLIER, "person_id", *_DERIVED_FACTS)
+    )

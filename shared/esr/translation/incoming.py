@@ -17,10 +17,12 @@ from shared.esr.translation.vocabulary import (
     ANSWER,
     ASSIGNMENT,
     DETAILS,
+    ELEMENT,
     FROM_ESR,
     OFFERED,
     PERSON,
     PERSON_DETAIL,
+    RENEWS_IN_PLACE,
     REPLACES_EARLIER,
     SUMMARY,
     UNTRANSLATED,
@@ -161,9 +163,10 @@ class _RecordReader:
         for need in self._needs:
             if facts.keys().isdisjoint(need) and not _has_error(faults):
                 faults.append(self._describe(RecordCode.R101, line, need[0], "is mandatory"))
-        if self._has_joined_id and "competency_element_id" in facts:
+        element_id = facts.get("competency_element_id")
+        if element_id and (self._has_joined_id or "|" in element_id):
             # The ID becomes part of keys in the LMS, which limit its length and its characters.
-            digest = hashlib.sha256(facts["competency_element_id"].encode()).hexdigest()
+            digest = hashlib.sha256(element_id.encode()).hexdigest()
             facts["competency_element_id"] = digest[:_DIGEST_LENGTH]
         return facts
 
@@ -204,6 +207,8 @@ def _list_constants(rule: Rule, facts: Mapping[str, FactType], dialect: Dialect)
         constants[REPLACES_EARLIER] = "Y"
     if rule.record == PERSON and not states_applications(dialect):
         constants["applicant_status"] = OFFERED  # ESR chooses the applicants that it sends
+    if rule.record == ELEMENT and dialect.abilities.renews_in_place:
+        constants[RENEWS_IN_PLACE] = "Y"
     if rule.record == PERSON_DETAIL:
         constants[DETAILS] = " ".join(sorted(rule.sources.keys() - {"person_id"}))
     return constants

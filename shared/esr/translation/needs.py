@@ -141,7 +141,8 @@ def _check_completion(dialect: Dialect, rule: Rule) -> Iterator[Gap]:
     has_reference = "lms_reference" in facts & dialect.list_sent_facts(COMPLETION)
     if rule.record == WITHDRAWAL and (has_reference or "esr_record_id" in facts):
         return
-    needs = [frozenset({"date_from"})]
+    has_only_record = rule.record == WITHDRAWAL and dialect.abilities.renews_in_place
+    needs = [] if has_only_record else [frozenset({"date_from"})]
     is_for_new = rule.applies_to({"change": "new", "change_reason": "NEW"})
     if is_for_new or facts.isdisjoint({"esr_record_id", "held_record_id", "replaces_reference"}):
         needs += [_PERSON_IDS, _COMPETENCE_IDS]

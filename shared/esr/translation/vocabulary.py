@@ -20,6 +20,8 @@ UNTRANSLATED: Final = "record_type"
 """The field that names the layout of a line that failed, and so still has ESR's columns."""
 REPLACES_EARLIER: Final = "replaces_earlier"
 """The field that marks a current state, which replaces every earlier record with its ID."""
+RENEWS_IN_PLACE: Final = "renews_in_place"
+"""The field that marks an achievement whose new date may be a renewal, rather than a correction."""
 DETAILS: Final = "details"
 """The field of a person's detail that lists the facts it speaks for, even those that are empty."""
 
