@@ -8,7 +8,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 # One more worker than cores, up to 4: tests spend much of their time waiting for servers.
 WORKERS ?= $(shell cores=$$(getconf _NPROCESSORS_ONLN); echo $$((cores < 4 ? cores + 1 : 4)))
-TIERS ?= test
+TIERS ?= test test-system
 PYTHON := $(RUN)/python
 PYTEST = deploy/local/with-rabbitmq $(PYTHON) -m pytest -n $(WORKERS)
 BENCHMARK := deploy/local/with-rabbitmq $(RUN)/python -m
@@ -36,12 +36,11 @@ drill: .venv/.ready ## create five practice incidents and a task sheet for an op
 	@$(RUN)/python -m esrbridge.drill .drill
 
 # A program that cannot be installed does not stop the run: pytest lists the skipped tests, or fails them in CI.
-test: .venv/.ready ## run the main tests: unit, service, end to end on RabbitMQ and PostgreSQL, one browser journey
+test: .venv/.ready ## run the unit tests, and a few journeys on RabbitMQ, PostgreSQL and Chromium
 	@deploy/local/need-browser || true
-	@deploy/local/need-server phpunit phpunit PHPUnit || true
 	@$(PYTEST) -m main $(ARGS) $(ON_FAILURE)
 
-test-system: .venv/.ready ## run the system tests: stories, kills, restores, upgrades, SFTP, LDAP, PgBouncer, browser tests
+test-system: .venv/.ready ## run the system tests: services, plugins, stories, kills, restores, upgrades, SFTP, LDAP, every page
 	@deploy/local/need-system-tools
 	@$(PYTEST) -m system $(ARGS) $(ON_FAILURE)
 
@@ -54,7 +53,7 @@ test-rabbitmq-installed: .venv/.ready ## run the broker conformance suite on the
 	@$(RUN)/python -m pytest tests/integration/messaging/test_conformance.py
 
 # ARGS may select tests of one tier only; pytest's exit code 5 means that a tier had none. A failed test still gives a report.
-coverage: .venv/.ready ## measure line and branch coverage of `make test`; with TIERS="test test-system", of both
+coverage: .venv/.ready ## measure line and branch coverage of `make test` and `make test-system`; TIERS=test for the first only
 	@$(RUN)/coverage erase
 	@$(MAKE) --no-print-directory --keep-going $(TIERS) PYTHON="$(RUN)/coverage run" ON_FAILURE='|| [ $$$$? = 5 ]'; \
 		status=$$?; $(MAKE) --no-print-directory .coverage-report && exit $$status

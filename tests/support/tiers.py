@@ -7,51 +7,67 @@ import pytest
 MAIN, SYSTEM, RELEASE = "main", "system", "release"
 COMMANDS = {MAIN: "make test", SYSTEM: "make test-system", RELEASE: "make test-release"}
 
+JOURNEYS = (
+    "tests/acceptance/test_restored_lms.py::test_restored_lms_is_repaired_by_the_next_night",
+    "tests/browser/test_journeys.py::test_edit_replay_and_read_the_history",
+    "tests/e2e/test_loop_embedded.py::test_sample_story_ends_in_the_expected_state_and_leaves_nothing_to_do",
+    "tests/e2e/test_loop_processes.py::test_sample_story_ends_in_the_expected_state_and_its_leaver_can_be_erased",
+)
+"""All that `make test` runs besides the unit tests. An entry is one test function, so a growing file adds nothing."""
+
+UNIT_FOLDER = "tests/unit/"
 TIERS = {
-    "tests/": MAIN,
-    "tests/acceptance/": SYSTEM,
-    "tests/acceptance/test_restored_lms.py::test_restored_lms_is_repaired_by_the_next_night": MAIN,
-    "tests/acceptance/totara_plugin/": MAIN,
-    "tests/browser/": SYSTEM,
-    "tests/browser/test_journeys.py::test_edit_replay_and_read_the_history": MAIN,
-    "tests/e2e/": SYSTEM,
-    "tests/e2e/commands/test_check.py": MAIN,
-    "tests/e2e/commands/test_starters.py": MAIN,
+    UNIT_FOLDER: MAIN,
     "tests/e2e/scale/": RELEASE,
     "tests/e2e/scale/test_faulty_files.py": SYSTEM,
-    "tests/e2e/test_loop_embedded.py::test_sample_story": MAIN,
-    "tests/e2e/test_loop_processes.py": MAIN,
-    "tests/integration/": SYSTEM,
-    "tests/integration/db/test_completion_items.py": MAIN,
-    "tests/integration/db/test_purge_trust.py": MAIN,
-    "tests/integration/messaging/test_conformance.py": MAIN,
-    "tests/service/console/dead_letters/test_killed.py": SYSTEM,
-    "tests/service/ingest/test_completions_api.py": SYSTEM,
-    "tests/service/month/": SYSTEM,
-    "tests/service/test_go_live.py": SYSTEM,
-    "tests/service/people/test_histories.py": SYSTEM,
-    "tests/service/people/test_order_independence.py": SYSTEM,
-    "tests/service/network/transport/": SYSTEM,
-    "tests/service/years/": SYSTEM,
 }
-"""The longest prefix of a test's id decides, unless the test has a tier's marker, such as ``pytest.mark.system``."""
+"""The longest prefix of a test's id decides, unless it is marked ``system`` or ``release``. The default is SYSTEM."""
 
 
 def pytest_configure(config):
     for tier, command in COMMANDS.items():
         config.addinivalue_line("markers", f"{tier}: runs in `{command}`")
-    config.pluginmanager.register(OtherTierReporter(config))
+    if config.option.markexpr == MAIN and config.args_source == pytest.Config.ArgsSource.TESTPATHS:
+        config.pluginmanager.register(MainTierCollector())
+    else:
+        config.pluginmanager.register(OtherTierReporter(config))
 
 
 @pytest.hookimpl(tryfirst=True)  # before -m selects
 def pytest_collection_modifyitems(items):
     for item in items:
-        if not _get_tier(item):
-            item.add_marker(TIERS[max(filter(item.nodeid.startswith, TIERS), key=len, default="tests/")])
+        marked_tier = _get_tier(item)
+        if marked_tier == MAIN:  # `make test` might not collect its file, and no other command would run it
+            raise pytest.UsageError(f"{item.nodeid} is marked `main`. Add it to JOURNEYS in {__name__} instead.")
+        if marked_tier is None:
+            item.add_marker(choose_tier(item.nodeid))
+
+
+def choose_tier(test_id):
+    function_id = test_id.partition("[")[0]
+    if function_id in JOURNEYS:
+        return MAIN
+    prefixes = [prefix for prefix in TIERS if test_id.startswith(prefix)]
+    if not prefixes:
+        return SYSTEM
+    return TIERS[max(prefixes, key=len)]
 
 
 def _get_tier(item):
     return next((marker.name for marker in item.iter_markers() if marker.name in COMMANDS), None)
+
+
+class MainTierCollector:
+    """Saves every worker of `make test` from importing the files that have neither unit tests nor a journey."""
+
+    def pytest_ignore_collect(self, collection_path, config):
+        path = collection_path.relative_to(config.rootpath).as_posix()
+        is_unit = f"{path}/".startswith(UNIT_FOLDER)
+        has_journey = any(journey.startswith((f"{path}/", f"{path}::")) for journey in JOURNEYS)
+        return None if is_unit or has_journey else True  # False would overrule pytest's own exclusions
+
+    def pytest_terminal_summary(self, terminalreporter):
+        terminalreporter.line(f"These were the unit tests and journeys. CI also runs `{COMMANDS[SYSTEM]}`.", bold=True)
 
 
 class OtherTierReporter:

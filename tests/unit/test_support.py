@@ -2,6 +2,7 @@
 
 import importlib
 import json
+import re
 from pathlib import Path
 
 import pytest
@@ -9,7 +10,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from esrbridge.local.processes import free_ports
-from tests.support.tiers import TIERS
+from tests.support.tiers import JOURNEYS, TIERS, choose_tier
 from tests.support.waiting import eventually
 
 ROOT = Path(__file__).parents[2]
@@ -73,7 +74,7 @@ def test_a_run_ends_with_its_slowest_files_and_its_time(pytester, run_pytest):
     ],
 )
 def test_a_run_says_how_many_tests_belong_to_the_other_tiers(pytester, run_pytest, options, expected):
-    pytester.makepyfile(IN_ALL_TIERS)
+    pytester.makepyfile(**{"tests/unit/test_tiers": IN_ALL_TIERS})
     result = run_pytest("tiers", *options)
     result.assert_outcomes(passed=1)
     assert [line for line in result.outlines if "not run here" in line] == [
@@ -93,8 +94,51 @@ def test_an_unreachable_broker_is_reported_by_its_variable_and_without_the_passw
 
 @pytest.mark.parametrize("prefix", TIERS)
 def test_each_tier_rule_names_existing_tests(prefix):
-    path, _, name = prefix.partition("::")
-    assert f"def {name}" in (ROOT / path).read_text() if name else (ROOT / path).exists()
+    assert (ROOT / prefix).exists()
+
+
+@pytest.mark.parametrize("journey", JOURNEYS)
+def test_each_journey_names_one_existing_test(journey):
+    path, name = journey.split("::")
+    source = (ROOT / path).read_text(encoding="utf-8")
+    assert name in re.findall(r"^(?:async )?def (test_\w+)\(", source, re.MULTILINE)
+
+
+@pytest.mark.parametrize(
+    ("test_id", "tier"),
+    [
+        ("tests/unit/test_new.py::test_it", "main"),
+        ("tests/service/test_new.py::test_it", "system"),
+        ("tests/new/test_new.py::test_it", "system"),
+        ("tests/e2e/scale/test_new.py::test_it", "release"),
+        ("tests/e2e/scale/test_faulty_files.py::test_it", "system"),
+        (f"{JOURNEYS[0]}[case]", "main"),
+        (f"{JOURNEYS[0]}_again", "system"),
+    ],
+)
+def test_only_unit_tests_and_journeys_are_in_the_main_tier(test_id, tier):
+    assert choose_tier(test_id) == tier
+
+
+def test_the_main_tier_imports_only_its_own_files(pytester, run_pytest):
+    path, name = JOURNEYS[0].split("::")
+    files = {
+        path: f"def {name}(): pass\ndef test_new(): pass",
+        "tests/unit/shared/test_new.py": "def test_it(): pass",
+        "tests/service/test_new.py": "raise ImportError",
+    }
+    pytester.makepyfile(**files)
+    pytester.makeini("[pytest]\ntestpaths = tests")
+    result = run_pytest("tiers", "-m", "main")
+    result.assert_outcomes(passed=2, deselected=1)
+    result.stdout.fnmatch_lines(["*CI also runs `make test-system`."])
+
+
+def test_a_marker_cannot_add_a_test_to_the_main_tier(pytester, run_pytest):
+    pytester.makepyfile("import pytest\n@pytest.mark.main\ndef test_it(): pass")
+    result = run_pytest("tiers", "-m", "system")
+    assert result.ret == pytest.ExitCode.USAGE_ERROR
+    result.stderr.fnmatch_lines(["*Add it to JOURNEYS*"])
 
 
 async def test_a_wait_returns_the_first_accepted_result():
