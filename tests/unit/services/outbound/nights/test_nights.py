@@ -405,6 +405,7 @@ def apply_plan(facts, planned, waiting):
     return facts
 
 
+@pytest.mark.system
 @pytest.mark.timeout(600 + NIGHTS / 10)
 def test_random_histories_keep_the_promises():
     options = settings(max_examples=200, stateful_step_count=30, suppress_health_check=list(HealthCheck))
