@@ -1,5 +1,7 @@
 """The Kubernetes objects that the Helm chart renders."""
 
+from functools import cache
+
 import helm_python as helm
 import kubernetes_validate
 import pytest
@@ -26,7 +28,9 @@ def test_chart_passes_helm_lint(values):
 
 @each_values
 @pytest.mark.parametrize("version", ["1.27", kubernetes_validate.latest_version()])
-def test_every_object_matches_the_kubernetes_schema(values, version):
+def test_every_object_matches_the_kubernetes_schema(values, version, monkeypatch):
+    read_once = cache(kubernetes_validate.utils.schema_contents)  # it parses all definitions again for each object
+    monkeypatch.setattr(kubernetes_validate.utils, "schema_contents", read_once)
     for resource in rendered(values):
         if resource["kind"] not in CUSTOM_KINDS:
             kubernetes_validate.validate(resource, version, strict=True)

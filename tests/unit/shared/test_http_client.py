@@ -77,12 +77,19 @@ def list_calls(source):
     return {names[first] + dot + rest for first, dot, rest in calls if first in names}
 
 
+def calls_a_constructor(source):
+    packages = {name.partition(".")[0] for name in CONSTRUCTORS}
+    if not any(package in source for package in packages):  # parsing every module takes seconds
+        return False
+    return bool(list_calls(source) & CONSTRUCTORS)
+
+
 def test_clients_and_tls_contexts_are_made_only_by_the_factories():
     assert list_calls("from httpx2 import AsyncClient as Client\nClient()") <= CONSTRUCTORS
     offenders = {
         str(path.relative_to(ROOT))
         for package in ("esrbridge", "services", "shared")
         for path in (ROOT / package).rglob("*.py")
-        if list_calls(path.read_text()) & CONSTRUCTORS
+        if calls_a_constructor(path.read_text())
     }
     assert offenders == FACTORIES, "use shared.network.http_client and shared.network.tls"

@@ -26,8 +26,10 @@ KNOWS_THE_SANDBOX = ROOT / "esrbridge" / "lms.py"
 
 def find_driver_names(source: str) -> Iterator[int]:
     """Yield the lines that spell a driver's name or compare a trust's driver with something."""
-    tree = ast.parse(source)
     names = {driver.name for driver in list_drivers()} - {DEFAULT_DRIVER}  # "files" has many other meanings
+    if not any(word in source for word in names | DRIVER_ATTRIBUTES):  # parsing every module takes seconds
+        return
+    tree = ast.parse(source)
     written_as_settings = [
         value
         for node in ast.walk(tree)

@@ -106,6 +106,7 @@ def test_local_accounts_are_made_by_the_demonstration_and_nowhere_else() -> None
         path.relative_to(root).as_posix()
         for package in ("services", "shared", "esrbridge")
         for path in (root / package).rglob("*.py")
+        if "DemoAccounts" in path.read_text(encoding="utf-8")  # parsing every module takes seconds
         for node in ast.walk(ast.parse(path.read_text(encoding="utf-8")))
         if isinstance(node, ast.Call) and isinstance(node.func, ast.Name) and node.func.id == "DemoAccounts"
     ]
