@@ -28,6 +28,11 @@ _WATCH_NAVIGATION: Final = """([width, timeout]) => ({rearranged: new Promise((r
     new MutationObserver(() => innerWidth === width && resolve()).observe(list, {childList: true});
     setTimeout(() => reject(new Error("the header did not rearrange its links")), timeout);
 })})"""
+# Describing every element that passes, and sending that to Python, would take longer than the checks.
+_FIND_VIOLATIONS: Final = """async tags => {
+    const results = await axe.run(document, {runOnly: {type: "tag", values: tags}, resultTypes: ["violations"]});
+    return results.violations;
+}"""
 
 
 class PageChecker:
@@ -74,13 +79,8 @@ class PageChecker:
         """Return each axe violation as its rule ID and the offending elements."""
         if not self.page.evaluate("'axe' in window"):
             self.page.evaluate(self._axe)
-        results: dict[str, Any] = self.page.evaluate(
-            "tags => axe.run(document, {runOnly: {type: 'tag', values: tags}})", AXE_TAGS
-        )
-        return [
-            (violation["id"], [node["html"][:200] for node in violation["nodes"]])
-            for violation in results["violations"]
-        ]
+        violations = self.page.evaluate(_FIND_VIOLATIONS, AXE_TAGS)
+        return [(violation["id"], [node["html"][:200] for node in violation["nodes"]]) for violation in violations]
 
 
 def open_console_page(
