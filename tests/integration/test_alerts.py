@@ -1,16 +1,16 @@
 """Uses Prometheus's promtool to test the alert rules and to validate the dashboards' queries."""
 
 import json
-import shutil
 import subprocess
 from pathlib import Path
 
+import pytest
 import yaml
 
 from tests.support.prerequisites import require_program
 
 MONITORING = Path(__file__).parents[2] / "deploy" / "monitoring"
-CASES = Path(__file__).with_name("alerts.test.yml")
+CASES = yaml.safe_load(Path(__file__).with_name("alerts.test.yml").read_text("utf-8"))
 
 
 def promtool(*arguments: str | Path) -> None:
@@ -19,13 +19,32 @@ def promtool(*arguments: str | Path) -> None:
     assert result.returncode == 0, result.stdout + result.stderr
 
 
-def test_alerts_fire_for_lasting_issues_and_not_for_transient_ones(tmp_path: Path) -> None:
-    for path in (*MONITORING.glob("*.rules.yml"), CASES):
-        shutil.copy(path, tmp_path)
-    assert set(yaml.safe_load(CASES.read_text("utf-8"))["rule_files"]) == {
-        path.name for path in MONITORING.glob("*.rules.yml")
-    }
-    promtool("test", "rules", tmp_path / CASES.name)
+def select_rules(rules, case):
+    """Drop the alerts that a case cannot see. promtool would evaluate each of them for every minute of the case."""
+    if "promql_expr_test" in case:  # a query may count all alerts
+        return rules
+    names = {check["alertname"] for check in case["alert_rule_test"]}
+    return [rule for rule in rules if "record" in rule or rule["alert"] in names]
+
+
+def test_the_cases_use_every_rule_file() -> None:
+    assert set(CASES["rule_files"]) == {path.name for path in MONITORING.glob("*.rules.yml")}
+
+
+def test_prometheus_understands_every_rule_file() -> None:
+    promtool("check", "rules", *MONITORING.glob("*.rules.yml"))
+
+
+@pytest.mark.parametrize("case", CASES["tests"], ids=lambda case: case["name"])
+def test_alerts_fire_for_lasting_issues_and_not_for_transient_ones(tmp_path: Path, case) -> None:
+    for name in CASES["rule_files"]:
+        content = yaml.safe_load((MONITORING / name).read_text("utf-8"))
+        for group in content["groups"]:
+            group["rules"] = select_rules(group["rules"], case)
+        (tmp_path / name).write_text(yaml.safe_dump(content), "utf-8")
+    case_file = tmp_path / "case.yml"
+    case_file.write_text(yaml.safe_dump(CASES | {"tests": [case]}), "utf-8")
+    promtool("test", "rules", case_file)
 
 
 def test_prometheus_understands_every_panel(tmp_path: Path) -> None:
