@@ -202,8 +202,9 @@ async def test_a_page_needs_the_same_right_and_leaves_the_same_entry(site):
     actions = {name for name, operation in OFFERED.items() if operation.method == "POST"}
     assert actions == {*FORMS, *FORMS_ABOUT_A_PERSON, *WITHOUT_A_PAGE}
     browsers = {role: await site.sign_in(role) for role in TRUST_WIDE_ROLES}
+    before = await site.list_audit_entries()
     for name, (path, form) in (FORMS | FORMS_ABOUT_A_PERSON).items():
-        operation, before = OFFERED[name], await site.list_audit_entries()
+        operation = OFFERED[name]
         files = {"file": ("a-file.csv", FIGURES.encode())} if operation.has_raw_body or "spreadsheet" in path else None
         allowed = next(role for role in ("operator", *TRUST_WIDE_ROLES) if operation.right in ROLES[role])
         for role, (browser, csrf) in browsers.items():
@@ -216,6 +217,7 @@ async def test_a_page_needs_the_same_right_and_leaves_the_same_entry(site):
             added = [entry for entry in entries if entry not in before and "reveal" not in entry["deed"]]
             assert [(entry["who"], entry["credential"]) for entry in added] == [(get_holder(allowed), "sign-in")], name
             assert added[0]["deed"].startswith(operation.audit.action.partition("{")[0]), name
+            before = entries
 
 
 EXTRA_ARGUMENTS = {
@@ -278,12 +280,14 @@ async def test_a_command_needs_the_same_right_and_is_audited_under_the_tokens_na
             arguments = make_arguments(name, actions[name], address.url, tmp_path)
             return await asyncio.to_thread(run_cli, *arguments, code=None, env={"ESRBRIDGE_API_TOKEN": get_token(role)})
 
+        before = await site.list_audit_entries()
         for name in actions:
             role = roles.get(name, "learning manager" if name.startswith(("mappings", "requirements")) else "operator")
-            before, refused = await site.list_audit_entries(), await run(name, "viewer")
+            refused = await run(name, "viewer")
             assert (refused.exit_code, "HTTP 403" in refused.stderr) == (2, True), (name, refused.stderr)
             result, entries = await run(name, role), await site.list_audit_entries()
             # The console's own steps, such as finishing a replay, have no credential.
             added = [(row["who"], row["credential"]) for row in entries if row not in before and row["credential"]]
             assert set(added) == {(get_holder(role), f"token:{get_holder(role)}")}, (name, result.stderr)
             assert len(added) == 1 or name.startswith("dead "), name  # these add an entry for each record
+            before = entries
