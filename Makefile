@@ -14,7 +14,7 @@ PYTEST = deploy/local/with-rabbitmq $(PYTHON) -m pytest -n $(WORKERS)
 BENCHMARK := deploy/local/with-rabbitmq $(RUN)/python -m
 SOAK := $(RUN)/python -m pytest --timeout 0
 
-.PHONY: help install demo demo-console drill browser test test-system test-release test-rabbitmq-installed coverage .coverage-report test-fast rabbitmq-4 e2e lint types check format docs openapi sbom wheel plugins up bench bench-release bench-national bench-nation bench-week bench-search bench-learning bench-reconcile bench-plan bench-matching crash-points fuzz histories tenants five-years month cluster replicas million big-file faulty-files clean
+.PHONY: help install demo demo-console drill browser test test-system test-release test-rabbitmq-installed coverage .coverage-report test-fast rabbitmq-4 e2e lint types check format docs openapi sbom wheel plugins up bench bench-release bench-dialects bench-national bench-nation bench-week bench-search bench-learning bench-reconcile bench-plan bench-matching crash-points fuzz histories tenants five-years month cluster replicas million big-file faulty-files clean
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-15s %s\n", $$1, $$2}'
@@ -156,6 +156,9 @@ bench: .venv/.ready ## run the benchmarks and print ratios (not part of the test
 
 bench-release: .venv/.bench ## compare the working tree with an earlier release in alternating runs (5 to 15 minutes)
 	@$(BENCHMARK) bench.release $(BENCH)
+
+bench-dialects: .venv/.ready ## compare a full file of the built-in and the example profile with release 0.3.0 (15 minutes)
+	@$(BENCHMARK) bench.dialects $(BENCH)
 
 bench-national: .venv/.bench ## benchmark a national-scale night against other tools and limits, and write docs/performance.md (15 minutes)
 	@$(BENCHMARK) bench.national $(BENCH)

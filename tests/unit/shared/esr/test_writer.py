@@ -65,7 +65,7 @@ def test_the_generic_outbound_profile_writes_all_sixteen_types_with_their_delete
 @pytest.mark.parametrize(
     ("profile", "code"), EVERY_TYPE, ids=[f"{profile.name}-{code}" for profile, code in EVERY_TYPE]
 )
-@settings(max_examples=25)
+@settings(max_examples=settings.default.max_examples // 5)  # for each of many layouts; `make fuzz` runs more
 @given(data=st.data())
 def test_any_record_written_reads_back_equal(profile: Profile, code: str, data: st.DataObject) -> None:
     kind = kind_with(profile, code)
