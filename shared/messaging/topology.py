@@ -92,7 +92,7 @@ def _bind(exchange: str, *patterns: str) -> tuple[Binding, ...]:
 QUEUES: Final = (
     Queue(
         "people.records",
-        _bind(RECORDS, "person.*", "assignment.*", "position.*", "organisation.*", "location.*")
+        _bind(RECORDS, "person.*", "person.detail", "assignment.*", "position.*", "organisation.*", "location.*")
         + _bind(LMS, "non_staff.*"),
     ),
     Queue("people.bundles", _bind(BUNDLES, "people.bundles")),

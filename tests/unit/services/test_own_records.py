@@ -12,6 +12,7 @@ from shared import records
 from shared.esr import read_records
 from shared.esr.translation.vocabulary import FROM_ESR
 from shared.messaging.message import Message
+from shared.messaging.topology import RECORDS, Topology
 from tests.support.profiles import build_feed, build_person, load_example, load_text, vary_example
 
 SERVICES = {"people": people, "competency": training}
@@ -104,3 +105,10 @@ def test_a_line_is_stored_whole_or_not_at_all():
     fields = {"also": "location.upsert", "location.upsert:location_id": "1", "position_id": "2"}
     batch = sort_out("position.upsert", fields)
     assert (batch.facts, len(batch.faulty)) == ([], 1)
+
+
+@pytest.mark.parametrize("routing", FROM_ESR)
+def test_every_record_is_routed_to_its_service(routing):
+    queues = Topology().routes(RECORDS, routing)
+
+    assert FROM_ESR[routing].service in {queue.partition(".")[0] for queue in queues}
