@@ -8,9 +8,8 @@ from fastapi import APIRouter, HTTPException
 from pydantic import ValidationError
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.confirmations import stats, store
+from services.confirmations import stats, store, texts
 from services.confirmations.ledger import completions as ledger
-from services.confirmations.ledger import texts
 from shared.config import BridgeConfig
 from shared.contracts import confirmations as contract
 from shared.contracts.base import Counts, RevealQuery

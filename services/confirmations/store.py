@@ -6,9 +6,9 @@ from typing import Any, Final
 from sqlalchemy import ColumnElement, Row, and_, case, exists, func, literal, select, text, tuple_
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.confirmations.ledger.texts import ITEM_TEXTS, group_unknown_texts, show_text
 from services.confirmations.schema import ANSWERS, FILE_ANSWERS, FINDINGS, ITEMS, SENT_FILES
 from services.confirmations.stats import IS_LATER, LATER, count_where, was_resent
+from services.confirmations.texts import ITEM_TEXTS, group_unknown_texts, show_text
 from shared.codes import ConfirmationCode as C
 from shared.contracts import confirmations as contract
 from shared.contracts.choices import MAX_ROWS

@@ -10,10 +10,10 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.confirmations.deadlines import due_at
 from services.confirmations.ledger.completion_status import describe_status
-from services.confirmations.ledger.texts import ITEM_TEXTS, show_text
 from services.confirmations.schema import COMPLETIONS, DIFFERENCES, ITEMS
 from services.confirmations.stats import FILE_ORDER
 from services.confirmations.store import describe_item
+from services.confirmations.texts import ITEM_TEXTS, show_text
 from shared.config import CompletionPolicy, FileCalendar, TrustConfig
 from shared.contracts import confirmations as contract
 from shared.contracts.choices import MAX_COMPLETION_HISTORIES

@@ -1,6 +1,6 @@
 """ESR's texts form one group if they differ only in numbers, dates or names."""
 
-from services.confirmations.ledger.text_patterns import find_pattern
+from services.confirmations.text_patterns import find_pattern
 
 GROUPS = [
     ["Person 17 left on 01-MAR-2026", "Person 9000002 left on 3 April 2026", "Person  8 left on 2026/03/01 00:00"],

@@ -7,8 +7,8 @@ from typing import Any, Final
 from sqlalchemy import ColumnElement, Row, func, select, union_all
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.confirmations.ledger.text_patterns import find_pattern
 from services.confirmations.schema import ANSWERS, FILE_ANSWERS, ITEMS
+from services.confirmations.text_patterns import find_pattern
 from shared.contracts import confirmations as contract
 from shared.contracts.confirmation_codes.descriptions import CLASSIFIED_CODES
 
