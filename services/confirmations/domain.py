@@ -21,7 +21,6 @@ import msgspec
 from shared.accounting import Fate
 from shared.codes import ConfirmationCode as C
 from shared.contracts.confirmation_codes.descriptions import is_classified
-from shared.contracts.confirmation_codes.matching import MatchCode
 from shared.contracts.confirmation_codes.remedies import get_remedy
 from shared.facts import Version
 
@@ -218,7 +217,7 @@ def find_disagreement(item: SentItem, confirmation: RecordConfirmation) -> str:
     if confirmation.record_type not in ("", item.record_type):
         return C.C105
     has_same_date = _compare(content.achieved_on, item.content.achieved_on)
-    return MatchCode.C112 if False in (content.has_same_competence(item.content), has_same_date) else ""
+    return C.C112 if False in (content.has_same_competence(item.content), has_same_date) else ""
 
 
 def merge_lines(lines: Sequence[RecordConfirmation]) -> RecordConfirmation:

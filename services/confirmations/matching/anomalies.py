@@ -12,7 +12,6 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.confirmations.domain import MatchResult
 from services.confirmations.schema import FINDINGS
 from shared.codes import ConfirmationCode as C
-from shared.contracts.confirmation_codes.matching import MatchCode
 
 ReferenceKey = tuple[str, str, str]
 """A (trust, completion file, reference) tuple."""
@@ -20,10 +19,10 @@ ReferenceKey = tuple[str, str, str]
 LineKey = tuple[str, str, int]
 """A (trust, confirmation file, line) tuple."""
 
-UNMATCHED_CODES: Final = (C.C101, C.C102, C.C103, C.C108, MatchCode.C113, MatchCode.C114)
+UNMATCHED_CODES: Final = (C.C101, C.C102, C.C103, C.C108, C.C113, C.C114)
 """Codes reported for a confirmation while it matches nothing."""
 
-_ITEM_CODES: Final = (C.C104, C.C105, C.C106, C.C111, MatchCode.C112)
+_ITEM_CODES: Final = (C.C104, C.C105, C.C106, C.C111, C.C112)
 _HEADER_CODES: Final = (C.C107, C.C109, C.C110)
 
 

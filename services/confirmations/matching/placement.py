@@ -14,7 +14,6 @@ from typing import NamedTuple
 
 from services.confirmations.domain import RecordConfirmation, SentItem, find_disagreement, merge_lines
 from shared.codes import ConfirmationCode as C
-from shared.contracts.confirmation_codes.matching import MatchCode
 from shared.esr.abilities import Abilities
 from shared.esr.faults import RecordCode
 from shared.facts import Version
@@ -144,7 +143,7 @@ def place_lines(
         elif line.is_exact or line.confirmation.void or find_disagreement(candidates[0].item, line.confirmation):
             placements[line.version] = Placement(candidates[0])
         else:
-            placements[line.version] = Placement(anomaly=MatchCode.C113)
+            placements[line.version] = Placement(anomaly=C.C113)
             key = (line.version.file, line.names_file, candidates)
             groups.setdefault(key, _Answer([], candidates)).lines.append(line)
     pairing = _Pairing(abilities, unordered_files, placements.keys())
@@ -156,7 +155,7 @@ def place_lines(
 def _explain_miss(line: AnswerLine) -> str:
     if line.names_file and not line.sent_file:
         return "" if line.has_summary else C.C101
-    return C.C102 if line.reference else MatchCode.C114
+    return C.C102 if line.reference else C.C114
 
 
 class _Pairing:

@@ -25,7 +25,7 @@ from services.confirmations.matching.placement import (
 )
 from services.confirmations.matching.queries import IS_ERASED, WITHOUT_DETAILS, row_to_confirmation, row_to_item
 from shared import events
-from shared.contracts.confirmation_codes.matching import MatchCode
+from shared.codes import ConfirmationCode as C
 from shared.db.bulk import build_unnest, execute_bulk
 from shared.esr.abilities import Abilities
 from shared.facts import Version
@@ -98,7 +98,7 @@ async def _save(
     names = ("file", "line", "sent_file", "reference", "search")
     saved = _by_version(await execute_bulk(connection, _PLACE, names, updates, vpd=vpd))
     reasons = {version: placements[version].anomaly for version in saved}
-    missed = [(version.file, version.line) for version, code in reasons.items() if code not in ("", MatchCode.C113)]
+    missed = [(version.file, version.line) for version, code in reasons.items() if code not in ("", C.C113)]
     erased = _by_version(await execute_bulk(connection, _DROP_ERASED, ("file", "line"), missed, vpd=vpd))
     findings = [(row, "" if version in erased else reasons[version]) for version, row in saved.items()]
     await anomalies.save_search_anomalies(connection, findings)

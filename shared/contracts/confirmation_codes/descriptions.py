@@ -7,7 +7,6 @@ from itertools import chain
 from typing import Final
 
 from shared.codes import Code, CompletionCode, ConfirmationCode
-from shared.contracts.confirmation_codes.matching import MatchCode
 from shared.contracts.confirmation_codes.remedies import Remedy, get_remedy
 from shared.esr.faults import FileCode, RecordCode
 
@@ -66,7 +65,7 @@ OUTBOUND_ADVICE: Final[dict[str, str]] = {
 """Advice for codes that mean something different for files we send than for files we receive."""
 
 _CODES: Final[dict[str, Code]] = {
-    str(code): code for code in chain(RecordCode, FileCode, ConfirmationCode, MatchCode, CompletionCode)
+    str(code): code for code in chain(RecordCode, FileCode, ConfirmationCode, CompletionCode)
 }
 
 CLASSIFIED_CODES: Final = frozenset(_CODES) - {RecordCode.X200}
@@ -85,6 +84,6 @@ def describe_code(code: str) -> dict[str, str]:
         "meaning": known.meaning if known else "this release does not recognise the code",
         "advice": OUTBOUND_ADVICE.get(code) or (known.advice if known else f"Ask ESR what the code means. {_CLASSIFY}"),
     }
-    if isinstance(known, ConfirmationCode | MatchCode | CompletionCode):
+    if isinstance(known, ConfirmationCode | CompletionCode):
         return description
     return description | {"remedy": get_remedy(code), "next": NEXT_STEPS[get_remedy(code)]}

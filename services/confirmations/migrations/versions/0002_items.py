@@ -224,7 +224,7 @@ _FILES = (
     "count(*) FILTER (WHERE state = 'rejected') FROM confirmations.items GROUP BY vpd, sent_file"
 )
 
-_ANSWER_FILES = (
+_CMC_FILES = (
     "INSERT INTO confirmations.cmc_files (vpd, file, file_no, prefix, complete) SELECT vpd, file, max(file_no), "
     "max(line), true FROM confirmations.facts WHERE entity IN ('answer', 'file_answer') GROUP BY vpd, file"
 )
@@ -250,7 +250,7 @@ _ANSWERS = (
     "WHERE f.entity = 'answer' ON CONFLICT DO NOTHING"
 )
 
-CARRY_OVER = (_ITEMS, _FILES, _ANSWER_FILES, _FILE_ANSWERS, _ANSWERS)
+CARRY_OVER = (_ITEMS, _FILES, _CMC_FILES, _FILE_ANSWERS, _ANSWERS)
 """Nothing that was answered before is told as odd now: nobody would act on it."""
 
 
