@@ -57,6 +57,7 @@ class FeedKind:
     subjects: frozenset[str] | None = None
     is_numbered: bool = True
     has_window: bool = True
+    is_full: bool = False
 
     def carries(self, subject: str) -> bool:
         """Return whether it has records of an entity."""
@@ -88,6 +89,13 @@ class AdmissionPolicy:
     def get_kind(self, code: str) -> FeedKind:
         """Return a kind of feed file. One from an earlier profile counts as any."""
         return self.kinds.get(code, FeedKind())
+
+    def list_kinds_with_other_people(self, code: str) -> list[str]:
+        """Return the kinds that may have people whom a kind of full file never lists, such as a file of applicants."""
+        others = {name: kind for name, kind in self.kinds.items() if name != code and kind.carries("person")}
+        other_counters = {kind.counter for kind in others.values() if kind.is_full}
+        own_counters = {self.get_kind(code).counter} - other_counters
+        return [name for name, kind in others.items() if other_counters and kind.counter not in own_counters]
 
     @property
     def has_one_sequence(self) -> bool:
@@ -255,8 +263,12 @@ class _AdmissionPlanner:
             self._stream == FEED_STREAM and file.mode == "changes" and self._policy.get_kind(file.kind).has_window
         )
         # With its own numbers, a changes file may continue from the last one although a full file came in between.
-        same_kind = [other for other in related if other.kind == file.kind and self._is_ordered_by_time]
-        ends = [other.current_run for other in (*related[-1:], *same_kind[-1:])]
+        same_kind = [other for other in related if other.kind == file.kind]
+        # The last file may also be about other people, such as applicants, and have been extracted at another time.
+        since_same_kind = related[related.index(same_kind[-1]) :] if same_kind else related
+        full_files = {other.kind: other for other in since_same_kind if other.mode == "full"}
+        candidates = [*same_kind[-1:], *full_files.values()] if self._is_ordered_by_time else []
+        ends = [other.current_run for other in (*related[-1:], *candidates)]
         if self._policy.check_windows and has_window and ends and file.previous_run not in ends:
             return FileCode.F008, (
                 "its period does not start where the last file ended. Request a full file, or release this one"
@@ -268,7 +280,9 @@ class _AdmissionPlanner:
         numbers = self._list_numbers(file, self._accepted)
         if numbers and file.seq <= numbers[-1] and not self._policy.number_may_fall:
             return FileCode.F006, f"expected a number above {numbers[-1]:08d}, received {file.seq:08d}"
-        recent = sum(other.mode == "full" and file.day - other.day < WEEK for other in related)
+        other_kinds = self._policy.list_kinds_with_other_people(file.kind)
+        full_files = [other for other in related if other.mode == "full" and other.kind not in other_kinds]
+        recent = sum(file.day - other.day < WEEK for other in full_files)
         limit = self._policy.full_files_a_week
         if limit and recent >= limit:
             return FileCode.F017, f"full files received within 7 days: {recent}. The agreed limit is {limit}"

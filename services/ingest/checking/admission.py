@@ -149,7 +149,7 @@ class AdmissionController:
                 bundled = self._bundles and stream == FEED_STREAM and is_repeat_full_file(decision.file, files)
                 await store.save_admission(uow.connection, vpd, decision, bundled=bundled)
                 if stream == FEED_STREAM and self._carries_people(vpd, decision.file):
-                    await _update_roster(uow, vpd, decision)
+                    await _update_roster(uow, vpd, decision, self._policies[vpd])
                 _publish_decision(uow, vpd, stream, decision)
         if any(decision.code == FileCode.F008 for decision in decisions):
             await self._on_window_gap(vpd)
@@ -158,10 +158,14 @@ class AdmissionController:
     def _carries_people(self, vpd: str, file: StreamFile) -> bool:
         return self._policies[vpd].get_kind(file.kind).carries("person")
 
+    async def _add_absence(self, uow: UnitOfWork, vpd: str, file: StreamFile) -> StreamFile:
+        other_kinds = self._policies[vpd].list_kinds_with_other_people(file.kind)
+        return replace(file, absence=await roster.count_absent(uow.connection, vpd, file.sha256, other_kinds))
+
     async def _load_stream(self, uow: UnitOfWork, vpd: str, stream: str) -> Sequence[StreamFile]:
         files = await store.load_stream(uow.connection, vpd, stream)
         return [
-            replace(file, absence=await roster.count_absent(uow.connection, vpd, file.sha256))
+            await self._add_absence(uow, vpd, file)
             if stream == FEED_STREAM
             and file.mode == "full"
             and file.status in WAITING_STATUSES
@@ -193,14 +197,14 @@ def _publish_quarantined(uow: UnitOfWork, row: store.AnyRow, checked: FileCheckR
     log.warning("file quarantined", vpd=row.vpd, file=row.name if checked.stream else "", code=code)
 
 
-async def _update_roster(uow: UnitOfWork, vpd: str, decision: AdmissionDecision) -> None:
+async def _update_roster(uow: UnitOfWork, vpd: str, decision: AdmissionDecision, policy: AdmissionPolicy) -> None:
     """Merge an admitted file's people into the roster, and report those that a full file omits."""
     file = decision.file
     if decision.status == "refused":
         await roster.delete_mentions(uow.connection, vpd, file.sha256)
     if decision.status != "ready":
         return
-    absent = await roster.merge_file(uow.connection, vpd, file)
+    absent = await roster.merge_file(uow.connection, vpd, file, policy.list_kinds_with_other_people(file.kind))
     if absent:
         cause = events.Cause(FEED_STREAM, file.name, file.number)
         uow.emit(events.PeopleAbsent(vpd=vpd, cause=cause, status="reported", absent=absent), file.name, file.sha256)

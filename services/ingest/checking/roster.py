@@ -6,7 +6,7 @@ guard can therefore count before anything is applied, in bounded memory.
 
 import asyncio
 import itertools
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Final
 
 from sqlalchemy import delete, select, text
@@ -40,13 +40,15 @@ def _next_chunk(remaining: Iterator[PersonMention]) -> list[PersonMention]:
     return list(itertools.islice(remaining, CHUNK_SIZE))
 
 
-async def count_absent(connection: AsyncConnection, vpd: str, sha256: str) -> AbsenceCount:
-    """Count the stored people that a full file omits."""
-    row = (await connection.execute(_ABSENCE, {"vpd": vpd, "sha256": sha256})).one()
+async def count_absent(
+    connection: AsyncConnection, vpd: str, sha256: str, other_kinds: Sequence[str] = ()
+) -> AbsenceCount:
+    """Count the stored people that a full file omits, except those who were last in a file of ``other_kinds``."""
+    row = (await connection.execute(_ABSENCE, {"vpd": vpd, "sha256": sha256, "other_kinds": list(other_kinds)})).one()
     return AbsenceCount(row.absent, row.held)
 
 
-async def merge_file(connection: AsyncConnection, vpd: str, file: StreamFile) -> int:
+async def merge_file(connection: AsyncConnection, vpd: str, file: StreamFile, other_kinds: Sequence[str] = ()) -> int:
     """Merge an admitted file into the roster. Return the number of people newly omitted by a full file."""
     params: dict[str, Any] = {"vpd": vpd, "sha256": file.sha256, "file": file.name, "number": file.number}
     await connection.execute(_MERGE, params)
@@ -54,7 +56,7 @@ async def merge_file(connection: AsyncConnection, vpd: str, file: StreamFile) ->
     await delete_mentions(connection, vpd, file.sha256)
     if file.mode != "full":
         return 0
-    return (await connection.execute(_MARK_ABSENT, {"vpd": vpd, "file": file.name, "number": file.number})).rowcount
+    return (await connection.execute(_MARK_ABSENT, params | {"other_kinds": list(other_kinds)})).rowcount
 
 
 async def delete_mentions(connection: AsyncConnection, vpd: str, sha256: str) -> None:
@@ -78,13 +80,18 @@ _UPSERT_MENTIONS: Final = build_bulk_insert(
     MENTIONS, ("person_id", "gone"), scalars=("vpd", "sha256"), on_conflict="update"
 )
 
+_IS_EXPECTED: Final = (
+    "r.vpd = :vpd AND r.absent_from = '' AND r.file NOT IN "
+    "(SELECT name FROM ingest.files WHERE vpd = :vpd AND kind = ANY(CAST(:other_kinds AS text[])))"
+)
+
 # Mentions are short-lived, so the planner may think the table is empty or small. These statements force a lookup by the
 # full key.
 
 _ABSENCE: Final = text(
-    "SELECT count(*) AS held, count(*) FILTER (WHERE m.said IS NULL) AS absent FROM ingest.roster r LEFT JOIN LATERAL ("
+    "SELECT count(*) AS held, count(*) FILTER (WHERE m.said IS NULL) AS absent FROM ingest.roster r LEFT JOIN LATERAL ("  # noqa: S608
     "SELECT true AS said FROM ingest.mentions WHERE (vpd, sha256, person_id) = (r.vpd, :sha256, r.person_id) "
-    "AND NOT gone LIMIT 1) m ON true WHERE r.vpd = :vpd AND r.absent_from = ''"
+    f"AND NOT gone LIMIT 1) m ON true WHERE {_IS_EXPECTED}"
 )
 
 _MERGE: Final = text(
@@ -101,5 +108,5 @@ _REMOVE: Final = text(
 )
 
 _MARK_ABSENT: Final = text(
-    "UPDATE ingest.roster SET absent_from = :file WHERE vpd = :vpd AND file_no < :number AND absent_from = ''"
+    f"UPDATE ingest.roster r SET absent_from = :file WHERE r.file_no < :number AND {_IS_EXPECTED}"  # noqa: S608
 )

@@ -20,6 +20,7 @@ def describe_feed_kinds(profile: Profile) -> dict[str, FeedKind]:
                 subjects=frozenset(record.removesuffix(".upsert").removesuffix(".delete") for record in records),
                 is_numbered="seq" in profile.for_kind(code).names.part_names or "sequence" in header,
                 has_window="previous_run" in header,
+                is_full=kind.role == "full",
             )
     return kinds
 

@@ -45,6 +45,7 @@ async def test_each_person_is_looked_up_once(ingest: AsyncConnection, gone: bool
         await ingest.execute(text(statement), params)
     absence = await roster.count_absent(ingest, VPD, "b")
     assert (absence.absent, absence.total) == (PEOPLE_COUNT * gone, PEOPLE_COUNT)
+    params = {"vpd": VPD, "sha256": "b", "other_kinds": []}
     for statement in (roster._ABSENCE, roster._REMOVE):
-        assert await max_rows_read(ingest, statement, {"vpd": VPD, "sha256": "b"}) <= PEOPLE_COUNT
+        assert await max_rows_read(ingest, statement, params) <= PEOPLE_COUNT
     assert (await roster.count_absent(ingest, VPD, "b")).total == PEOPLE_COUNT * (not gone)

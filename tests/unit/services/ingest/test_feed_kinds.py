@@ -1,5 +1,6 @@
 """Admission of a feed whose files are not one numbered sequence."""
 
+from dataclasses import replace
 from datetime import datetime
 
 from services.ingest.checking.admission import build_policy
@@ -15,6 +16,11 @@ kinds:
   GOC: {records: [PRA, PRD]}
   LF: {role: full, counter: learning, name: "LF{date}{seq}.csv", header: HDR, trailer: TRL, records: [CDA, CMA]}
   LC: {role: changes, counter: learning, name: "LC{date}{seq}.csv", header: HDR, trailer: TRL, records: [CMA, CMD, CDD]}
+"""
+APPLICANTS_APART = """
+kinds:
+  AF: {role: full, counter: applicants, name: "AF{date}{seq}", header: HDR, trailer: TRL, records: [PRA]}
+  AC: {role: changes, counter: applicants, name: "AC{date}{seq}", header: HDR, trailer: TRL, records: [PRA, PRD]}
 """
 
 
@@ -62,6 +68,20 @@ def test_files_without_numbers_are_still_checked_by_their_windows():
     unnumbered = "kinds: {GOF: {name: 'F{date}'}, GOC: {name: 'C{date}'}}"
     assert admit(unnumbered, file("GOF", 2, 0), file("GOC", 3, 0, "checked")).status == "ready"
     assert admit(unnumbered, file("GOF", 2, 0), file("GOC", 4, 0, "checked")).code == "F008"
+
+
+def test_a_full_file_of_staff_does_not_have_to_list_applicants():
+    apart, split = (build_policy(FileCalendar(), load_example(changes)) for changes in (APPLICANTS_APART, SPLIT))
+    assert sorted(apart.list_kinds_with_other_people("GOF")) == ["AC", "AF"]
+    assert split.list_kinds_with_other_people("GOF") == []
+
+
+def test_staff_and_applicants_have_their_own_windows_and_weekly_limits():
+    applicants = replace(file("AF", 2, 2), current_run=datetime.fromisoformat("2026-03-02T00:20"))
+    first_night = file("GOF", 2, 1), applicants
+    assert admit(APPLICANTS_APART, *first_night, file("GOC", 3, 2, "checked")).status == "ready"
+    assert admit(APPLICANTS_APART, *first_night, file("GOC", 4, 2, "checked")).code == "F008"
+    assert admit(APPLICANTS_APART, *first_night, file("AF", 3, 3), file("GOF", 3, 2, "checked")).status == "ready"
 
 
 def test_every_extension_of_the_profile_is_collected():
