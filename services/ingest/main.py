@@ -136,6 +136,7 @@ def build(context: Context) -> Component:
                 confirmation_writer.run,
                 lambda: confirmation_writer.waiting,
                 prompt=True,
+                checks_deadlines=True,  # a parked line counts as failed, but its person may be on the way
                 when=HAS_UNCONFIRMED,
             ),
             BackgroundTask("requests", requests.deliver, when=full_file_requests.HAS_UNDELIVERED),

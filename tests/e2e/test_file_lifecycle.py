@@ -22,6 +22,20 @@ from tests.e2e.trusts import DAY, STAFF, Trust, advance_clock, file_status, open
 # --- a confirmation for every file -------------------------------------------------------------------------------
 
 
+async def test_confirmation_waits_for_a_queued_file_of_people(folder: Path, vpds: Iterator[str]) -> None:
+    people = "{role: changes, counter: people, name: 'P{date}{seq}.DAT', header: none, trailer: none, records: [PRA]}"
+    (folder / "split.yaml").write_text(f"extends: esr-cstf\nkinds: {{PPL: {people}}}")
+    async with open_trust(folder, next(vpds), profile="split.yaml") as trust:
+        for name in (story.FULL, story.FIRST_CHANGES):
+            trust.put(name, story.sample(trust.vpd, name))
+        orla = story.last_changes(trust.vpd).splitlines()[1]
+        trust.put("P2026030300000009.DAT", orla)
+        await trust.run_night()
+
+    statuses = {summary[1]: summary[2] for _, summary, *_ in trust.sent("CTC")}
+    assert statuses[story.FIRST_CHANGES.format(vpd=trust.vpd)] == "SUCCESS"
+
+
 async def test_confirmation_of_the_sample_changes_file_matches_the_published_one(trust: Trust) -> None:
     trust.put(story.FIRST_CHANGES, story.sample(trust.vpd, story.FIRST_CHANGES))
     await trust.run_night()

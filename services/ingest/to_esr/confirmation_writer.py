@@ -98,7 +98,7 @@ class ConfirmationWriter:
         written = 0
         failed: Exception | None = None
         for row in waiting:
-            if self._is_in_grace_period(row):
+            if await self._awaits_companion(row) or self._is_in_grace_period(row):
                 continue
             try:
                 written += await self._confirm_file(row)
@@ -116,8 +116,14 @@ class ConfirmationWriter:
             raise failed
         return written
 
+    async def _awaits_companion(self, row: AnyRow) -> bool:
+        if row.origin != "esr" or not _has_parked_lines(row):
+            return False
+        async with self._work.reading() as connection:
+            return await store.has_queued_companion(connection, row)
+
     def _is_in_grace_period(self, row: AnyRow) -> bool:
-        if not self._grace_seconds or not any(Fate(int(fate)).group == "parked" for fate in row.fates):
+        if not self._grace_seconds or not _has_parked_lines(row):
             return False
         since = self._first_seen.setdefault((row.vpd, row.name), monotonic())
         if monotonic() - since < self._grace_seconds:
@@ -257,6 +263,10 @@ class ConfirmationWriter:
     def _staging_path(self, vpd: str, name: str) -> Path:
         """Return the path where a confirmation is staged and then retained."""
         return self._archive_path(vpd, "").parent / "answers" / name
+
+
+def _has_parked_lines(row: AnyRow) -> bool:
+    return any(Fate(int(fate)).group == "parked" for fate in row.fates)
 
 
 def _count_results(record_details: Iterator[tuple[RecordResult, dict[str, str]]]) -> Counter[str]:

@@ -45,6 +45,18 @@ async def list_unconfirmed(connection: AsyncConnection, vpds: Sequence[str]) -> 
     return (await connection.execute(query.order_by(FILES.c.received_at, FILES.c.number).limit(BATCH_SIZE))).all()
 
 
+async def has_queued_companion(connection: AsyncConnection, row: AnyRow) -> bool:
+    """Return whether another part of a feed that comes in several files, such as its people, is about to be applied."""
+    query = select(FILES.c.name).where(
+        FILES.c.vpd == row.vpd,
+        FILES.c.stream == row.stream,
+        FILES.c.mode == row.mode,
+        FILES.c.kind != row.kind,
+        FILES.c.status.in_(("checked", "ready", "splitting", "split")),
+    )
+    return await connection.scalar(query.limit(1)) is not None
+
+
 async def lock_unconfirmed(connection: AsyncConnection, row: AnyRow) -> AnyRow | None:
     """Serialise a trust's confirmations across replicas. Return None if another has confirmed this file."""
     await locks.lock_for_transaction(connection, locks.make_answers_key(row.vpd))
