@@ -10,6 +10,9 @@ from dataclasses import dataclass
 from datetime import date
 from typing import Final, Literal
 
+import msgspec
+
+from services.competency.translation.catalogue import Catalogue
 from services.competency.translation.training_records import Element
 
 Kind = Literal["missing", "other_day", "other_expiry"]
@@ -47,6 +50,12 @@ class Difference:
     confirmed: ConfirmedCompletion
     kind: Kind
     held: str = ""
+
+
+def identify_competence(element: Element, catalogue: Catalogue) -> Element:
+    """Return an element with its competence's ID, if ESR gave only the name."""
+    definition = None if element.competence_id else catalogue.find("", element.competency_name, element.date_from)
+    return msgspec.structs.replace(element, competence_id=definition.competence_id) if definition else element
 
 
 def compare(confirmed: Sequence[ConfirmedCompletion], shown: Iterable[ElementInFile], file_no: int) -> list[Difference]:

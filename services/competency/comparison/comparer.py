@@ -12,8 +12,15 @@ import structlog
 
 from services.competency import store as people
 from services.competency.comparison import store
-from services.competency.comparison.compare import ConfirmedCompletion, Difference, ElementInFile, compare
+from services.competency.comparison.compare import (
+    ConfirmedCompletion,
+    Difference,
+    ElementInFile,
+    compare,
+    identify_competence,
+)
 from services.competency.comparison.store import PendingComparison
+from services.competency.translation.catalogue import Catalogue
 from services.competency.translation.training_records import Element
 from shared import events
 from shared.common.clock import LONDON
@@ -98,16 +105,29 @@ class FullFileComparer:
     async def _compare(
         self, uow: UnitOfWork, pending: PendingComparison, confirmed: dict[str, list[ConfirmedCompletion]]
     ) -> list[Difference]:
+        if not confirmed:
+            return []
+        catalogue = Catalogue(await people.load_definitions(uow.connection, pending.vpd))
         facts = await self._facts.load_live(uow.connection, [(pending.vpd, person) for person in confirmed])
         differences: list[Difference] = []
         for person, completions in confirmed.items():
             elements = [
-                ElementInFile(fact.version.file_no, msgspec.convert(fact.data, Element))
+                ElementInFile(fact.version.file_no, identify_competence(msgspec.convert(fact.data, Element), catalogue))
                 for fact in facts.get((pending.vpd, person), ())
                 if fact.entity == "competency_element"
             ]
             differences += compare(completions, elements, pending.file_no)
-        return differences
+        if self._exchanges_expiries(pending.vpd):
+            return differences
+        return [difference for difference in differences if difference.kind != "other_expiry"]
+
+    def _exchanges_expiries(self, vpd: str) -> bool:
+        """Whether ESR is sent an expiry, and shows it in its feed."""
+        path = self._profile_paths.get(vpd)
+        if path is None:
+            return True
+        profile = load_trust_profile(path, vpd)
+        return "date_to" in profile.completion_facts & profile.dialect.list_received_facts(ELEMENT)
 
 
 def _publish_difference(uow: UnitOfWork, pending: PendingComparison, difference: Difference) -> None:

@@ -5,7 +5,8 @@ from datetime import date, timedelta
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.competency.comparison.compare import ConfirmedCompletion, ElementInFile, compare
+from services.competency.comparison.compare import ConfirmedCompletion, ElementInFile, compare, identify_competence
+from services.competency.translation.catalogue import Catalogue, Definition
 from services.competency.translation.training_records import Element
 
 FULL = 20260310_00000009
@@ -38,6 +39,13 @@ def kinds(completion: ConfirmedCompletion, *elements: ElementInFile) -> list[tup
 
 def test_matching_element_is_not_a_difference() -> None:
     assert kinds(confirmed(), in_file()) == []
+
+
+def test_element_with_only_a_name_matches_a_completion_without_an_element_id() -> None:
+    catalogue = Catalogue({"100": Definition(competence_id="100", competence_name="NHS|CSTF|Fire|", date_from=DAY)})
+    element = identify_competence(in_file(competence="").element, catalogue)
+
+    assert kinds(confirmed(element=""), ElementInFile(FULL, element)) == []
 
 
 def test_completion_absent_from_the_full_file_is_missing() -> None:
