@@ -50,6 +50,7 @@ def find_gaps(
             gaps += [gap for rule in rules for gap in _check_incoming_rule(kind, rule, records[rule.layout])]
         else:
             gaps += _check_outgoing_name(kind, name_parts[kind.code])
+            gaps += _check_repeated_parts(kind, kinds, name_parts)
             gaps += _check_outgoing_columns(dialect, kind, records)
     for rule in dialect.list_outgoing(COMPLETION, WITHDRAWAL):
         gaps += _check_completion(dialect, rule)
@@ -96,6 +97,14 @@ def _check_outgoing_name(kind: Kind, parts: Collection[str]) -> Iterator[Gap]:
     is_timed = kind.role == "completions" and "date" in parts and "time" in parts
     if not (kind.role == "request" or "seq" in parts or "confirmed_seq" in parts or is_timed):
         yield Gap(kind.role, f"two {kind.code} files of one day would have the same name", "Put {seq} in the name.")
+
+
+def _check_repeated_parts(receipt: Kind, kinds: Mapping[str, Kind], name_parts: NameParts) -> Iterator[Gap]:
+    for part in sorted(_RECEIPT_NAME_PARTS.intersection(name_parts[receipt.code])):
+        for kind in kinds.values():
+            if kind.confirmed_by == receipt.code and part.removeprefix("confirmed_") not in name_parts[kind.code]:
+                text = f"the name of {receipt.code} repeats {{{part}}}, which the name of {kind.code} lacks"
+                yield Gap(receipt.role, text, "Use the receipt's own {date} or {seq}.")
 
 
 def _check_incoming_rule(kind: Kind, rule: Rule, layout: RecordLayout) -> Iterator[Gap]:

@@ -83,6 +83,10 @@ records:
         (vary_example().replace("element_id X(30) O", "element_id X(30) M"), "the completion fails"),
         (vary_example("kinds: {CNF: {detail: exceptions_only}}"), "nothing says which file they cover"),
         (vary_example("kinds: {CMP: {name: 'L{date}'}}"), "would have the same name"),
+        (
+            "extends: esr-cstf\nkinds: {CSC: {name: 'C{seq}'}, CTC: {name: 'R{confirmed_date}{seq}'}}",
+            "repeats {confirmed_date}, which the name of CSC lacks",
+        ),
         (vary_example("kinds: {CNF: {name: 'GI_{vpd}_CSF_CMP_{date}_{seq}.DAT'}}"), "their names are alike"),
         (vary_example("abilities: {correction: replace}"), "replaces_reference"),
         (vary_example(MARKED_DELETIONS.replace("staff", "employee_number")), "identifies a person by employee_number"),
