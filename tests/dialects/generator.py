@@ -351,6 +351,7 @@ class _Generator:
         if self._chance(0.6):
             layouts.append(self._draw_layout("answer", "record_position! load_status! message_text"))
         has_one_sequence = all("{seq" in kind.name and not kind.counter for kind in feed)
-        usual_stamp = "{confirmed_date}_{confirmed_seq}" if has_one_sequence else "{date}_{seq}"
+        repeated = "{confirmed_date}_{confirmed_seq}" if "{date" in feed[0].name else "{confirmed_seq}"
+        usual_stamp = repeated if has_one_sequence else "{date}_{seq}"
         stamp = usual_stamp if self._chance(0.8) else self._draw_stamp()
         return self._draw_kind("receipts", stamp, self._draw_envelope(), layouts)
