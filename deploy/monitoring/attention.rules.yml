@@ -209,7 +209,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: a completion is not in ESR, and resending it unchanged will not help ({{ $value }} in total; {{ $labels.code }})"
+          summary: "Trust {{ $labels.vpd }}: ESR has not accepted a completion or its withdrawal, and the bridge will not resend it ({{ $value }} in total; {{ $labels.code }})"
           description: "Fix the problem shown by the error code. Then resend the completion or abandon it."
           runbook_url: docs/runbook.md#completionsneedsomebody
       - alert: EsrWorklistOpen

@@ -16,7 +16,7 @@ except `last_name` and the effective dates. Receipts have the facts of `confirma
 _NOTES: Final = {
     "actual_termination_date": "the last day of employment",
     "contact_email": "a home address, used if there is no `office_email`",
-    "user_assignment_status": "ESR's text, such as `Maternity`; for an applicant with an offer, also `OFFERED`",
+    "user_assignment_status": "ESR's text, such as `Maternity`; for an applicant, a word of `applicant_status`",
     "job_name": "the staff group and role, with a vertical bar between them",
     "competency_type": "an achievement also needs `person_id` and `date_from`",
     "change": "a resend repeats the original's",

@@ -138,7 +138,7 @@ class CompletionStory:
             answer |= records.decode(received).fields
         name = "load_status" if has_line else "file_status"
         if answer.get(name) != status and not (is_loaded and answer.get(name) == "PARTIAL" and detail != "file_only"):
-            raise RehearsalError(f"no answer is read as {status}. Check the words of {name}")
+            raise RehearsalError(f"no answer is read as {status}. Check the words of {name}, and the kind's detail")
         for name in _IDENTIFYING_FACTS:
             if answer.get(name, line[name]) != line[name]:
                 raise RehearsalError(f"{name} of the answer does not match what was sent. Check its source and length")

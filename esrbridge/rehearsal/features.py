@@ -1,20 +1,17 @@
-"""Says in plain words what a trust goes without under a profile, and which of its columns nothing uses."""
+"""Says in plain words what a trust goes without under a profile."""
 
 from collections.abc import Iterator
-from difflib import get_close_matches
 from typing import Final, NamedTuple
 
-from shared.esr import Profile, load_profile
+from shared.esr import Profile
 from shared.esr.translation.incoming import states_applications
-from shared.esr.translation.needs import Gap
-from shared.esr.translation.rules import Rule
+from shared.esr.translation.mistakes import starts_with_employee_number
 from shared.esr.translation.vocabulary import (
     ANSWER,
     ASSIGNMENT,
     COMPLETION,
     DEFINITION,
     ELEMENT,
-    FROM_ESR,
     PERSON,
     PERSON_DETAIL,
     SUMMARY,
@@ -35,6 +32,11 @@ _FEATURES: Final = (
     _Feature(_PEOPLE, ("office_email", "contact_email"), "Accounts have no e-mail address from ESR."),
     _Feature(_PEOPLE, ("employee_number",), "Accounts cannot be found or named by employee number."),
     _Feature(_PEOPLE, ("date_of_birth",), "Duplicate records and existing accounts cannot be matched by birth date."),
+    _Feature(
+        _PEOPLE,
+        ("actual_termination_date",),
+        "There are no leaving dates. Someone stays an employee until their type changes, even if their posts end.",
+    ),
     _Feature(_PEOPLE, ("hire_date",), "The report on starters has no hire dates."),
     _Feature((ASSIGNMENT,), ("assignment_id",), "There are no jobs, and no rules or restrictions by post."),
     _Feature((ASSIGNMENT,), ("organisation_id",), "There are no wards, so no pilot wards and no figures by ward."),
@@ -63,7 +65,7 @@ def list_limits(profile: Profile) -> Iterator[str]:
     for feature in _FEATURES:
         if dialect.list_received_facts(*feature.records).isdisjoint(feature.facts):
             yield feature.without
-    if any(map(_starts_with_employee_number, dialect.list_incoming(PERSON))):
+    if any(map(starts_with_employee_number, dialect.list_incoming(PERSON))):
         yield "People are known by their employee number, so the line of an applicant without one fails."
     if not states_applications(dialect):
         yield "Applicants have no status, so each one whom ESR sends gets an account."
@@ -77,6 +79,15 @@ def list_limits(profile: Profile) -> Iterator[str]:
         yield "No training is sent to ESR."
     else:
         yield from _list_sending_limits(profile)
+        yield from _list_file_limits(profile.for_kind(profile.completion_kind.code))
+
+
+def _list_file_limits(profile: Profile) -> Iterator[str]:
+    separator = profile.syntax.separator
+    if "competence_name" in profile.completion_facts and separator in ",|":
+        yield f"National competences with '{separator}' in their names cannot be sent. Check physical.quoting."
+    if profile.names.part_names.isdisjoint({"seq", "time"}):
+        yield "Only one completion file can be sent each day."
 
 
 def _list_sending_limits(profile: Profile) -> Iterator[str]:
@@ -86,7 +97,7 @@ def _list_sending_limits(profile: Profile) -> Iterator[str]:
     if not abilities.can_withdraw:
         yield "ESR cannot withdraw a completion. That goes on the worklist for its administrator."
     if not abilities.detects_repeats:
-        yield "ESR may load a repeat twice, so a completion without an answer waits for an operator."
+        yield "A completion without an answer waits for an operator, unless abilities.detects_repeats says true."
     if "date_to" not in profile.completion_facts:
         yield "No expiry is sent, so ESR works out its own."
     if profile.completion_facts.isdisjoint({"person_id", "applicant_number", "ni_number"}):
@@ -100,48 +111,3 @@ def _list_sending_limits(profile: Profile) -> Iterator[str]:
         filled = {column for other in dialect.outgoing[rule.layout] for column in other.sources}
         if empty := [name for name in profile.records[rule.layout].kept_columns if name not in filled]:
             yield f"These columns of {rule.layout} are always empty: {', '.join(empty)}."
-
-
-def find_unused_columns(profile: Profile, *, routed: bool) -> Iterator[Gap]:
-    """Yield each column from ESR that is read but means nothing, such as a misspelt fact or a mark for deletions."""
-    headers = {kind.header for kind in profile.kinds.values()}
-    for layout, rules in profile.dialect.incoming.items():
-        used_rules = [rule for rule in rules if rule.record in FROM_ESR and rule.is_routed == routed]
-        if layout in headers or not used_rules:
-            continue
-        facts = {fact for rule in used_rules for fact in _list_known_columns(rule)}
-        used = facts | {name for rule in rules if not rule.is_routed for name in rule.inputs}
-        columns = profile.records[layout].kept_columns
-        for name, column in columns.items():
-            if name not in used and not column.constant:
-                hint = "".join(f"Did you mean {fact}? " for fact in get_close_matches(name, facts - columns.keys(), 1))
-                remedy = f"{hint}Use it under meaning, or give it the use I if it changes nothing."
-                yield Gap(None, f"the column {name} of {layout} has no meaning", remedy)
-
-
-def _list_known_columns(rule: Rule) -> set[str]:
-    """Return a record's facts, and the built-in layout's other columns, which are known to change nothing."""
-    record = rule.record.replace(".delete", ".upsert")
-    layouts = [layout for layout in load_profile("esr-cstf").records.values() if layout.routing == record]
-    return {*FROM_ESR[record].facts, *(column.name for layout in layouts for column in layout.columns)}
-
-
-def find_mixed_identities(profile: Profile) -> Iterator[Gap]:
-    """Yield each layout that would give one person two IDs."""
-    people = profile.dialect.list_incoming(PERSON)
-    for rule in people:
-        if len(rule.sources["person_id"].names) > 1 and _starts_with_employee_number(rule):
-            text = f"person_id of {rule.layout} changes when an applicant is hired, who would get a second account"
-            yield Gap(None, text, "Put first the column that stays the same, or use the employee number alone.")
-    id_columns = {name for rule in people for name in rule.sources["person_id"].names}
-    other_columns = {name for rule in people for name in rule.inputs} - id_columns
-    for rule in profile.dialect.list_incoming(ELEMENT, ASSIGNMENT, PERSON_DETAIL, "person.delete", ANSWER):
-        source = rule.sources.get("person_id")
-        if source and source.names and set(source.names) <= other_columns:
-            text = f"{rule.layout} identifies a person by {source.names[0]}, but {people[0].layout} does not"
-            yield Gap(None, text, "Take person_id from the same value in every layout.")
-
-
-def _starts_with_employee_number(rule: Rule) -> bool:
-    identity, number = rule.sources.get("person_id"), rule.sources.get("employee_number")
-    return bool(identity and number and identity.joiner is None and identity.names[:1] == number.names)

@@ -178,7 +178,9 @@ def _files_table(trust: dict[str, Any]) -> Table:
     table.add_column("outcomes")
     for file in trust["files"]:
         outcomes = [f"{number:,} {WORDS[group]}" for group, number in file["accounted"].items() if number]
-        table.add_row(file["name"], file["status"], f"{file['records']:,}", ", ".join(outcomes) or "not applied")
+        is_empty = file["status"] == "complete" and not file["records"]
+        summary = ", ".join(outcomes) or ("no records" if is_empty else "not applied")
+        table.add_row(file["name"], file["status"], f"{file['records']:,}", summary)
     return table
 
 

@@ -5,7 +5,7 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any
 
-from esrbridge.rehearsal.features import find_mixed_identities, find_unused_columns, list_limits
+from esrbridge.rehearsal.features import list_limits
 from esrbridge.rehearsal.sample_files import SampleFile
 from esrbridge.rehearsal.story import StepResult, rehearse
 from shared.config import TrustConfig
@@ -15,6 +15,7 @@ from shared.config.trust_profiles import load_trust_profile
 from shared.config.validation_errors import SettingsError
 from shared.errors import ConfigurationError
 from shared.esr.profile import Profile, list_profiles
+from shared.esr.translation.mistakes import find_unused_columns
 from shared.esr.translation.needs import Gap
 from shared.esr.translation.vocabulary import ASSIGNMENT
 
@@ -78,10 +79,9 @@ def write_samples(reports: list[ProfileReport], folder: Path) -> int:
 
 def _check_profile(section: TrustSection, trust: TrustConfig, profile: Profile) -> ProfileReport:
     report = ProfileReport(trust.vpd, trust.profile, limits=list(dict.fromkeys(list_limits(profile))))
-    errors = [*profile.gaps, *find_unused_columns(profile, routed=False), *_check_restriction(trust, profile)]
+    errors = [*profile.gaps, *_check_restriction(trust, profile)]
     warnings = list(find_unused_columns(profile, routed=True))
     if not profile.gaps:
-        errors += find_mixed_identities(profile)
         rehearsal = rehearse(profile, trust.vpd)
         report.steps, report.files = rehearsal.steps, rehearsal.files
     for step in report.steps:
@@ -89,8 +89,11 @@ def _check_profile(section: TrustSection, trust: TrustConfig, profile: Profile) 
             errors.append(Gap(None, f"the {step.step} fails: {step.text}", ""))
         elif step.status == "not_rehearsed":
             warnings.append(Gap(None, f"the {step.step} was not rehearsed, because {step.text}", ""))
-    report.errors = [section.describe_problem(("profile",), gap.text, gap.remedy) for gap in errors]
-    report.warnings = [section.describe_problem(("profile",), gap.text, gap.remedy) for gap in warnings]
+
+    def describe(gap: Gap) -> SettingsError:
+        return section.describe_problem(("profile",), f"in {trust.profile}, {gap.text}", gap.remedy)
+
+    report.errors, report.warnings = [*map(describe, errors)], [*map(describe, warnings)]
     return report
 
 

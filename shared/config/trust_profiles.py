@@ -2,12 +2,14 @@
 
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
+from pathlib import Path
 
 from shared.config import TrustConfig
 from shared.errors import ConfigurationError
 from shared.esr.contract import check_vpd
 from shared.esr.profile import Profile, load_profile
 from shared.esr.translation.dialect import Dialect
+from shared.esr.translation.mistakes import find_mistakes
 from shared.esr.translation.needs import Gap
 
 
@@ -21,7 +23,10 @@ def load_trust_profile(path: str, vpd: str) -> Profile:
         check_vpd(profile, vpd)
     except ConfigurationError as error:
         return _build_unusable_profile((Gap(None, error.sentence, ""),))
-    return _build_unusable_profile(profile.gaps) if profile.gaps and profile.dialect.has_meaning else profile
+    if not profile.dialect.has_meaning:
+        return profile
+    gaps = [replace(gap, text=f"in {Path(path).name}, {gap.text}") for gap in (*profile.gaps, *find_mistakes(profile))]
+    return _build_unusable_profile(tuple(gaps)) if gaps else profile
 
 
 def load_profiles(trusts: Iterable[TrustConfig]) -> dict[str, Profile]:

@@ -440,7 +440,7 @@ class IssueKind(StrEnum):
     )
     COMPLETIONS = Declaration(
         "completions",
-        meaning="a completion is not in ESR, and resending it unchanged will not help",
+        meaning="ESR has not accepted a completion or its withdrawal, and the bridge will not resend it",
         advice="Fix the problem shown by the error code. Then resend the completion or abandon it.",
         page="completions/cases",
         section="sent",

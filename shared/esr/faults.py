@@ -285,7 +285,10 @@ class RecordCode(Code):
     X200 = (
         "X200",
         "ESR gave a reason that the profile does not know",
-        "Read ESR's text and correct the cause, then send again. Add the text to `messages` in the profile.",
+        (
+            "Read ESR's text with `esrbridge completions refused --reveal`, correct the cause and send again. Add the "
+            "text to `messages` in the profile."
+        ),
     )
 
     @property

@@ -7,7 +7,7 @@ from services.console import store as console
 from services.console.dead_letters.actions import DeadLetterCommands
 from services.console.dead_letters.validation import RecordValidator
 from tests.e2e import feed
-from tests.e2e.trusts import DAY, open_folder, open_lms, open_trust, write_settings
+from tests.e2e.trusts import DAY, advance_clock, open_folder, open_lms, open_trust, write_settings
 from tests.support.profiles import EXAMPLE, MARKED_DELETIONS, build_feed, build_person, vary_example
 
 FIRE = "NHS|CSTF|Fire Safety - 2 Years|"
@@ -97,3 +97,23 @@ async def test_a_renewal_in_place_keeps_the_earlier_training_and_a_correction_do
         "current": ["2026-02-10"],
         "history": history,
     }
+
+
+async def test_a_name_without_a_number_allows_one_completion_file_a_day(folder, vpds):
+    changes = "kinds: {CMP: {name: 'L{date}.DAT'}}\nmeaning: {CNF: confirmation}"
+    (folder / "daily.yaml").write_text(vary_example(changes))
+    async with open_trust(folder, next(vpds), profile="daily.yaml") as trust:
+        await run_file(
+            trust, 1, DEFINITION, build_person(), build_person().replace("9001", "9002").replace("ern", "ay")
+        )
+        certification = next(
+            row.certification for row in trust.bridge.config.trusts[0].mappings if row.competence == FIRE
+        )
+        for person in ("9001", "9002"):
+            row = f"{person},{trust.vpd}-{person},{certification},2026-03-02T10:00:00"
+            trust.put(f"{person}.csv", f"reference,user_idnumber,certification_idnumber,completed_at\n{row}\n".encode())
+            await trust.run_night()
+        advance_clock(trust, days=1)
+        await trust.run_night()
+    sent = {path.name: path.read_text().splitlines()[1][:10] for path in (folder / trust.vpd / "to-esr").iterdir()}
+    assert sent == {"L20260303.DAT": "CMP~N~9001", "L20260304.DAT": "CMP~N~9002"}

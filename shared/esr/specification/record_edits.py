@@ -18,12 +18,21 @@ def extend_profile(source: Section, built_in: Mapping[str, str]) -> Section:
     """Return the complete profile that ``source`` describes. Raises ConfigurationError."""
     base = read_base(source, built_in)
     base["profile"] += " (extended)"
+    _drop_own_words(base["records"], source)
     merged = merge_settings(base, source, skip=(EXTENDS, "records"))
     if "records" in source:
         merged["records"] = _edit_records(base["records"], source.section("records"))
     _forget_removed_kinds(Section(source.place, merged), base)
     _update_references(Section(source.place, merged), base, source)
     return Section(source.place, merged)
+
+
+def _drop_own_words(records: dict[str, list[str]], source: Section) -> None:
+    """Take the inherited lists off each layout that has a meaning, because its columns may have ESR's own words."""
+    stated = {f"@{name}" for name in source.optional_section("lists")}
+    for name in records.keys() & set(source.optional_section("meaning")):
+        lines = map(str.split, records[name])
+        records[name] = [" ".join(word for word in words if word[0] != "@" or word in stated) for words in lines]
 
 
 def _edit_records(base: Mapping[str, list[str]], changes: Section) -> dict[str, Any]:

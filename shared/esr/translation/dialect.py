@@ -11,7 +11,7 @@ from shared.esr.specification.yaml_source import Section
 from shared.esr.translation.meaning import list_layouts, read_incoming_rules, read_outgoing_rules
 from shared.esr.translation.messages import MessagePattern, read_messages
 from shared.esr.translation.rules import Rule, UnknownWordError
-from shared.esr.translation.vocabulary import ANSWER, COMPLETION, PERSON, SUMMARY, WITHDRAWAL
+from shared.esr.translation.vocabulary import ANSWER, COMPLETION, ELEMENT, PERSON, SUMMARY, WITHDRAWAL
 
 NameParts = Mapping[str, Collection[str]]
 """The parts of each kind's file name."""
@@ -122,9 +122,7 @@ def _read_abilities(section: Section, dialect: Dialect, detail: AnswerDetail) ->
     return Abilities(
         feed=cast("Feed", section.one_of("feed", get_args(Feed), "date_slices" if has_slices else "current_state")),
         skips_quiet_nights=section.flag("skips_quiet_nights", default=False),
-        renews_in_place=section.flag(
-            "renews_in_place", default="held_record_id" in dialect.list_sent_facts(COMPLETION)
-        ),
+        renews_in_place=section.flag("renews_in_place", default=_has_one_record_each(dialect)),
         correction=correction,
         correction_needs_record_id=correction in ("replace", "update") and "esr_record_id" in correction_facts,
         can_withdraw=can_withdraw,
@@ -133,6 +131,15 @@ def _read_abilities(section: Section, dialect: Dialect, detail: AnswerDetail) ->
         answer_detail=detail,
         answers_have_summary=bool(dialect.list_incoming(SUMMARY)),
     )
+
+
+def _has_one_record_each(dialect: Dialect) -> bool:
+    """Return whether the layouts show that ESR keeps one record for each person and competence."""
+    for rule in dialect.list_incoming(ELEMENT):
+        key = rule.list_columns("competency_element_id")
+        if len(key) > 1 and key <= rule.list_columns("person_id", "competence_id", "competency_name"):
+            return True
+    return "held_record_id" in dialect.list_sent_facts(COMPLETION)
 
 
 def _derive_correction(facts: set[str], *, can_withdraw: bool) -> Correction:

@@ -31,6 +31,7 @@ from shared.esr.translation.vocabulary import (
 from shared.formats.parsing.email_addresses import is_email_address
 
 _SLICED_RECORDS: Final = (PERSON, ASSIGNMENT, "position.upsert")
+_APPLICANT_WORDS: Final = FROM_ESR[PERSON].facts["applicant_status"].words
 _RANKS: Final = {record: rank for rank, record in enumerate(FROM_ESR)}
 _WHOLE_NUMBER: Final = re.compile(r"0*([0-9]{1,9})(?:\.0*)?")
 _NO_END: Final = END_OF_TIME.isoformat()
@@ -105,6 +106,8 @@ class LineTranslator:
         (rule, fields), *others = records
         if rule.record in (ANSWER, SUMMARY):
             return Translation(rule.record, complete_answer(self._profile, rule, fields), faults)
+        if faults and rule.record.endswith(".delete") and not rule.is_routed:
+            faults = ()  # these are warnings about columns that a deletion does not use
         if others:
             fields[ALSO] = " ".join(other.record for other, _ in others)
             for other, facts in others:
@@ -130,7 +133,7 @@ class _RecordReader:
 
     def __init__(self, rule: Rule, dialect: Dialect) -> None:
         self.rule = rule
-        self.subject = rule.record.removesuffix(".upsert").removesuffix(".delete")
+        self.subject = rule.subject
         record = FROM_ESR.get(rule.record)
         facts = record.facts if record else {}
         self._needs = record.needs if record else ()
@@ -153,22 +156,39 @@ class _RecordReader:
                     facts[name] = value
             except UnknownWordError:
                 faults.append(self._describe(RecordCode.R104, line, name, "is not among the values in the profile"))
+        self._shorten_dates(facts)
+        if self._checked or self._emails:
+            self._check_values(facts, faults, line)
+        facts = self.constants | facts
+        if facts.get("assignment_type") == "A":
+            self._check_application(facts, faults, line)
+        for need in self._needs:
+            if facts.keys().isdisjoint(need) and not _has_error(faults):
+                faults.append(self._describe(RecordCode.R101, line, need[0], "is mandatory"))
+        if "competency_element_id" in facts:
+            facts["competency_element_id"] = self._shorten_id(facts["competency_element_id"])
+        return facts
+
+    def _shorten_dates(self, facts: dict[str, str]) -> None:
         for name in self._dates:
             day = facts.pop(name, _NO_END)[: len(_NO_END)]
             if day != _NO_END:
                 facts[name] = day
-        if self._checked or self._emails:
-            self._check_values(facts, faults, line)
-        facts = self.constants | facts
-        for need in self._needs:
-            if facts.keys().isdisjoint(need) and not _has_error(faults):
-                faults.append(self._describe(RecordCode.R101, line, need[0], "is mandatory"))
-        element_id = facts.get("competency_element_id")
-        if element_id and (self._has_joined_id or "|" in element_id):
-            # The ID becomes part of keys in the LMS, which limit its length and its characters.
-            digest = hashlib.sha256(element_id.encode()).hexdigest()
-            facts["competency_element_id"] = digest[:_DIGEST_LENGTH]
-        return facts
+
+    def _shorten_id(self, element_id: str) -> str:
+        """The ID becomes part of keys in the LMS, which limit its length and its characters."""
+        if self._has_joined_id or "|" in element_id:
+            return hashlib.sha256(element_id.encode()).hexdigest()[:_DIGEST_LENGTH]
+        return element_id
+
+    def _check_application(self, facts: dict[str, str], faults: list[Fault], line: int) -> None:
+        """An assignment's status is free text, but an application's decides whether someone gets an account."""
+        status = facts.pop("user_assignment_status", "").strip().lower()
+        if status in _APPLICANT_WORDS:
+            facts["user_assignment_status"] = _APPLICANT_WORDS[status]
+        elif status and facts.get("system_assignment_status", "ACTIVE_ASSIGN") == "ACTIVE_ASSIGN":
+            text = "of an applicant is not known. In the profile, translate it to OFFERED or NOT_OFFERED"
+            faults.append(self._describe(RecordCode.R104, line, "user_assignment_status", text))
 
     def _check_values(self, facts: dict[str, str], faults: list[Fault], line: int) -> None:
         for name, fact in self._checked:

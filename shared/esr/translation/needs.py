@@ -94,9 +94,9 @@ def _check_outgoing_name(kind: Kind, parts: Collection[str]) -> Iterator[Gap]:
     known = _OWN_NAME_PARTS | _RECEIPT_NAME_PARTS if kind.role == "receipts" else _OWN_NAME_PARTS
     for part in sorted(set(parts) - known):
         yield Gap(kind.role, f"the bridge has no value for {{{part}}} in the name of {kind.code}", "Write it out.")
-    is_timed = kind.role == "completions" and "date" in parts and "time" in parts
-    if not (kind.role == "request" or "seq" in parts or "confirmed_seq" in parts or is_timed):
-        yield Gap(kind.role, f"two {kind.code} files of one day would have the same name", "Put {seq} in the name.")
+    is_daily = kind.role == "completions" and "date" in parts
+    if not (kind.role == "request" or "seq" in parts or "confirmed_seq" in parts or is_daily):
+        yield Gap(kind.role, f"two {kind.code} files would have the same name", "Put {seq} in the name.")
 
 
 def _check_repeated_parts(receipt: Kind, kinds: Mapping[str, Kind], name_parts: NameParts) -> Iterator[Gap]:
@@ -168,6 +168,8 @@ def _check_correction(dialect: Dialect) -> Iterator[Gap]:
         "update": {"esr_record_id", "previous_date_from", "held_record_id"},
         "same_day": {"date_to"},
     }.get(abilities.correction)
+    if abilities.correction == "update" and abilities.renews_in_place:
+        needs = {"date_from"}  # the person and the competence name the only record
     if needs and needs.isdisjoint(facts):
         text = (
             f"correction is {abilities.correction}, but no layout sends a correction with {' or '.join(sorted(needs))}"

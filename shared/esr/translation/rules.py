@@ -97,6 +97,15 @@ class Rule:
         read = [name for source in self.sources.values() for name in source.names]
         return frozenset((*read, *(condition.name for condition in self.conditions)))
 
+    @property
+    def subject(self) -> str:
+        """What it is about. A record and its deletion have the same subject."""
+        return self.record.removesuffix(".upsert").removesuffix(".delete")
+
+    def list_columns(self, *facts: str) -> set[str]:
+        """Return the columns from which it reads these facts."""
+        return {name for fact in facts if fact in self.sources for name in self.sources[fact].names}
+
     def applies_to(self, values: Mapping[str, str]) -> bool:
         """Return whether all its conditions hold."""
         return all(condition.lists(values) != condition.is_negated for condition in self.conditions)

@@ -86,7 +86,14 @@ _PERSON_DETAILS: Final = {
     "system_person_type": _choose("EMP", "APL", "EMP_APL", "EX_EMP", "EX_APL", "EX_EMP_APL", "CWK", "OTHER"),
     "applicant_status": _choose(
         OFFERED=("offered post conditional", "offered post unconditional", "offer accepted", "offer", "accepted"),
-        NOT_OFFERED=("active application", "shortlisted", "terminate application", "rejected", "withdrawn"),
+        NOT_OFFERED=(
+            "active application",
+            "shortlisted",
+            "terminate application",
+            "terminated",
+            "rejected",
+            "withdrawn",
+        ),
     ),
 }
 _ASSIGNMENT: Final = {

@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from shared.config.trust_profiles import load_trust_profile
 from tests.support.cli import run_cli
 from tests.support.profiles import MARKED_DELETIONS, vary_example
 
@@ -36,8 +37,7 @@ def list_errors(folder, profile, settings=""):
         "physical: {delimiter: '|', quoting: always, date: DD-MON-YYYY, timestamp: 'DD-MON-YYYY HH24:MI'}",
         "kinds: {CTC: remove, CSR: remove}",
         "kinds: {CMP: remove, LRN: {role: completions, name: 'L{seq}', header: none, trailer: TRL, records: [TCA]}}",
-        """lists: {load_status: {values: [S, F]}}
-meaning: {CFD: {record: confirmation, facts: {load_status: {values: {S: SUCCESS, F: FAIL}}}}}""",
+        "meaning: {CFD: {record: confirmation, facts: {load_status: {values: {S: SUCCESS, F: FAIL}}}}}",
     ],
 )
 def test_a_difference_from_the_built_in_profile_is_rehearsed(tmp_path, changes):
@@ -82,15 +82,15 @@ records:
         (vary_example().replace("- competency_name X", "- action X"), "the column action of CMA has no meaning"),
         (vary_example().replace("element_id X(30) O", "element_id X(30) M"), "the completion fails"),
         (vary_example("kinds: {CNF: {detail: exceptions_only}}"), "nothing says which file they cover"),
-        (vary_example("kinds: {CMP: {name: 'L{date}'}}"), "would have the same name"),
         (
             "extends: esr-cstf\nkinds: {CSC: {name: 'C{seq}'}, CTC: {name: 'R{confirmed_date}{seq}'}}",
             "repeats {confirmed_date}, which the name of CSC lacks",
         ),
+        (vary_example("kinds: {CMP: {name: 'L{vpd}'}}"), "would have the same name"),
         (vary_example("kinds: {CNF: {name: 'GI_{vpd}_CSF_CMP_{date}_{seq}.DAT'}}"), "their names are alike"),
         (vary_example("abilities: {correction: replace}"), "replaces_reference"),
         (vary_example(MARKED_DELETIONS.replace("staff", "employee_number")), "identifies a person by employee_number"),
-        (vary_example("meaning: {CMA: [competency_element, competency_element.delete], CMD: none}"), "ESR deletes"),
+        (vary_example("meaning: {CMA: [competency_element, competency_element.delete], CMD: none}"), "never applies"),
         (
             vary_example("meaning: {PRA: {record: person, facts: {person_id: [employee_number, person_id]}}}"),
             "is hired",
@@ -103,6 +103,31 @@ records:
 )
 def test_a_profile_that_would_go_wrong_is_refused(tmp_path, profile, message):
     assert message in list_errors(tmp_path, profile)
+
+
+DELETION = "record: competency_element.delete, "
+OTHER_ORDER = "facts: {competency_element_id: {join: [competence_id, staff, date_from]}}, "
+SAME_WORD = """meaning:
+  CMP: {record: [completion, completion.delete], columns: {action: {from: change, values: {new: C, withdrawal: C}}}}
+abilities: {correction: remove}"""
+ALWAYS_EMPLOYED = """records: {PRA: [record_type F(3) M, person_id X(9) M, last_name X(40) M]}
+meaning: {PRA: {record: person, facts: {system_person_type: {constant: EMP}}}, PRD: none}"""
+
+
+@pytest.mark.parametrize(
+    ("profile", "message"),
+    [
+        (vary_example().replace("actual_termination_date", "leaving_date"), "mean actual_termination_date"),
+        (vary_example(MARKED_DELETIONS.replace("[staff, competence", "[competence")), "the same competency_element_id"),
+        (vary_example(MARKED_DELETIONS.replace(DELETION, DELETION + OTHER_ORDER)), "would delete nothing"),
+        (vary_example(SAME_WORD), "looks like training"),
+        (vary_example(ALWAYS_EMPLOYED), "a leaver would keep their account"),
+    ],
+    ids=lambda value: value if len(value) < 45 else "",
+)
+def test_a_mistake_that_no_night_would_show_also_keeps_the_profile_from_running(tmp_path, profile, message):
+    assert message in list_errors(tmp_path, profile)
+    assert not load_trust_profile(str(tmp_path / "ours.yaml"), "901").is_usable
 
 
 def test_a_restriction_needs_assignments(tmp_path):

@@ -81,6 +81,17 @@ meaning: {{CDA: {{record: competence, facts: {{renewal_period_units: {source}}}}
     assert (record.fields.get("renewal_period_units"), record.sound) == (expected, expected is not None)
 
 
+@pytest.mark.parametrize(
+    ("kind", "status", "is_valid"), [("A", "Offer", True), ("A", "Offer Made", False), ("E", "Busy", True)]
+)
+def test_an_application_s_status_must_be_known(kind, status, is_valid):
+    changes = """
+records: {PRD: [record_type F(3) M, person_id X(9) M, assignment_type X(1) M, user_assignment_status X(20) M]}
+meaning: {PRD: {record: assignment, facts: {assignment_id: person_id, effective_start: file.date}}}
+"""
+    assert read(changes, f"PRD~1~{kind}~{status}")[0].sound == is_valid
+
+
 def test_an_unknown_word_is_not_repeated_in_its_error():
     (record,) = read("", build_person(kind="APL", status="Sampleton"))
     assert [fault.column for fault in record.faults] == ["applicant_status"]
