@@ -81,7 +81,7 @@ def _find_mixed_identities(profile: Profile) -> Iterator[Gap]:
         source = rule.sources.get("person_id")
         if source and source.names and set(source.names) <= other_columns:
             text = f"{rule.layout} identifies a person by {source.names[0]}, but {people[0].layout} does not"
-            yield Gap(None, text, "Take person_id from the same value in every layout.")
+            yield Gap(None, text, "Take person_id from the same value in every layout, and name its columns alike.")
 
 
 def starts_with_employee_number(rule: Rule) -> bool:
