@@ -49,7 +49,10 @@ OUTBOUND_ADVICE: Final[dict[str, str]] = {
     ),
     "F009": f"Ask ESR which version it accepts, and set that in the profile. {_THEN_RESEND}",
     "F010": f"Check that the completion record columns in the profile match what ESR expects. {_THEN_RESEND}",
-    "R101": f"A field that ESR needs is empty. {_CORRECT_VALUE}",
+    "R101": (
+        f"A field that ESR needs is empty. {_CORRECT_VALUE} If an applicant has no employee number yet, the "
+        "completion is sent once ESR gives them one."
+    ),
     "R102": f"A value is too long for ESR. {_CORRECT_VALUE}",
     "R103": f"ESR did not accept a date. {_CORRECT_VALUE}",
     "R104": (

@@ -41,6 +41,25 @@ def test_a_mark_makes_a_deletion_with_the_same_joined_id():
     assert other.fields["competency_element_id"] != added.fields["competency_element_id"]
 
 
+def test_a_joined_id_is_a_digest_that_never_changes():
+    """Training in the LMS hangs on it."""
+    (record,) = read(MARKED_DELETIONS, "CMA~I~9001~6001~20240614")
+    assert record.fields["competency_element_id"] == "25c90834cb287a672c78"
+
+
+@pytest.mark.parametrize(("ability", "mark"), [("true", "Y"), ("false", None)])
+def test_an_achievement_says_whether_esr_renews_it_in_place(ability, mark):
+    (record,) = read(f"abilities: {{renews_in_place: {ability}}}", "CMA~9001~8~6~~20260101~")
+    assert record.fields.get("renews_in_place") == mark
+
+
+def test_an_untranslated_word_is_an_error_that_lists_ours():
+    (record,) = read("", build_person(kind="Staff"))
+    (fault,) = record.faults
+    assert (fault.code, fault.column) == ("R104", "system_person_type")
+    assert "is none of EMP, APL" in fault.text
+
+
 @pytest.mark.parametrize("mark", ["X", ""])
 def test_an_unknown_mark_is_an_error_until_the_profile_explains_it(mark):
     (record,) = read(MARKED_DELETIONS, f"CMA~{mark}~1~6~20250101")
