@@ -50,6 +50,7 @@ CASES = [
     ("requirements check FOLDER", 0, "Fire safety"),
     ("nights show FOLDER", 0, "completion-file"),
     ("completions list FOLDER", 0, "[]"),
+    ("completions worklist FOLDER --json", 0, "[]"),
     ("notify test http://127.0.0.1:1 --trust 999", 2, "set ESRBRIDGE_API_TOKEN"),
 ]
 
@@ -74,4 +75,5 @@ def test_a_command_runs_in_a_new_process(folder, command, code, expected):
 def test_every_command_module_has_a_case():
     modules = {name: path.partition(".")[0] for name, path in (COMMANDS | GROUPS).items() if path}
     names = [ALIASES.get(word := command.split()[0], word) for command, _, _ in CASES]
+    names += [" ".join(command.split()[:2]) for command, _, _ in CASES]
     assert {modules[name] for name in names if name in modules} == set(modules.values())
