@@ -204,7 +204,7 @@ async def test_user_cannot_read_or_change_data_of_another_trust(building: TwoTru
         response = await endpoint.call(vpd, values, params, body)
         sent_words = words(unquote_plus(str(response.request.url))) | words(json.dumps(body))
         if endpoint.method == "POST" and vpd == OURS and response.status_code in (404, 409):
-            refused_subjects |= words(" ".join(values.values()))
+            refused_subjects |= words(" ".join([*values.values(), body.get("reference", "")]))
         # The audit trail repeats the ID that a refused action was sent with.
         sent_words |= refused_subjects if "/audit" in endpoint.path else set()
         leaked = (words(response.text) & secrets) - sent_words
