@@ -78,9 +78,12 @@ STOP_STATES = {
     "completion: `rejected` with `B208`, `B209`, `B211`, `B213`": "policy",
     # some are sent again when the person or the mapping changes
     "completion: `rejected` with any other code": "completions",
+    "completion: `overdue` at an ESR that cannot detect a repeat": "completions",
+    "completion: `worklist`": "esr-worklist",
     "completion: its answer fits nothing": "answers-odd",
     "completion: confirmed, and missing from ESR's next full file": "missing-in-esr",
     "trust: errors in its settings": "settings",  # it keeps its former settings
+    "trust: its profile is invalid or lacks a fact": "profile-incomplete",
     "trust: removed from the settings": "trust-removed",
     "service: an earlier release has run beside this one for long": "upgrade-unfinished",
     "trust: a notification is refused": "notifications-failing",

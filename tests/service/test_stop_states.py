@@ -185,6 +185,10 @@ EXAMPLES = {
     "completion: `rejected` with any other code": [
         [completion("rejected", code)] for code in (*OTHER_REFUSALS, "F005")
     ],
+    "completion: `overdue` at an ESR that cannot detect a repeat": [
+        [completion("overdue", "O204", waits_for="operator")]
+    ],
+    "completion: `worklist`": [[completion("worklist", "O301", tasks=[{"action": "delete"}])]],
     "completion: its answer fits nothing": [[("confirmations.findings", {"stands": True, "reason": "C101"})]],
     "completion: confirmed, and missing from ESR's next full file": [
         [("competency.comparisons", {"compared_at": NOW}), ("competency.differences", {"difference": "missing"})]
@@ -202,6 +206,7 @@ TESTED_WITH_SERVICES = {
     "LMS: its plugin reports a problem, or resets wait for approval": "tests/acceptance/moodle/test_health.py",
     "completion: its file not written in time": "tests/service/test_metrics.py",
     "trust: errors in its settings": "tests/service/test_settings_replicas.py",
+    "trust: its profile is invalid or lacks a fact": "tests/e2e/test_own_profile.py",
     "trust: removed from the settings": "tests/service/test_settings_replicas.py",
     "service: an earlier release has run beside this one for long": "tests/service/test_settings_replicas.py",
     "trust: a notification is refused": "tests/service/console/",

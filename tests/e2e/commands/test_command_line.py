@@ -286,7 +286,7 @@ REFUSALS: dict[str, tuple[tuple[str, ...], str]] = {
     ),
     "an unknown profile": (
         ("once", "profile"),
-        "CONFIGURATION: Unknown built-in profile 'esr-9'. Use one of esr-cstf",
+        "CONFIGURATION: trust 999: Unknown built-in profile 'esr-9'. Use one of esr-cstf",
     ),
     "a state folder that is a file": (("once", "file"), "file/state: File exists"),
     "nothing to replay": (
