@@ -58,7 +58,7 @@ class FileCollector:
         folders = {
             line: _RemoteFolder(line, connection, files / line.vpd / f"from-{line.folder}", profiles[line.vpd])
             for line, connection in list_remote_connections(config).items()
-            if connection.collect_from and profiles[line.vpd].is_usable
+            if connection.collect_from
         }
         self._folders = folders
         self._poller = ConnectionPoller(

@@ -28,7 +28,8 @@ def describe_feed_kinds(profile: Profile) -> dict[str, FeedKind]:
 def list_name_patterns(profile: Profile) -> set[str]:
     """Return a glob pattern for each extension that ESR's files have. A misnamed file must be collected to be seen."""
     forms = [profile.for_kind(code).names.form for code, kind in profile.kinds.items() if kind.flow == "esr_to_lms"]
-    suffixes = {PurePath(form).suffix for form in forms}
+    # A wrong profile has no kinds. The usual files are still collected, because ESR's server may not keep them.
+    suffixes = {PurePath(form).suffix for form in forms} or {".DAT"}
     return {"*" if "<" in suffix else f"*{suffix}" for suffix in suffixes}
 
 

@@ -25,6 +25,7 @@ from services.competency.handlers import CompetencyHandlers
 from services.outbound.handlers import OutboundHandlers
 from services.outbound.lms.circuit import BUSY_BACKOFF_SECONDS
 from services.outbound.lms.drivers import LmsDrivers
+from services.outbound.model.completions import EsrInterface
 from services.outbound.modes.all_trusts import SyncScheduler
 from services.outbound.modes.night import TrustSync
 from services.outbound.rules.completions import decide_next_step
@@ -228,7 +229,7 @@ class Simulation:
         """Load sendable completions into ESR, which calculates the expiry if none is given."""
         async with self.engine.begin() as connection:
             keys = await completion_store.lock_pending(connection, TRUST, day, ("", ""), 10_000)
-            for row in await completion_store.load_cases(connection, TRUST, day, keys):
+            for row in await completion_store.load_cases(connection, TRUST, day, keys, EsrInterface()):
                 next_step = decide_next_step(row.desired, row.items, row.person_summary, POLICY, day)
                 if next_step.change is None or row.state != "waiting":
                     continue
