@@ -122,6 +122,8 @@ class InboxScanner:
         signature = (stat.st_size, stat.st_mtime_ns)
         if signature in ((entry.size, entry.mtime_ns), self._seen.get(str(path))) or is_ignored_name(entry.name):
             return False
+        if (vpd, origin) not in self._sources:  # its files wait for a correct profile
+            return True
         return bool(await self._filter_new(vpd, origin, [(path, *signature)]))
 
     async def has_unread(self, vpd: str) -> bool:

@@ -14,6 +14,7 @@ from services.ingest.schema import COLLECTED
 from shared.common.config_types.connections import Connection
 from shared.errors import StorageUnavailableError
 from shared.network.transport.poller import PollSettings
+from shared.network.transport.port import Entry
 from tests.integration.network.transport.servers import CuttableProxy, Server, ftps
 from tests.service.network.transport.conftest import (
     BIG,
@@ -77,6 +78,12 @@ async def test_a_name_that_comes_again_with_other_content_is_fetched_again(
         await run_until_idle(collector(connection))
         assert (files / vpd / "from-esr" / "A.DAT").read_bytes() == content
         assert await inbox_scanner.run() == 1
+
+
+async def test_file_that_waits_for_a_correct_profile_is_not_overwritten(files, inbox_scanner):
+    (files / "unread" / "from-esr").mkdir(parents=True)
+    write_files(files / "unread" / "from-esr", A=b"first")
+    assert await inbox_scanner.would_overwrite("unread", "esr", Entry("A.DAT", 6, 0))
 
 
 async def test_unarchived_file_is_not_overwritten_by_a_newer_version(
