@@ -12,6 +12,8 @@ from typing import Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from shared.db.locks import lock_for_transaction, make_matching_key
+
 FileKey = tuple[str, str]
 """(trust, file name)."""
 
@@ -19,7 +21,7 @@ FileKey = tuple[str, str]
 async def lock_trusts(connection: AsyncConnection, vpds: Iterable[str]) -> None:
     """Let one transaction at a time match a trust's lines, because a line may be about any of its files."""
     for vpd in sorted(set(vpds)):
-        await connection.execute(_LOCK_TRUST, {"name": f"confirmations.matching {vpd}"})
+        await lock_for_transaction(connection, make_matching_key(vpd))
 
 
 async def lock_sent_files(connection: AsyncConnection, files: Iterable[FileKey]) -> dict[FileKey, int]:
@@ -31,8 +33,6 @@ async def lock_sent_files(connection: AsyncConnection, files: Iterable[FileKey])
     await connection.execute(_CREATE, columns)
     return {(row.vpd, row.sent_file): row.sent for row in await connection.execute(_LOCK, columns)}
 
-
-_LOCK_TRUST: Final = text("SELECT pg_advisory_xact_lock(hashtextextended(:name, 0))")
 
 _FILES: Final = "unnest(CAST(:vpd AS text[]), CAST(:file AS text[])) AS t(vpd, sent_file)"
 

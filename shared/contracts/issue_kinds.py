@@ -657,7 +657,6 @@ class IssueKind(StrEnum):
         since="0.4.0",
         meaning="the trust's ESR profile is invalid or lacks something, so files are not being read or written",
         advice="Run `esrbridge check` and fix the errors it lists.",
-        severity=Severity.URGENT,
         page="settings",
         section="files",
         alert=Alert("ProfileIncomplete", after="5m", critical=True),

@@ -63,6 +63,11 @@ def make_references_key(vpd: str) -> LockKey:
     return NamedKey(f"people/references/{vpd}", 7)
 
 
+def make_matching_key(vpd: str) -> LockKey:
+    """Return the key for matching ESR's answers to a trust's completions."""
+    return NamedKey(f"confirmations/matching/{vpd}", 7)
+
+
 def make_night_step_key(service: str, step: str, vpd: str) -> LockKey:
     """Return the key for running one step of a trust's nightly run."""
     return NamedKey(f"{service}/{step}/{vpd}", 23)
