@@ -57,9 +57,10 @@ def test_no_recording_is_missing() -> None:
 
 
 _TABLES = """
-SELECT format('%I.%I', table_schema, table_name) AS name, string_agg(quote_ident(column_name), ', ') AS columns
+SELECT format('%I.%I', table_schema, table_name) AS name,
+    string_agg(quote_ident(column_name), ', ' ORDER BY ordinal_position) AS columns
 FROM information_schema.columns JOIN information_schema.tables USING (table_schema, table_name)
-WHERE table_schema = ANY($1) AND table_name <> 'alembic_version' AND table_type = 'BASE TABLE' GROUP BY 1
+WHERE table_schema = ANY($1) AND table_name <> 'alembic_version' AND table_type = 'BASE TABLE' GROUP BY 1 ORDER BY 1
 """
 
 
@@ -105,7 +106,8 @@ async def test_check_reads_a_released_database_and_leaves_it_unmigrated(release:
     assert ("network-rules" in codes, "skips-a-release" in codes) == (is_earlier(release, "0.3.0"), release == "0.1.0")
     assert bool(codes) == is_earlier(release, "0.3.0")
     assert "database-unread" not in codes
-    assert (await rows_of(empty_database, _TABLES), await read_rows(empty_database, tables)) == (tables, before)
+    assert await rows_of(empty_database, _TABLES) == tables
+    assert await read_rows(empty_database, tables) == before
 
 
 async def test_every_upgrade_note_can_count_before_and_after_the_migration(empty_database: str, database: str) -> None:
