@@ -1,7 +1,6 @@
-"""What the upgrade from a release before 0.3.0 changes, whom each change concerns, and what to do about it.
+"""What an upgrade changes, whom each change concerns, and what to do about it.
 
-A release with notes of its own replaces these. Their SQL runs on the tables of ``LAST_RELEASE``, and must also work
-after the migration.
+A note's SQL runs on the tables of ``LAST_RELEASE`` and later ones, and must also work after the migration.
 """
 
 from collections.abc import Callable, Iterable
@@ -9,13 +8,16 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from shared.config import TrustConfig
+from shared.esr.profile import list_profiles
 from shared.lms.product import Capability, Driver
 from shared.lms.registry import list_drivers
 
 LAST_RELEASE: Final = "0.2.0"
 LAST_RELEASE_REVISION: Final = "outbound_0035"
 FIRST_NEW_REVISION: Final = "outbound_0039"
-"""A database whose ``outbound`` schema has not reached this one has the upgrade before it."""
+"""The revision of the ``outbound`` schema in 0.3.0."""
+PROFILES_REVISION: Final = "outbound_0041"
+"""The revision since which ESR's lines are translated, in 0.4.0."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,6 +33,8 @@ class UpgradeNote:
     """A FROM clause for what it affects in the trust ``:vpd``. A trust that has none is not told."""
     counts: str = ""
     """What those rows are, if their number is worth saying."""
+    revision: str = FIRST_NEW_REVISION
+    """A database whose ``outbound`` schema has not reached this one has the change before it."""
 
 
 def _uses(drivers: Iterable[Driver[Any]]) -> Callable[[TrustConfig], object]:
@@ -214,6 +218,14 @@ TRUST_NOTES: Final = (
         "If one returns, run `esrbridge people readmit`.",
         rows="settings.erased_people WHERE vpd = :vpd AND starts_with(person_id, 'N-')",
         counts="people",
+    ),
+    UpgradeNote(
+        "own-profile",
+        "its own ESR profile is followed in full. Completions that it held back are sent, and an applicant without "
+        "an assignment gets an account when ESR next sends them",
+        "To review that first, return the trust to plan mode before you upgrade (docs/go-live.md).",
+        concerns=lambda trust: trust.profile not in list_profiles(),
+        revision=PROFILES_REVISION,
     ),
 )
 

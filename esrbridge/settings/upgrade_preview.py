@@ -52,8 +52,8 @@ class UpgradeChange:
 class StoredState:
     """What the database shows. Without ``counts`` for a trust and a note's code, that is unknown."""
 
-    is_behind: bool = False
-    is_before_last_release: bool = False
+    revision: str = ""
+    """That of the ``outbound`` schema; empty if it is unknown."""
     counts: dict[tuple[str, str], int] = field(default_factory=dict)
     problem: str = ""
     """Why the database could not be read."""
@@ -69,19 +69,23 @@ def preview_upgrade(reading: LoadedSettings, *, is_requested: bool) -> list[Upgr
             state = asyncio.run(_read_state(url, trusts))
     except (BridgeError, SQLAlchemyError, PostgresError, OSError) as error:
         state = StoredState(problem=error.sentence if isinstance(error, BridgeError) else get_error_code(error))
-    if not (state.is_behind or (is_requested and state.problem)):
+    if state.problem and not is_requested:
         return []
     general = [_describe_unread(state.problem)] if state.problem else []
-    general += [notes.FROM_FIRST_RELEASE] if state.is_before_last_release else []
+    general += [notes.FROM_FIRST_RELEASE] if state.revision and state.revision < notes.LAST_RELEASE_REVISION else []
     if not is_folder:
         general += notes.SERVICE_NOTES
         general += [notes.CONSOLE_TOKENS] if reading.console and reading.console.tokens else []
     by_trust = (change for trust in trusts for change in _select_notes(trust, state))
-    return [*(UpgradeChange("", note) for note in general), *by_trust]
+    return [*(UpgradeChange("", note) for note in general if state.revision < note.revision), *by_trust]
+
+
+def _list_notes(trust: TrustConfig, revision: str) -> list[UpgradeNote]:
+    return [note for note in notes.TRUST_NOTES if revision < note.revision and note.concerns(trust)]
 
 
 def _select_notes(trust: TrustConfig, state: StoredState) -> Iterator[UpgradeChange]:
-    for note in (note for note in notes.TRUST_NOTES if note.concerns(trust)):
+    for note in _list_notes(trust, state.revision):
         count = state.counts.get((trust.vpd, note.code))
         if note is notes.SUBJECTS_DIFFER and count is None:  # the settings' own names often show it
             mismatches = (describe_subject_mismatch(row.competence, row.certification, "") for row in trust.mappings)
@@ -94,7 +98,7 @@ def _describe_unread(problem: str) -> UpgradeNote:
     return UpgradeNote(
         "database-unread",
         f"the database was not read ({problem}), so the list includes changes that may not apply. None applies "
-        "to an installation that is already on 0.3.0",
+        "to an installation that is already on this release",
         f"For an exact list, set {ADMINISTRATORS_URL}, or run this on the bridge's folder as its owner.",
     )
 
@@ -122,17 +126,17 @@ async def _read_state(url: str, trusts: Sequence[TrustConfig]) -> StoredState:
             if await connection.scalar(text("SELECT to_regclass('outbound.alembic_version')")) is None:
                 return StoredState(problem="it is empty")
             revision = await connection.scalar(text("SELECT max(version_num) FROM outbound.alembic_version")) or ""
-            is_behind = revision < notes.FIRST_NEW_REVISION
-            counts = await _count_affected(connection, trusts) if is_behind else {}
-            return StoredState(is_behind, revision < notes.LAST_RELEASE_REVISION, counts)
+            return StoredState(revision, await _count_affected(connection, trusts, revision))
     finally:
         await engine.dispose()
 
 
-async def _count_affected(connection: AsyncConnection, trusts: Sequence[TrustConfig]) -> dict[tuple[str, str], int]:
+async def _count_affected(
+    connection: AsyncConnection, trusts: Sequence[TrustConfig], revision: str
+) -> dict[tuple[str, str], int]:
     counts = {}
     for trust in trusts:
-        for note in (note for note in notes.TRUST_NOTES if note.concerns(trust)):
+        for note in _list_notes(trust, revision):
             try:
                 if note is notes.SUBJECTS_DIFFER:
                     counts[trust.vpd, note.code] = (await count_differing_subjects(connection, [trust.vpd]))[trust.vpd]

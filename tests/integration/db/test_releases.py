@@ -110,6 +110,17 @@ async def test_check_reads_a_released_database_and_leaves_it_unmigrated(release:
     assert await read_rows(empty_database, tables) == before
 
 
+async def test_only_a_trust_with_its_own_profile_has_a_note_after_0_3(empty_database, database, tmp_path):
+    await load(empty_database, "0.3.0")
+    (tmp_path / "ours.yaml").write_text("extends: esr-cstf")
+    write_config(tmp_path, [trust_section("901", "Example") | {"profile": "ours.yaml"}, trust_section("999", "Other")])
+    for url, expected in ((empty_database, [("901", "own-profile")]), (database, [])):
+        environment = {"ESRBRIDGE_ADMIN_DATABASE_URL": url}
+        result = await asyncio.to_thread(run_cli, "check", tmp_path, "--json", "--no-secrets", env=environment)
+        changes = json.loads(result.stdout).get("upgrade", ())
+        assert [(change["vpd"], change["code"]) for change in changes] == expected
+
+
 async def test_every_upgrade_note_can_count_before_and_after_the_migration(empty_database: str, database: str) -> None:
     await load(empty_database, upgrade_notes.LAST_RELEASE)
     for url in (empty_database, database):
