@@ -6,6 +6,7 @@ from typing import Final, NamedTuple
 from shared.esr import Profile
 from shared.esr.translation.incoming import states_applications
 from shared.esr.translation.mistakes import starts_with_employee_number
+from shared.esr.translation.needs import is_dated
 from shared.esr.translation.vocabulary import (
     ANSWER,
     ASSIGNMENT,
@@ -75,6 +76,9 @@ def list_limits(profile: Profile) -> Iterator[str]:
         yield "The bridge cannot request a full file. Order one from the ESR service desk."
     if any(kind.is_feed and not kind.trailer for kind in profile.kinds.values()):
         yield "A file without a trailer may be loaded although it was cut short."
+    full_kinds = [kind for kind in profile.kinds.values() if kind.role == "full"]
+    if not all(is_dated(kind, profile.records, profile.for_kind(kind.code).names.part_names) for kind in full_kinds):
+        yield "A full file without a date is not compared with the completions that ESR confirmed."
     if profile.completion_kind is None:
         yield "No training is sent to ESR."
     else:

@@ -140,13 +140,18 @@ class StreamFile:
     kind: str = ""
 
     @property
+    def is_dated(self) -> bool:
+        """Whether ESR said when it wrote the file. If not, all files about the same things share its counter."""
+        return self.current_run is not None
+
+    @property
     def extracted_at(self) -> datetime:
         """The time of the state that it shows."""
         return self.current_run or datetime.combine(self.day, time())
 
     @property
     def day(self) -> date:
-        """The date in the file's name."""
+        """The date in the file's name or header, or else the day on which it arrived."""
         return datetime.strptime(str(self.number // SEQUENCE_SPAN), "%Y%m%d").date()  # noqa: DTZ007 - a date only
 
 
@@ -179,7 +184,7 @@ class _AdmissionPlanner:
             key=lambda other: (other.number, other.sha256),
         )
         if self._is_ordered_by_time:
-            self._waiting.sort(key=lambda other: (other.extracted_at, other.mode != "full"))
+            self._waiting.sort(key=lambda other: (other.extracted_at, other.is_dated and other.mode != "full"))
         self._accepted = sorted(
             (other for other in files if other.status in ACCEPTED_STATUSES), key=lambda other: other.number
         )
@@ -235,8 +240,10 @@ class _AdmissionPlanner:
         if not self._is_ordered_by_time:
             return next((last for last in self._accepted[-1:] if file.number <= last.number), None)
         for other in reversed(related):
-            is_next_of_day = (other.kind, other.extracted_at) == (file.kind, file.extracted_at) and other.seq > file.seq
-            if other.extracted_at > file.extracted_at or is_next_of_day:
+            is_same_run = (other.kind, other.extracted_at) == (file.kind, file.extracted_at)
+            is_ordered_by_number = is_same_run or not file.is_dated
+            is_later = other.seq > file.seq if is_ordered_by_number else other.extracted_at > file.extracted_at
+            if is_later:
                 return other
         return None
 
@@ -291,6 +298,14 @@ class _AdmissionPlanner:
             absent, total = file.absence.absent, file.absence.total
             return FileCode.F018, f"{absent} of {total} known people are missing from it. An operator needs to decide"
         return _NO_OBJECTION
+
+
+def number_undated_file(kind: str, seq: int, today: date, files: Sequence[StreamFile], policy: AdmissionPolicy) -> int:
+    """Return the version of a feed file that has no date. It counts as today's, unless a later file came before it."""
+    in_sequence = [file for file in files if policy.get_kind(kind).shares_counter(policy.get_kind(file.kind))]
+    later_days = [file.day for file in in_sequence if file.seq > seq and file.status != "discarded"]
+    day = min([today, *later_days])
+    return int(f"{day:%Y%m%d}") * SEQUENCE_SPAN + seq
 
 
 def is_repeat_full_file(file: StreamFile, files: Sequence[StreamFile]) -> bool:

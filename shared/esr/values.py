@@ -6,8 +6,8 @@ from datetime import date, datetime, time
 
 # Bounds a cache's memory for any input; it fits 90 years of dates, more than a real file has.
 _MAX_CACHE_ENTRIES = 32_768
-_TOKEN = re.compile(r"YYYY|MON|Mon|MM|MI|DD|HH24|HH|SS")
-_SYNONYMS = {"MON": "MM", "Mon": "MM", "HH24": "HH"}
+_TOKEN = re.compile(r"YYYY|YY|MON|Mon|MM|MI|DD|HH24|HH|SS")
+_SYNONYMS = {"YY": "YYYY", "MON": "MM", "Mon": "MM", "HH24": "HH"}
 _MONTH_NAMES = ("Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec")
 _MONTH_NUMBERS = {name.upper(): f"{number:02d}" for number, name in enumerate(_MONTH_NAMES, start=1)}
 _ISO_ORDER = ("YYYY", "MM", "DD", "HH", "MI", "SS")
@@ -21,10 +21,13 @@ class TimeFormat:
 
     ``MM`` means the month before ``HH`` and the minute after it. Oracle's ``MON``, ``Mon``, ``HH24`` and ``MI`` work
     too. Raises ValueError unless the pattern describes a complete date, with or without a time.
+
+    ``is_recent`` allows ``YY`` for this century. In a record, 31-DEC-12 could be an expiry in 2012 or Oracle's 4712.
     """
 
-    def __init__(self, pattern: str) -> None:
+    def __init__(self, pattern: str, *, is_recent: bool = False) -> None:
         tokens = []
+        century = ""
         expression, template, last = "", "", 0
         offsets: dict[str, int] = {}
         for match in _TOKEN.finditer(pattern):
@@ -35,11 +38,15 @@ class TimeFormat:
             if match[0] in ("MON", "Mon"):
                 expression += f"{re.escape(literal)}(?P<MM>[A-Za-z]{{3}})"
                 template += f"{_escape_braces(literal)}{{{match[0]}}}"
+            elif match[0] == "YY":
+                expression += f"{re.escape(literal)}(?P<YYYY>[0-9]{{2}})"
+                template += f"{_escape_braces(literal)}{{YY:02d}}"
+                century = "20"
             else:
                 expression += f"{re.escape(literal)}(?P<{token}>[0-9]{{{len(token)}}})"
                 template += f"{_escape_braces(literal)}{{{token}:0{len(token)}d}}"
             last = match.end()
-        if sorted(tokens) not in [sorted(_ISO_ORDER[:count]) for count in (3, 5, 6)]:
+        if sorted(tokens) not in [sorted(_ISO_ORDER[:count]) for count in (3, 5, 6)] or (century and not is_recent):
             raise ValueError(f"{pattern!r} must contain YYYY, MM and DD (and optionally HH, MM and SS) once each")
         self.pattern = pattern
         self.has_time = "HH" in tokens
@@ -48,7 +55,7 @@ class TimeFormat:
         self._expression = re.compile(expression + re.escape(pattern[last:]))
         self._template = template + _escape_braces(pattern[last:])
         self._iso_order = tuple(token for token in _ISO_ORDER if token in tokens)
-        self._iso = {3: "{}-{}-{}", 5: "{}-{}-{}T{}:{}:00", 6: "{}-{}-{}T{}:{}:{}"}[len(tokens)]
+        self._iso = century + {3: "{}-{}-{}", 5: "{}-{}-{}T{}:{}:00", 6: "{}-{}-{}T{}:{}:{}"}[len(tokens)]
 
     def to_iso(self, text: str) -> str | None:
         """Convert to ``YYYY-MM-DD`` or ``YYYY-MM-DDTHH:MM:SS``. Return None if the text is invalid in this format."""
@@ -83,7 +90,7 @@ class TimeFormat:
             raise ValueError("times in files must be naive local times")
         month = _MONTH_NAMES[clock.month - 1]
         return self._template.format(
-            YYYY=clock.year, MM=clock.month, MON=month.upper(), Mon=month, DD=clock.day,
+            YYYY=clock.year, YY=clock.year % 100, MM=clock.month, MON=month.upper(), Mon=month, DD=clock.day,
             HH=clock.hour, MI=clock.minute, SS=clock.second,
         )  # fmt: skip
 

@@ -1,5 +1,6 @@
 """Draws a dialect from a seed. Choices are independent, except where a combination would make no sense for ESR."""
 
+from collections import defaultdict
 from dataclasses import replace
 from random import Random
 from string import ascii_uppercase
@@ -54,17 +55,21 @@ def draw_dialect(seed):
     dialect = _Generator(seed).draw()
     turn, remainder = divmod(seed, INCOMPLETE_EVERY)
     if remainder:
-        return replace(dialect, lacks=_find_missing_name_part(dialect))
+        return replace(dialect, lacks=_find_missing_date(dialect))
     return _remove_fact(dialect, *ESSENTIAL_FACTS[turn % len(ESSENTIAL_FACTS)])
 
 
-def _find_missing_name_part(dialect):
-    """The bridge needs the date of a feed file, and a number to tell apart two receipts of one moment."""
-    full, receipts = dialect.find_kind("full"), dialect.find_kind("receipts")
+def _find_missing_date(dialect):
+    """Files about the same things have no order if they have neither dates nor one counter."""
+    full = dialect.find_kind("full")
     header_facts = full.envelope.header.facts if full.envelope.header else []
-    if "{date" not in full.name and {"created", "current_run"}.isdisjoint(header_facts):
-        return "{date}"
-    return "{seq}" if receipts and "seq" not in receipts.name else ""
+    is_dated = "{date" in full.name or not {"created", "current_run"}.isdisjoint(header_facts)
+    counters = defaultdict(set)
+    for kind in dialect.kinds:
+        for layout in kind.layouts if kind.role in ("full", "changes") else ():
+            counters["detail" if layout.subject in ("contact", "leaving") else layout.subject].add(kind.counter)
+    has_one_counter = all(len(shared) == 1 for shared in counters.values())
+    return "" if is_dated or has_one_counter else "{date}"
 
 
 def _remove_fact(dialect, subject, fact):
@@ -265,9 +270,9 @@ class _Generator:
         counts_full_files_apart = self._chance(0.2)
         has_tables = self._files == "each_subject" and self._chance(0.6)
         stamp = self._pick("", "", "{job}_") + self._draw_stamp()
-        if has_tables and self._chance(0.8):
+        if has_tables and self._chance(0.5):
             stamp = self._pick("{date}", "{date}_{seq}")
-        envelope = self._draw_envelope("created!" if "{date" not in stamp and self._chance(0.8) else "")
+        envelope = self._draw_envelope()
         kinds = []
         for counter, layouts in contents.items():
             group = counter.upper() if counter in ("applicants", "staff") else ""
@@ -353,5 +358,5 @@ class _Generator:
         has_one_sequence = all("{seq" in kind.name and not kind.counter for kind in feed)
         repeated = "{confirmed_date}_{confirmed_seq}" if "{date" in feed[0].name else "{confirmed_seq}"
         usual_stamp = repeated if has_one_sequence else "{date}_{seq}"
-        stamp = usual_stamp if self._chance(0.8) else self._draw_stamp()
+        stamp = self._pick(usual_stamp, self._draw_stamp())
         return self._draw_kind("receipts", stamp, self._draw_envelope(), layouts)

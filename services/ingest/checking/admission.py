@@ -20,6 +20,7 @@ from services.ingest.domain import (
     StreamFile,
     decide_admissions,
     is_repeat_full_file,
+    number_undated_file,
 )
 from services.ingest.esr.feed import describe_feed_kinds
 from services.ingest.fair_share import FileSlots, TrustJob, run_per_trust
@@ -131,6 +132,8 @@ class AdmissionController:
     async def _store_result(self, row: store.AnyRow, checked: FileCheckResult) -> None:
         async with self._work.unit() as uow:
             await store.lock_trust(uow.connection, row.vpd)
+            if checked.stream == FEED_STREAM and not checked.number:
+                checked = await self._add_number(uow, row.vpd, checked)
             if await store.set_checked(uow.connection, row.vpd, row.name, row.sha256, checked):
                 if checked.faults:
                     _publish_quarantined(uow, row, checked)
@@ -139,6 +142,11 @@ class AdmissionController:
                         self._archive_path(row.vpd, row.sha256), row.name
                     )
                     await roster.record_mentions(uow.connection, row.vpd, row.sha256, people)
+
+    async def _add_number(self, uow: UnitOfWork, vpd: str, checked: FileCheckResult) -> FileCheckResult:
+        files = await store.load_stream(uow.connection, vpd, FEED_STREAM)
+        number = number_undated_file(checked.kind, checked.seq, self._work.clock.today(), files, self._policies[vpd])
+        return replace(checked, number=number)
 
     async def _admit_stream(self, vpd: str, stream: str) -> int:
         async with self._work.unit() as uow:

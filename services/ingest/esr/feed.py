@@ -6,6 +6,7 @@ from services.ingest.domain import FeedKind
 from shared.config import FileCalendar, TrustConfig
 from shared.config.trust_profiles import load_trust_profile
 from shared.esr.profile import Profile
+from shared.esr.translation.needs import is_dated
 
 
 def describe_feed_kinds(profile: Profile) -> dict[str, FeedKind]:
@@ -14,12 +15,12 @@ def describe_feed_kinds(profile: Profile) -> dict[str, FeedKind]:
     for code, kind in profile.kinds.items():
         if kind.is_feed:
             header = profile.records[kind.header].kept_columns if kind.header else {}
-            records = profile.dialect.list_records(kind)
+            parts = profile.for_kind(code).names.part_names
             kinds[code] = FeedKind(
                 counter=kind.counter,
-                subjects=frozenset(record.removesuffix(".upsert").removesuffix(".delete") for record in records),
-                is_numbered="seq" in profile.for_kind(code).names.part_names or "sequence" in header,
-                has_window="previous_run" in header,
+                subjects=profile.dialect.list_subjects(kind),
+                is_numbered="seq" in parts or "sequence" in header,
+                has_window="previous_run" in header and is_dated(kind, profile.records, parts),
                 is_full=kind.role == "full",
             )
     return kinds

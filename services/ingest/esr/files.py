@@ -8,6 +8,7 @@ from shared.accounting import Fate
 from shared.errors import FileRefusedError
 from shared.esr.profile import Profile
 from shared.esr.reader import Position, Record, has_summary_header, read_records
+from shared.esr.specification.layout import NO_DATE
 from shared.esr.structure import check_structure
 from shared.esr.translation.vocabulary import PERSON
 from shared.messaging.topology import RECORDS
@@ -44,6 +45,7 @@ class EsrFileSource:
         result = check_structure(path, self._profile, name=name, vpd=vpd, flow="esr_to_lms")
         if result.name is None or result.kind is None:
             return FileCheckResult("", "", "", 0, 0, 0, result.faults)
+        header = None if result.name.date == NO_DATE else result.header
         return FileCheckResult(
             stream=result.kind.stream,
             kind=result.kind.code,
@@ -52,8 +54,8 @@ class EsrFileSource:
             seq=result.name.seq,
             records=result.data_records + has_summary_header(self._profile, result.kind),
             faults=result.faults,
-            previous_run=result.header.previous_run if result.header else None,
-            current_run=result.header.current_run if result.header else None,
+            previous_run=header.previous_run if header else None,
+            current_run=header.current_run if header else None,
         )
 
     def read_people(self, path: Path, name: str) -> Iterator[PersonMention]:

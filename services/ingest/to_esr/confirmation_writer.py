@@ -154,6 +154,8 @@ class ConfirmationWriter:
         receipt = Receipt(profile, kind, summary.list_facts(profile, row.name))
         if not receipt.can_be_written:
             return
+        previous_run = last.current_run if last else None
+        now = receipt.choose_time(row.vpd, now, previous_run)
         name = profile.file_name(row.vpd, kind.code, now, number, receipt.envelope)
         staged = self._staging_path(row.vpd, name)
 
@@ -166,7 +168,7 @@ class ConfirmationWriter:
                 date=now,
                 seq=number,
                 created=now,
-                previous_run=last.current_run if last else None,
+                previous_run=previous_run,
                 current_run=now,
                 records=receipt.list_lines(facts for _, facts in record_details),
                 envelope=receipt.envelope,

@@ -46,7 +46,7 @@ class NameTemplate:
     def _read_part(self, name: str, form: str) -> str:
         """Note the format of a part, and return its regular expression."""
         if name in _DATE_PARTS:
-            self._dates[name] = TimeFormat(form or "YYYYMMDD")
+            self._dates[name] = TimeFormat(form or "YYYYMMDD", is_recent=True)
             if self._dates[name].has_time or not _LITERAL.fullmatch(form):
                 raise ValueError("a date has no slash and no time of day. Write {date}{time} for both")
             return f".{{{len(self._dates[name].pattern)}}}"

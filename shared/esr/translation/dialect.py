@@ -39,6 +39,10 @@ class Dialect:
         """Return the rules that write these records."""
         return [rule for rules in self.outgoing.values() for rule in rules if rule.record in records]
 
+    def list_subjects(self, kind: Kind) -> frozenset[str]:
+        """Return the entities that a kind of file adds, changes or deletes."""
+        return frozenset(record.removesuffix(".upsert").removesuffix(".delete") for record in self.list_records(kind))
+
     def list_records(self, kind: Kind) -> frozenset[str]:
         """Return the records that a kind of file from ESR can yield."""
         layouts = list_layouts(kind, self.incoming)

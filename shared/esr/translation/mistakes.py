@@ -76,7 +76,8 @@ def _find_mixed_identities(profile: Profile) -> Iterator[Gap]:
             text = f"person_id of {rule.layout} changes when an applicant is hired, who would get a second account"
             yield Gap(None, text, "Put first the column that stays the same, or use the employee number alone.")
     id_columns = {name for rule in people for name in rule.sources["person_id"].names}
-    other_columns = {name for rule in people for name in rule.inputs} - id_columns
+    # A name such as field_4 gives only the column's place, so it means something else in each layout.
+    other_columns = {name for rule in people for name in rule.inputs if not name[-1].isdigit()} - id_columns
     for rule in profile.dialect.list_incoming(ELEMENT, ASSIGNMENT, PERSON_DETAIL, "person.delete", ANSWER):
         source = rule.sources.get("person_id")
         if source and source.names and set(source.names) <= other_columns:

@@ -2,6 +2,7 @@
 
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
+from itertools import permutations
 from typing import Final
 
 from shared.esr.specification.layout import Kind, RecordLayout, Role
@@ -43,9 +44,10 @@ def find_gaps(
 ) -> list[Gap]:
     """Return every gap, each once."""
     gaps = [*_check_roles(dialect, kinds), *_check_answers(dialect, kinds), *_check_correction(dialect)]
+    gaps += _check_feed_order(dialect, kinds, records, name_parts)
     for kind in kinds.values():
         if kind.flow == "esr_to_lms":
-            gaps += _check_incoming_name(kind, records, name_parts[kind.code])
+            gaps += _check_incoming_name(kind, name_parts[kind.code])
             rules = [rule for name in list_layouts(kind, dialect.incoming) for rule in dialect.incoming[name]]
             gaps += [gap for rule in rules for gap in _check_incoming_rule(kind, rule, records[rule.layout])]
         else:
@@ -82,12 +84,35 @@ def _check_roles(dialect: Dialect, kinds: Mapping[str, Kind]) -> Iterator[Gap]:
         yield Gap("receipts", "receipts have neither the record confirmation nor confirmation_file", add_record)
 
 
-def _check_incoming_name(kind: Kind, records: Mapping[str, RecordLayout], parts: Collection[str]) -> Iterator[Gap]:
-    header = records[kind.header].kept_columns if kind.header else {}
+def _check_incoming_name(kind: Kind, parts: Collection[str]) -> Iterator[Gap]:
     if "date" not in parts and "seq" not in parts:
         yield Gap(kind.role, f"every {kind.code} file would have the same name", "Put {date} or {seq} in its name.")
-    elif kind.is_feed and "date" not in parts and not header.keys() & {"created", "current_run", "as_at"}:
-        yield Gap(kind.role, f"{kind.code} files have no date", "Put {date} in their name, or created in their header.")
+
+
+def is_dated(kind: Kind, records: Mapping[str, RecordLayout], parts: Collection[str]) -> bool:
+    """Return whether the name or the header of a kind's files says when ESR wrote them."""
+    header = records[kind.header].kept_columns if kind.header else {}
+    return "date" in parts or not header.keys().isdisjoint({"created", "current_run", "as_at"})
+
+
+def _check_feed_order(
+    dialect: Dialect, kinds: Mapping[str, Kind], records: Mapping[str, RecordLayout], name_parts: NameParts
+) -> Iterator[Gap]:
+    """Check that files about the same things can be put in order: all by their dates, or all by one counter."""
+    feed = [kind for kind in kinds.values() if kind.is_feed]
+    undated = {kind.code for kind in feed if not is_dated(kind, records, name_parts[kind.code])}
+    for kind, other in permutations(feed, 2):
+        shares_counter = kind.counter == other.counter
+        shares_subject = dialect.list_subjects(kind) & dialect.list_subjects(other)
+        is_ordered = other.code in undated if shares_counter else not shares_subject
+        if kind.code in undated and not is_ordered:
+            text = f"{kind.code} files have no date, so they cannot be put in order with {other.code} files"
+            yield Gap(kind.role, text, "Put {date} in their name, or created in their header.")
+
+
+def has_unique_name(parts: Collection[str]) -> bool:
+    """Return whether the bridge can give each file of a kind a new name, however many it writes in a day."""
+    return "seq" in parts or ("date" in parts and "time" in parts)
 
 
 def _check_outgoing_name(kind: Kind, parts: Collection[str]) -> Iterator[Gap]:
@@ -95,7 +120,7 @@ def _check_outgoing_name(kind: Kind, parts: Collection[str]) -> Iterator[Gap]:
     for part in sorted(set(parts) - known):
         yield Gap(kind.role, f"the bridge has no value for {{{part}}} in the name of {kind.code}", "Write it out.")
     is_daily = kind.role == "completions" and "date" in parts
-    if not (kind.role == "request" or "seq" in parts or "confirmed_seq" in parts or is_daily):
+    if not (kind.role == "request" or has_unique_name(parts) or "confirmed_seq" in parts or is_daily):
         yield Gap(kind.role, f"two {kind.code} files would have the same name", "Put {seq} in the name.")
 
 

@@ -2,11 +2,14 @@
 
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
+from datetime import datetime, timedelta
+from functools import partial
 
 from shared.errors import FileRefusedError
 from shared.esr.faults import Fault
 from shared.esr.profile import Profile
 from shared.esr.specification.layout import Kind
+from shared.esr.translation.needs import has_unique_name
 from shared.esr.translation.outgoing import OutgoingLine, spell_record
 from shared.esr.translation.vocabulary import ANSWER, SUMMARY
 
@@ -37,10 +40,21 @@ class Receipt:
         file, it would also take the name that the file's real receipt needs.
         """
         parts = self._profile.for_kind(self._kind.code).names.part_names
-        has_own_name = "seq" in parts and (
+        has_own_name = has_unique_name(parts) and (
             "confirmed_seq" in self.envelope or parts.isdisjoint({"confirmed_date", "confirmed_seq"})
         )
         return self._is_loaded or (has_own_name and not self._summary.faults)
+
+    def choose_time(self, vpd: str, now: datetime, last: datetime | None) -> datetime:
+        """Return the time of the receipt. If only that tells it from the last one, it may be a little after ``now``."""
+        parts = self._profile.for_kind(self._kind.code).names.part_names
+        if last is None or "seq" in parts or "time" not in parts:
+            return now
+        spell_name = partial(self._profile.file_name, vpd, self._kind.code, seq=0, parts=self.envelope)
+        chosen = max(now, last)  # an hour repeats in October
+        while spell_name(chosen) == spell_name(last):
+            chosen += timedelta(seconds=1)
+        return chosen
 
     def list_faults(self, details: Iterable[Mapping[str, str]]) -> list[Fault]:
         """Return the errors of the lines that the profile has a layout for."""

@@ -35,6 +35,8 @@ def list_errors(folder, profile, settings=""):
         "control: {confirm_detail: {CMC: exceptions_only}}",
         "control: {confirm_detail: {CMC: file_only, CTC: every_record}}",
         "physical: {delimiter: '|', quoting: always, date: DD-MON-YYYY, timestamp: 'DD-MON-YYYY HH24:MI'}",
+        "kinds: {CTC: {name: 'R{date:YYMMDD}{time:HHMM}'}}",
+        "kinds: {CSF: {name: 'F{seq}', header: none}, CSC: {name: 'C{seq}', header: none}, CSR: remove}",
         "kinds: {CTC: remove, CSR: remove}",
         "kinds: {CMP: remove, LRN: {role: completions, name: 'L{seq}', header: none, trailer: TRL, records: [TCA]}}",
         "meaning: {CFD: {record: confirmation, facts: {load_status: {values: {S: SUCCESS, F: FAIL}}}}}",
@@ -88,6 +90,11 @@ records:
         ),
         (vary_example("kinds: {CMP: {name: 'L{vpd}'}}"), "would have the same name"),
         (vary_example("kinds: {CNF: {name: 'GI_{vpd}_CSF_CMP_{date}_{seq}.DAT'}}"), "their names are alike"),
+        (vary_example("kinds: {GOF: {name: 'F{seq}', header: none}}"), "cannot be put in order with GOC"),
+        (
+            vary_example("kinds: {GOF: {name: 'F{seq}', header: none, counter: own}, GOC: {name: 'C{seq}'}}"),
+            "GOF files have no date",
+        ),
         (vary_example("abilities: {correction: replace}"), "replaces_reference"),
         (vary_example(MARKED_DELETIONS.replace("staff", "employee_number")), "identifies a person by employee_number"),
         (vary_example("meaning: {CMA: [competency_element, competency_element.delete], CMD: none}"), "never applies"),
@@ -128,6 +135,16 @@ meaning: {PRA: {record: person, facts: {system_person_type: {constant: EMP}}}, P
 def test_a_mistake_that_no_night_would_show_also_keeps_the_profile_from_running(tmp_path, profile, message):
     assert message in list_errors(tmp_path, profile)
     assert not load_trust_profile(str(tmp_path / "ours.yaml"), "901").is_usable
+
+
+def test_columns_that_are_named_by_their_place_may_mean_different_things(tmp_path):
+    profile = vary_example("""
+records: {PRD: [record_type F(3) M, field_7 X(30) M]}
+meaning:
+  PRA: {record: person, facts: {last_name: field_7}}
+  PRD: {record: person.delete, facts: {person_id: field_7}}
+""")
+    assert check(tmp_path, profile.replace("- last_name X", "- field_7 X"))["faults"] == []
 
 
 def test_a_restriction_needs_assignments(tmp_path):

@@ -1,10 +1,12 @@
 """Admission of a feed whose files are not one numbered sequence."""
 
 from dataclasses import replace
-from datetime import datetime
+from datetime import date, datetime
+
+import pytest
 
 from services.ingest.checking.admission import build_policy
-from services.ingest.domain import FEED_STREAM, StreamFile, decide_admissions
+from services.ingest.domain import FEED_STREAM, StreamFile, decide_admissions, number_undated_file
 from services.ingest.esr.feed import build_feed_calendar, list_name_patterns
 from shared.config import FileCalendar, TrustConfig
 from tests.support.profiles import load_example, vary_example
@@ -91,3 +93,48 @@ def test_every_extension_of_the_profile_is_collected():
 def test_no_file_is_due_from_an_esr_that_skips_quiet_nights(tmp_path):
     (tmp_path / "ours.yaml").write_text(vary_example("abilities: {skips_quiet_nights: true}"))
     assert build_feed_calendar(TrustConfig(vpd="901", profile=str(tmp_path / "ours.yaml"))).days == ()
+
+
+UNDATED = """
+kinds:
+  GOF: {name: "F{seq}", header: none, records: [PRA]}
+  GOC: {name: "C{seq}", header: none, records: [PRA, PRD]}
+  LF: {role: full, name: "LF{seq}", header: none, trailer: TRL, records: [CDA, CMA, CMD, CDD]}
+"""
+each_undated_feed = pytest.mark.parametrize(
+    "changes", [UNDATED, UNDATED.replace("role: full", "role: full, counter: own")], ids=["one counter", "two"]
+)
+
+
+def receive_undated(changes, *days):
+    """Return each file's name and any code, in the order decided. A day is a text such as "F1 C2"."""
+    policy = build_policy(FileCalendar(), load_example(changes))
+    files = {}
+    for day, names in enumerate(days, start=2):
+        for name in names.split():
+            kind, seq = f"GO{name[0]}", int(name[1:])
+            number = number_undated_file(kind, seq, date(2026, 3, day), [*files.values()], policy)
+            files[name] = replace(file(kind, day, seq, "checked"), name=name, number=number, current_run=None)
+        while decisions := decide_admissions(FEED_STREAM, [*files.values()], policy):
+            for decision in decisions:
+                del files[decision.file.name]
+                status = decision.status.replace("ready", "complete")
+                files[decision.file.name] = replace(decision.file, status=status, code=decision.code)
+    versions = [each.number for each in files.values() if each.status == "complete"]
+    assert versions == sorted(set(versions))
+    return [f"{each.name} {each.code}".strip() for each in files.values()]
+
+
+@each_undated_feed
+@pytest.mark.parametrize(
+    ("days", "expected"),
+    [
+        (["F1", "C3"], ["F1", "C3 F006"]),
+        (["F1", "C3", "C4", "C2"], ["F1", "C2", "C3", "C4"]),
+        (["F1", "C4 F3 C2"], ["F1", "C2", "F3", "C4"]),
+        (["F1", "F3", "C2"], ["F1", "F3", "C2 F015"]),
+        (["F2", "C3", "F1"], ["F2", "C3", "F1 F015"]),
+    ],
+)
+def test_files_without_a_date_follow_their_numbers_whenever_they_arrive(changes, days, expected):
+    assert receive_undated(changes, *days) == expected

@@ -1,6 +1,7 @@
 """Lines from ESR become the bridge's records, and its records become lines."""
 
 import re
+from datetime import datetime
 
 import pytest
 
@@ -197,3 +198,21 @@ def test_a_receipt_without_a_summary_is_not_written_where_it_would_read_as_a_suc
 def test_a_mistake_in_a_meaning_is_explained(meaning, message):
     with pytest.raises(ConfigurationError, match=re.escape(message)):
         load_example(f"meaning: {{{meaning}}}")
+
+
+@pytest.mark.parametrize(
+    ("name", "now", "expected"),
+    [
+        ("R{date:YYMMDD}_{time}", "01:30:10", "R261025_013011"),
+        ("R{date:YYMMDD}_{time}", "01:05:00", "R261025_013011"),
+        ("R{date:DDMMYY}_{time:HHMM}", "01:30:40", "R251026_0131"),
+        ("R{date}_{time}", "02:00:00", "R20261025_020000"),
+        ("R{seq:1}_{time}", "01:30:10", "R2_013010"),
+    ],
+)
+def test_a_receipt_never_takes_the_name_of_an_earlier_one(name, now, expected):
+    profile = load_text(f"extends: esr-cstf\nkinds: {{CTC: {{name: '{name}'}}}}")
+    receipt = Receipt(profile, profile.kinds["CTC"], {"confirmed_file": "any", "file_status": "SUCCESS"})
+    now, last = (datetime.fromisoformat(f"2026-10-25T{time}") for time in (now, "01:30:10"))
+    assert profile.file_name("901", "CTC", receipt.choose_time("901", now, last), 2) == expected
+    assert profile.parse_file_name(expected).name == expected
