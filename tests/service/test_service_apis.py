@@ -308,7 +308,7 @@ async def test_api_returns_503_during_a_database_outage(serve: Serve, service: s
             if "/retention/2026" in path:  # these trusts have no such step
                 continue
             query = "q=1&name=a.csv&first=2026-03-01&last=2026-03-31&day=2026-03-01&person_id=1&person_ids=1"
-            response = await send_request(running, method, f"{path}?{query}")
+            response = await send_request(running, method, f"{path}?{query}&file=a.csv&line=2")
             assert (path, response.status_code) == (path, 503)
             assert response.json()["detail"] == "the database or broker is unavailable. Try again later"
             assert response.json()["code"] == "DATABASE_UNAVAILABLE"
