@@ -24,6 +24,8 @@ class Abilities:
     feed: Feed = "date_slices"
     skips_quiet_nights: bool = False
     """ESR sends no file after a day without changes."""
+    leaves_with_last_assignment: bool = False
+    """ESR shows a leaver only by ending all their assignments."""
     renews_in_place: bool = False
     """ESR keeps one record for each person and competence, and a renewal overwrites it."""
     correction: Correction = "replace"

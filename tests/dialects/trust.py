@@ -51,6 +51,7 @@ class Trust:
         assert len(held) == 1, f"ESR has {len(held)} records for {entry}"
         if "competency_element_id" in self.dialect.list_facts("training"):
             assert entry.esr_record_id == held[0].record_id, f"wrong ID in {entry}"
+        assert entry.esr_record_id in ("", held[0].record_id), f"invented ID in {entry}"
         if entry.action == "delete":
             records.training.remove(held[0])
         else:

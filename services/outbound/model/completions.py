@@ -43,6 +43,8 @@ class EsrInterface:
     """The profile shows that ESR keeps one record for each person and competence."""
     takes_held_record_id: bool = False
     takes_expiry: bool = True
+    feed_has_record_ids: bool = True
+    """If not, the IDs in the feed are the bridge's own, and mean nothing to ESR."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -21,4 +21,5 @@ def describe_interface(profile: Profile) -> EsrInterface:
         renews_in_place=abilities.renews_in_place,
         takes_held_record_id="held_record_id" in facts | withdrawal_facts,
         takes_expiry="date_to" in facts,
+        feed_has_record_ids=profile.dialect.has_record_ids,
     )

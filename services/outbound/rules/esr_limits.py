@@ -149,10 +149,15 @@ class LimitedEsrPlan:
             return False
         return not (abilities.withdrawal_needs_record_id and self._is_id_overdue(record))
 
+    def _get_esr_id(self, record: LoadedRecord) -> str:
+        if self._esr.feed_has_record_ids:
+            return record.record_id
+        return record.item.esr_record_id or record.item.context.record_id
+
     def _find_id_deadline(self, record: LoadedRecord) -> date | None:
         """Return the end of the wait for a record's ID, and for those of later ones that may have overwritten it."""
         later = [other for other in self._list_held(self._others) if other.item.order > record.item.order]
-        sent_on = [other.item.written_on for other in (record, *later) if not other.record_id]
+        sent_on = [other.item.written_on for other in (record, *later) if not self._get_esr_id(other)]
         return max(sent_on) + RECORD_ID_WAIT if sent_on else None
 
     def _is_id_overdue(self, record: LoadedRecord) -> bool:
@@ -164,7 +169,7 @@ class LimitedEsrPlan:
 
     def _build_task(self, record: LoadedRecord) -> EsrTask:
         code = "O302" if self._esr.abilities.can_withdraw else "O301"
-        task = EsrTask(record.item.reference, record.record_id, record.content, code)
+        task = EsrTask(record.item.reference, self._get_esr_id(record), record.content, code)
         if self._is_in_the_way(record):
             return replace(task, wanted=self._desired.content)
         if renewed := find_renewed_record(record, self._loaded):
@@ -176,7 +181,7 @@ class LimitedEsrPlan:
         if self._has_renewal_on_its_way() or (needs_id and self._find_id_deadline(record)):
             return self._wait()
         previous = record.content if step.change == "correction" else None
-        return replace(step, context=self._build_context(record.record_id, previous))
+        return replace(step, context=self._build_context(self._get_esr_id(record), previous))
 
     def _add(self) -> NextStep:
         content = self._desired.content

@@ -39,6 +39,12 @@ class Dialect:
         """Return the rules that write these records."""
         return [rule for rules in self.outgoing.values() for rule in rules if rule.record in records]
 
+    @property
+    def has_record_ids(self) -> bool:
+        """Whether the feed gives achievements an ID of ESR's, rather than one that the profile joins."""
+        sources = [rule.sources.get("competency_element_id") for rule in self.list_incoming(ELEMENT)]
+        return any(source and source.joiner is None for source in sources)
+
     def list_subjects(self, kind: Kind) -> frozenset[str]:
         """Return the entities that a kind of file adds, changes or deletes."""
         return frozenset(record.removesuffix(".upsert").removesuffix(".delete") for record in self.list_records(kind))
@@ -111,7 +117,16 @@ def _list_context(kind: Kind, records: Mapping[str, RecordLayout], name_parts: C
 
 def _read_abilities(section: Section, dialect: Dialect, detail: AnswerDetail) -> Abilities:
     """Return the stated abilities. The others follow from the layouts, or else are cautious."""
-    section.only(("feed", "skips_quiet_nights", "renews_in_place", "correction", "detects_repeats"))
+    section.only(
+        (
+            "feed",
+            "skips_quiet_nights",
+            "leaves_with_last_assignment",
+            "renews_in_place",
+            "correction",
+            "detects_repeats",
+        )
+    )
     has_slices = "effective_start" in dialect.list_received_facts(PERSON)
     correction_facts = {fact for rule in dialect.list_correction_rules() for fact in rule.inputs}
     can_withdraw = bool(dialect.list_outgoing(WITHDRAWAL))
@@ -126,6 +141,7 @@ def _read_abilities(section: Section, dialect: Dialect, detail: AnswerDetail) ->
     return Abilities(
         feed=cast("Feed", section.one_of("feed", get_args(Feed), "date_slices" if has_slices else "current_state")),
         skips_quiet_nights=section.flag("skips_quiet_nights", default=False),
+        leaves_with_last_assignment=section.flag("leaves_with_last_assignment", default=False),
         renews_in_place=section.flag("renews_in_place", default=_has_one_record_each(dialect)),
         correction=correction,
         correction_needs_record_id=correction in ("replace", "update") and "esr_record_id" in correction_facts,

@@ -203,8 +203,7 @@ def _check_correction(dialect: Dialect) -> Iterator[Gap]:
     if abilities.correction == "withdraw_and_add" and not abilities.can_withdraw:
         text = "correction is withdraw_and_add, but no layout has the record completion.delete"
         yield Gap("completions", text, "Add that layout, or set correction to none.")
-    ids = [rule.sources.get("competency_element_id") for rule in dialect.list_incoming(ELEMENT)]
-    is_in_feed = any(source and source.joiner is None for source in ids)
+    is_in_feed = dialect.has_record_ids
     is_in_answers = abilities.answer_detail == "every_record" and "esr_record_id" in dialect.list_received_facts(ANSWER)
     is_needed = abilities.correction_needs_record_id or abilities.withdrawal_needs_record_id
     if (is_needed and not (is_in_feed or is_in_answers)) or ("held_record_id" in facts and not is_in_feed):
