@@ -67,7 +67,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: a file was rejected and has been quarantined ({{ $value }} in total; {{ $labels.code }})"
-          description: "Ask for the file to be sent again, correct the profile and recheck the file, or discard it."
+          description: "Ask for the file to be sent again, correct the profile and recheck the file, or discard it. If it came too late (F015), get a full file."
           runbook_url: docs/runbook.md#filerefused
       - alert: FileStuck
         expr: >-
@@ -209,7 +209,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: ESR has not accepted a completion or its withdrawal, and the bridge will not resend it ({{ $value }} in total; {{ $labels.code }})"
+          summary: "Trust {{ $labels.vpd }}: ESR has not accepted a completion or its withdrawal, and the bridge will not resend it unchanged ({{ $value }} in total; {{ $labels.code }})"
           description: "Fix the problem shown by the error code. Then resend the completion or abandon it."
           runbook_url: docs/runbook.md#completionsneedsomebody
       - alert: EsrWorklistOpen

@@ -33,11 +33,6 @@ _FEATURES: Final = (
     _Feature(_PEOPLE, ("office_email", "contact_email"), "Accounts have no e-mail address from ESR."),
     _Feature(_PEOPLE, ("employee_number",), "Accounts cannot be found or named by employee number."),
     _Feature(_PEOPLE, ("date_of_birth",), "Duplicate records and existing accounts cannot be matched by birth date."),
-    _Feature(
-        _PEOPLE,
-        ("actual_termination_date",),
-        "There are no leaving dates. Someone stays an employee until their type changes, even if their posts end.",
-    ),
     _Feature(_PEOPLE, ("hire_date",), "The report on starters has no hire dates."),
     _Feature((ASSIGNMENT,), ("assignment_id",), "There are no jobs, and no rules or restrictions by post."),
     _Feature((ASSIGNMENT,), ("organisation_id",), "There are no wards, so no pilot wards and no figures by ward."),
@@ -66,6 +61,7 @@ def list_limits(profile: Profile) -> Iterator[str]:
     for feature in _FEATURES:
         if dialect.list_received_facts(*feature.records).isdisjoint(feature.facts):
             yield feature.without
+    yield from _list_feed_limits(profile)
     if any(map(starts_with_employee_number, dialect.list_incoming(PERSON))):
         yield "People are known by their employee number, so the line of an applicant without one fails."
     if not states_applications(dialect):
@@ -74,16 +70,27 @@ def list_limits(profile: Profile) -> Iterator[str]:
         yield "An applicant gets an account only if an assignment shows an offer. Otherwise, set applicant_status."
     if profile.find_usable_kind("request") is None:
         yield "The bridge cannot request a full file. Order one from the ESR service desk."
-    if any(kind.is_feed and not kind.trailer for kind in profile.kinds.values()):
-        yield "A file without a trailer may be loaded although it was cut short."
-    full_kinds = [kind for kind in profile.kinds.values() if kind.role == "full"]
-    if not all(is_dated(kind, profile.records, profile.for_kind(kind.code).names.part_names) for kind in full_kinds):
-        yield "A full file without a date is not compared with the completions that ESR confirmed."
     if profile.completion_kind is None:
         yield "No training is sent to ESR."
     else:
         yield from _list_sending_limits(profile)
         yield from _list_file_limits(profile.for_kind(profile.completion_kind.code))
+
+
+def _list_feed_limits(profile: Profile) -> Iterator[str]:
+    dialect = profile.dialect
+    if profile.abilities.leaves_with_last_assignment:
+        yield "Someone without any assignment stays an employee, even if ESR has deleted their last one."
+    elif "actual_termination_date" not in dialect.list_received_facts(*_PEOPLE):
+        yield "There are no leaving dates. Someone stays an employee until their type changes, even if their posts end."
+    definitions = dialect.list_incoming(DEFINITION)
+    if any(rule.list_columns("competence_id") & rule.list_columns("competence_name") for rule in definitions):
+        yield "Competences are known by name, so a renamed one is new. Its deletions do not reach earlier training."
+    if any(kind.is_feed and not kind.trailer for kind in profile.kinds.values()):
+        yield "A file without a trailer may be loaded although it was cut short."
+    full_kinds = [kind for kind in profile.kinds.values() if kind.role == "full"]
+    if not all(is_dated(kind, profile.records, profile.for_kind(kind.code).names.part_names) for kind in full_kinds):
+        yield "A full file without a date is not compared with the completions that ESR confirmed."
 
 
 def _list_file_limits(profile: Profile) -> Iterator[str]:

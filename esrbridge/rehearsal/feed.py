@@ -94,10 +94,14 @@ class FeedStory:
         self._exchange.start_next_night()
         self._delete_training()
         today = self._exchange.now.date()
-        left = _EMPLOYEE | {"actual_termination_date": (today - timedelta(days=1)).isoformat()}
+        last_day = (today - timedelta(days=1)).isoformat()
+        left = _EMPLOYEE | {"actual_termination_date": last_day}
         ended = {"system_person_type": "EX_EMP", "user_person_type": "Ex-employee", "effective_start": str(today)}
         ended |= {"system_assignment_status": "TERM_ASSIGN", "user_assignment_status": "Terminated"}
-        for facts in (left | ended, left):
+        ways = [left | ended, left]
+        if self._exchange.profile.abilities.leaves_with_last_assignment:
+            ways.insert(0, left | {"assignment_end_date": last_day, "effective_end": last_day})
+        for facts in ways:
             self._apply(self._describe_person(facts))
             if self.person.state == "leaver":
                 return "the account is suspended after the last day"

@@ -21,6 +21,7 @@ from services.competency.translation.decision import IGNORED_OUTCOMES, PARKED_OU
 from services.competency.translation.legacy import add_missing_provenance
 from services.competency.translation.lineage import Lineage
 from services.competency.translation.lms_records import LmsRecord, LmsRecords, read_lms_records
+from services.competency.translation.renamed_elements import list_elements
 from services.competency.translation.spelling import respell_certifications
 from services.competency.translation.to_esr import (
     EsrAchievement,
@@ -75,8 +76,7 @@ def decide(
     context = PersonContext(person, catalogue, lineage, own, identities, day, shared_days, refusals or {})
     parsed = [
         parse_achievement(fact, msgspec.convert(fact.data, Element), context)
-        for fact in all_facts
-        if fact.entity == "competency_element"
+        for fact in list_elements(all_facts, catalogue, lineage)
     ]
     decided = [item for item in parsed if isinstance(item, Decision)]
     achievements = [item for item in parsed if isinstance(item, Achievement)]

@@ -16,6 +16,7 @@ from services.competency.compliance import store as compliance
 from services.competency.deriver import DecisionDeriver, Mappings
 from services.competency.mappings.commands import MappingCommands
 from services.competency.record_parsing import (
+    add_named_deletions,
     drop_repeated_definitions,
     list_unreadable_periods,
     parse_deletion,
@@ -73,6 +74,7 @@ class CompetencyHandlers:
         """Store definitions, elements and completions, then derive decisions for the affected people."""
         batch = records.sort_out(messages, partial(parse_fact, today=self._work.clock.today()), parse_deletion)
         drop_repeated_definitions(batch)
+        add_named_deletions(batch)
         stored = await self._facts.commit(self._work.engine, batch, queue.enqueue_people, store.remember_names)
         for vpd in sorted({fact.vpd for _, fact in batch.facts if fact.entity == "competence"}):
             await self.mapping_commands.draft_successors(vpd)

@@ -3,11 +3,12 @@
 from datetime import date
 
 from services.competency.domain import Completion, Definition, Element, ReportRow
+from services.competency.translation.renamed_elements import DELETION_ENTITY
 from shared import records
 from shared.codes import LmsCode, MessageCode
 from shared.errors import RecordError
 from shared.esr.faults import RecordCode
-from shared.esr.translation.vocabulary import ELEMENT
+from shared.esr.translation.vocabulary import ELEMENT, ID_WITHOUT_NAME
 from shared.facts import Deletion, Fact
 from shared.lms.files.plausible import find_impossible_date
 from shared.messaging.message import Message
@@ -69,6 +70,15 @@ def list_unreadable_periods(batch: Batch) -> list[tuple[Message, RecordError]]:
         for record, fact in batch.facts
         if fact.entity == "competence" and not records.read(record, Definition).calculate_expiry(date.min).known
     ]
+
+
+def add_named_deletions(batch: Batch) -> None:
+    """Add a fact for each deletion whose achievement may be stored under another name of its competence."""
+    for record, deletion in batch.deletions:
+        if record.fields.keys() >= {ID_WITHOUT_NAME, "person_id", "competency_name"}:
+            owner = record.fields["person_id"]
+            fact = Fact(deletion.vpd, DELETION_ENTITY, deletion.key, "", owner, record.version, dict(record.fields))
+            batch.facts.append((record, fact))
 
 
 def drop_repeated_definitions(batch: Batch) -> None:

@@ -21,6 +21,7 @@ from services.people.derivation.jobs import (
     position_name,
     staff_group_and_role,
 )
+from services.people.derivation.last_assignment import add_leaving_date, apply_end_date
 from services.people.derivation.result import (
     DEFAULT_RULES,
     FEED_STREAM,
@@ -68,6 +69,9 @@ def derive_person(
         return _derive_non_staff(person_id, non_staff_entries[0], facts, day, places)
     people = parse_facts(facts, "person", PersonSlice)
     assignments = parse_facts(facts, "assignment", AssignmentSlice)
+    if any(record.leaves_with_last_assignment for record in people):
+        assignments = [apply_end_date(assignment) for assignment in assignments]
+        people = [add_leaving_date(record, assignments) for record in people]
     current = _current_slice(people, day)
     person = events.Person(person_id=person_id, state="unknown")
     needs_details = False

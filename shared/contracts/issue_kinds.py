@@ -214,7 +214,8 @@ class IssueKind(StrEnum):
     FILE_QUARANTINED = Declaration(
         "file-quarantined",
         meaning="a file was rejected and has been quarantined",
-        advice="Ask for the file to be sent again, correct the profile and recheck the file, or discard it.",
+        advice="Ask for the file to be sent again, correct the profile and recheck the file, or discard it. "
+        "If it came too late (F015), get a full file.",
         severity=Severity.URGENT,
         page="files",
         section="files",
@@ -440,7 +441,7 @@ class IssueKind(StrEnum):
     )
     COMPLETIONS = Declaration(
         "completions",
-        meaning="ESR has not accepted a completion or its withdrawal, and the bridge will not resend it",
+        meaning="ESR has not accepted a completion or its withdrawal, and the bridge will not resend it unchanged",
         advice="Fix the problem shown by the error code. Then resend the completion or abandon it.",
         page="completions/cases",
         section="sent",

@@ -8,7 +8,7 @@ from services.console.dead_letters.actions import DeadLetterCommands
 from services.console.dead_letters.validation import RecordValidator
 from tests.e2e import feed
 from tests.e2e.trusts import DAY, advance_clock, open_folder, open_lms, open_trust, write_settings
-from tests.support.profiles import EXAMPLE, MARKED_DELETIONS, build_feed, build_person, vary_example
+from tests.support.profiles import EXAMPLE, MARKED_DELETIONS, NAMED_ACHIEVEMENTS, build_feed, build_person, vary_example
 
 FIRE = "NHS|CSTF|Fire Safety - 2 Years|"
 DEFINITION = f"CDA~6~{FIRE}~20200101~~2~Year"
@@ -44,6 +44,23 @@ async def test_an_achievement_and_a_mapping_with_a_definition_s_earlier_name_sti
         await run_file(trust, 1, DEFINITION, build_person())
         report = await run_file(trust, 2, DEFINITION.replace("Safety", "safety"), f"CMA~9001~8~~{FIRE}~20260101~")
         assert (report["parked"], count_certifications(trust)) == ([], 1)
+
+
+async def test_an_achievement_that_is_known_by_name_is_repeated_and_deleted_under_a_new_name(folder, vpds):
+    (folder / "named.yaml").write_text(vary_example(NAMED_ACHIEVEMENTS))
+    second_name, third_name = FIRE.replace("Safety", "safety"), FIRE.upper()
+    async with open_trust(folder, next(vpds), profile="named.yaml") as trust:
+        await run_file(trust, 1, DEFINITION, build_person(), f"CMA~9001~{FIRE}~20260101~")
+        # Each line comes before its name is known, as it may with several replicas.
+        await run_file(trust, 2, f"CMA~9001~{second_name}~20260101~")
+        changed = await run_file(trust, 3, DEFINITION.replace(FIRE, second_name))
+        held = open_lms(folder, trust.vpd).certifications()
+        await run_file(trust, 4, f"CMD~9001~{third_name}~20260101")
+        deleted = await run_file(trust, 5, DEFINITION.replace(FIRE, third_name))
+    assert (len(held["current"]), held["history"]) == (1, [])
+    assert (changed["parked"], changed["needs_somebody"]) == ([], [])
+    assert [issue["code"] for issue in deleted["needs_somebody"]] == ["copy-kept"]
+    assert all(file["adds_up"] for file in deleted["files"])
 
 
 async def test_an_unreadable_period_certifies_nobody_until_it_is_corrected(new_trust):

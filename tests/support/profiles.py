@@ -58,3 +58,23 @@ meaning:
       facts: {person_id: staff, competency_element_id: {join: [staff, competence_id, date_from]}}
   CMD: none
 """
+
+LEAVING_ON_ASSIGNMENTS = """
+kinds: {GOF: {records: [PRA, ASG, CDA, CMA]}, GOC: {records: [PRA, ASG, CDA, CDD, CMA, CMD]}}
+records:
+  PRA: [record_type F(3) M, person_id X(9) M, last_name X(40) M]
+  PRD: remove
+  ASG: [record_type F(3) M, person_id X(9) M, assignment_id X(9) M, effective_start D M, assignment_end_date D O,
+        system_assignment_status X(20) M]
+meaning: {PRA: {record: person, facts: {system_person_type: {constant: EMP}}}, PRD: remove, ASG: assignment}
+abilities: {feed: current_state, leaves_with_last_assignment: true}
+"""
+
+NAMED_ACHIEVEMENTS = """
+records:
+  CMA: [record_type F(3) M, person_id X(30) M, competency_name X(99) M, date_from D M, date_to D O]
+  CMD: [record_type F(3) M, staff X(30) M, title X(99) M, day D M]
+meaning:
+  CMA: {record: competency_element, facts: {competency_element_id: {join: [person_id, competency_name, date_from]}}}
+  CMD: {record: competency_element.delete, facts: {competency_element_id: {join: [staff, title, day]}}}
+"""

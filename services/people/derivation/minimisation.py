@@ -7,7 +7,7 @@ from services.people.derivation.hierarchy import OrgUnits
 from services.people.derivation.jobs import build_post
 from services.people.derivation.restriction import Restriction
 from services.people.derivation.slices import DETAIL_ENTITY, AssignmentSlice, parse_facts
-from shared.esr.translation.vocabulary import REPLACES_EARLIER
+from shared.esr.translation.vocabulary import LEAVES_WITH_LAST_ASSIGNMENT, REPLACES_EARLIER
 from shared.facts import Fact
 
 MINIMISED: Final = "is_minimised"
@@ -16,12 +16,12 @@ MINIMISED: Final = "is_minimised"
 _DATES: Final = ("person_id", "effective_start", "effective_end", REPLACES_EARLIER)
 _STATUS: Final = ("system_person_type", "user_person_type", "applicant_status", "hire_date", "actual_termination_date")
 _SCOPE_COLUMNS: Final = {
-    "person": (*_DATES, *_STATUS),
+    "person": (*_DATES, *_STATUS, LEAVES_WITH_LAST_ASSIGNMENT),
     DETAIL_ENTITY: ("person_id", *_STATUS),
     "assignment": (
         *_DATES, "assignment_id", "assignment_type", "user_assignment_status", "system_assignment_status",
         "payroll_name", "position_id", "position_name", "organisation_id", "job_name", "assignment_category",
-        "assignment_number",
+        "assignment_number", "assignment_end_date",
     ),
 }  # fmt: skip
 _BLANKS: Final[dict[str, dict[str, str]]] = {"person": {"first_name": "", "last_name": ""}}

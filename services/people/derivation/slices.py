@@ -68,6 +68,7 @@ class PersonSlice(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     applicant_status: str = ""
     replaces_earlier: str = ""
     """Set on a current state, which applies at once because no earlier slice is left."""
+    leaves_with_last_assignment: str = ""
     is_minimised: bool = False
 
     @property

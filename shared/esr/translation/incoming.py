@@ -1,6 +1,5 @@
 """Translates the columns of one line from ESR into the bridge's records."""
 
-import hashlib
 import re
 from collections.abc import Mapping
 from contextlib import suppress
@@ -11,6 +10,7 @@ from shared.esr.profile import Profile
 from shared.esr.specification.syntax import END_OF_TIME
 from shared.esr.translation.answers import complete_answer
 from shared.esr.translation.dialect import Dialect
+from shared.esr.translation.joined_ids import digest_id, find_named_id
 from shared.esr.translation.rules import Rule, UnknownWordError
 from shared.esr.translation.vocabulary import (
     ALSO,
@@ -19,6 +19,7 @@ from shared.esr.translation.vocabulary import (
     DETAILS,
     ELEMENT,
     FROM_ESR,
+    LEAVES_WITH_LAST_ASSIGNMENT,
     OFFERED,
     PERSON,
     PERSON_DETAIL,
@@ -35,7 +36,6 @@ _APPLICANT_WORDS: Final = FROM_ESR[PERSON].facts["applicant_status"].words
 _RANKS: Final = {record: rank for rank, record in enumerate(FROM_ESR)}
 _WHOLE_NUMBER: Final = re.compile(r"0*([0-9]{1,9})(?:\.0*)?")
 _NO_END: Final = END_OF_TIME.isoformat()
-_DIGEST_LENGTH: Final = 20
 
 
 class Translation(NamedTuple):
@@ -146,6 +146,7 @@ class _RecordReader:
         self._emails = [name for name in sources if name.endswith("email")]
         element_id = sources.get("competency_element_id")
         self._has_joined_id = element_id is not None and element_id.joiner is not None
+        self._named_id = find_named_id(rule, dialect)
 
     def read(self, columns: Mapping[str, str], faults: list[Fault], line: int) -> dict[str, str]:
         """Return the record's non-empty facts, and add any errors and warnings to ``faults``."""
@@ -165,8 +166,12 @@ class _RecordReader:
         for need in self._needs:
             if facts.keys().isdisjoint(need) and not _has_error(faults):
                 faults.append(self._describe(RecordCode.R101, line, need[0], "is mandatory"))
-        if "competency_element_id" in facts:
-            facts["competency_element_id"] = self._shorten_id(facts["competency_element_id"])
+        element_id = facts.get("competency_element_id", "")
+        if element_id and (self._has_joined_id or "|" in element_id):
+            facts["competency_element_id"] = digest_id(element_id)
+        if self._named_id:
+            with suppress(UnknownWordError):  # no achievement with such a word was loaded
+                facts |= self._named_id.read_facts(columns)
         return facts
 
     def _shorten_dates(self, facts: dict[str, str]) -> None:
@@ -174,12 +179,6 @@ class _RecordReader:
             day = facts.pop(name, _NO_END)[: len(_NO_END)]
             if day != _NO_END:
                 facts[name] = day
-
-    def _shorten_id(self, element_id: str) -> str:
-        """The ID becomes part of keys in the LMS, which limit its length and its characters."""
-        if self._has_joined_id or "|" in element_id:
-            return hashlib.sha256(element_id.encode()).hexdigest()[:_DIGEST_LENGTH]
-        return element_id
 
     def _check_application(self, facts: dict[str, str], faults: list[Fault], line: int) -> None:
         """An assignment's status is free text, but an application's decides whether someone gets an account."""
@@ -227,6 +226,8 @@ def _list_constants(rule: Rule, facts: Mapping[str, FactType], dialect: Dialect)
         constants[REPLACES_EARLIER] = "Y"
     if rule.record == PERSON and not states_applications(dialect):
         constants["applicant_status"] = OFFERED  # ESR chooses the applicants that it sends
+    if rule.record == PERSON and dialect.abilities.leaves_with_last_assignment:
+        constants[LEAVES_WITH_LAST_ASSIGNMENT] = "Y"
     if rule.record == ELEMENT and dialect.abilities.renews_in_place:
         constants[RENEWS_IN_PLACE] = "Y"
     if rule.record == PERSON_DETAIL:

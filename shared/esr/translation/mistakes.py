@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from difflib import get_close_matches
 from itertools import combinations, product
+from typing import Final
 
 from shared.esr.profile import Column, Profile, load_profile
 from shared.esr.translation.meaning import describe_record
@@ -20,6 +21,10 @@ from shared.esr.translation.vocabulary import (
     WITHDRAWAL,
 )
 
+_ASSIGNMENT_ENDS: Final = ("assignment_end_date", "effective_end")
+_ASSIGNMENT_STATUSES: Final = ("system_assignment_status", "user_assignment_status")
+_USE_LAST_ASSIGNMENT: Final = "If only assignments show a leaver, set abilities.leaves_with_last_assignment to true."
+
 
 def find_mistakes(profile: Profile) -> Iterator[Gap]:
     """Yield every mistake. Most can be judged only if the profile has no gaps."""
@@ -31,6 +36,7 @@ def find_mistakes(profile: Profile) -> Iterator[Gap]:
         yield from _find_mismatched_deletions(profile)
         yield from _find_unmarked_withdrawals(profile)
         yield from _find_missing_leavers(profile)
+        yield from _find_false_leavers(profile)
 
 
 def find_unused_columns(profile: Profile, *, routed: bool) -> Iterator[Gap]:
@@ -158,6 +164,21 @@ def _find_missing_leavers(profile: Profile) -> Iterator[Gap]:
         for source in types
     )
     has_date = any("actual_termination_date" in rule.sources for rule in rules)
-    if not (has_type or has_date or profile.dialect.list_incoming("person.delete")):
-        remedy = "Give a person actual_termination_date, or a word for the type EX_EMP."
+    ends = profile.dialect.list_received_facts(ASSIGNMENT) & {*_ASSIGNMENT_ENDS, *_ASSIGNMENT_STATUSES}
+    if profile.abilities.leaves_with_last_assignment:
+        if not ends:
+            text = "people leave with their last assignment, but nothing says that an assignment has ended"
+            yield Gap(None, text, "Give an assignment its assignment_end_date or its status.")
+    elif not (has_type or has_date or profile.dialect.list_incoming("person.delete")):
+        remedy = f"Give a person actual_termination_date, or a word for the type EX_EMP. {_USE_LAST_ASSIGNMENT}"
         yield Gap(None, "nothing says that someone has left, so a leaver would keep their account", remedy)
+
+
+def _find_false_leavers(profile: Profile) -> Iterator[Gap]:
+    for post, detail in product(
+        profile.dialect.list_incoming(ASSIGNMENT), profile.dialect.list_incoming(PERSON_DETAIL)
+    ):
+        shared_columns = post.list_columns(*_ASSIGNMENT_ENDS) & detail.list_columns("actual_termination_date")
+        if post.layout == detail.layout and shared_columns:
+            text = f"the end of one assignment in {post.layout} would suspend someone who has another"
+            yield Gap(None, text, f"Remove actual_termination_date there. {_USE_LAST_ASSIGNMENT}")

@@ -1,12 +1,13 @@
 """``esrbridge check`` refuses a profile that cannot carry the loop, and says what is missing."""
 
 import json
+import re
 
 import pytest
 
 from shared.config.trust_profiles import load_trust_profile
 from tests.support.cli import run_cli
-from tests.support.profiles import MARKED_DELETIONS, vary_example
+from tests.support.profiles import LEAVING_ON_ASSIGNMENTS, MARKED_DELETIONS, vary_example
 
 STEPS = ["hire", "completion", "correction", "withdrawal", "rejection", "leaver"]
 
@@ -117,6 +118,7 @@ OTHER_ORDER = "facts: {competency_element_id: {join: [competence_id, staff, date
 SAME_WORD = """meaning:
   CMP: {record: [completion, completion.delete], columns: {action: {from: change, values: {new: C, withdrawal: C}}}}
 abilities: {correction: remove}"""
+END_AS_LEAVING = "ASG: [assignment, {record: person.detail, facts: {actual_termination_date: assignment_end_date}}]"
 ALWAYS_EMPLOYED = """records: {PRA: [record_type F(3) M, person_id X(9) M, last_name X(40) M]}
 meaning: {PRA: {record: person, facts: {system_person_type: {constant: EMP}}}, PRD: none}"""
 
@@ -129,6 +131,8 @@ meaning: {PRA: {record: person, facts: {system_person_type: {constant: EMP}}}, P
         (vary_example(MARKED_DELETIONS.replace(DELETION, DELETION + OTHER_ORDER)), "would delete nothing"),
         (vary_example(SAME_WORD), "looks like training"),
         (vary_example(ALWAYS_EMPLOYED), "a leaver would keep their account"),
+        (vary_example("abilities: {leaves_with_last_assignment: true}"), "that an assignment has ended"),
+        (vary_example(LEAVING_ON_ASSIGNMENTS.replace("ASG: assignment", END_AS_LEAVING)), "someone who has another"),
     ],
     ids=lambda value: value if len(value) < 45 else "",
 )
@@ -145,6 +149,14 @@ meaning:
   PRD: {record: person.delete, facts: {person_id: field_7}}
 """)
     assert check(tmp_path, profile.replace("- last_name X", "- field_7 X"))["faults"] == []
+
+
+@pytest.mark.parametrize("feed", ["current_state", "date_slices"])
+@pytest.mark.parametrize("end", ["assignment_end_date D O", "effective_end D O", "system_assignment_status X(20) M"])
+def test_leaving_with_the_last_assignment_is_rehearsed(tmp_path, feed, end):
+    changes = re.sub(r"assignment_end_date[^]]+", end, LEAVING_ON_ASSIGNMENTS).replace("current_state", feed)
+    (report,) = check(tmp_path, vary_example(changes))["profiles"]
+    assert report["rehearsal"][5]["text"] == "the account is suspended after the last day"
 
 
 def test_a_restriction_needs_assignments(tmp_path):

@@ -5,6 +5,7 @@ from datetime import date
 import pytest
 
 from services.competency import record_parsing as training
+from services.competency.domain import Catalogue, Definition, decide
 from services.people import record_parsing as people
 from services.people.derivation.minimisation import minimise
 from services.people.domain import derive_person
@@ -13,7 +14,15 @@ from shared.esr import read_records
 from shared.esr.translation.vocabulary import FROM_ESR
 from shared.messaging.message import Message
 from shared.messaging.topology import RECORDS, Topology
-from tests.support.profiles import build_feed, build_person, load_example, load_text, vary_example
+from tests.support.profiles import (
+    LEAVING_ON_ASSIGNMENTS,
+    NAMED_ACHIEVEMENTS,
+    build_feed,
+    build_person,
+    load_example,
+    load_text,
+    vary_example,
+)
 
 SERVICES = {"people": people, "competency": training}
 LEAVER_LINE = """
@@ -38,6 +47,7 @@ def load_facts(profile, *lines):
         (record,) = read_records(content, profile, name=name)
         batch = sort_out(record.routing, record.fields, number)
         assert batch.faulty == []
+        training.add_named_deletions(batch)
         facts |= {fact.identity: fact for _, fact in batch.facts}
     return list(facts.values())
 
@@ -85,6 +95,50 @@ def test_a_detail_adds_to_its_person_in_either_order_and_a_blank_takes_it_back()
     profile, left = load_example(LEAVER_LINE), "LVR~9001~20260228~"
     assert derive(profile, left, build_person()).state == derive(profile, build_person(), left).state == "leaver"
     assert derive(profile, build_person(), left, "LVR~9001~~").state == "employee"
+
+
+ENDED = "1~20200106~20260228~ACTIVE_ASSIGN"
+
+
+@pytest.mark.parametrize(
+    ("posts", "state", "last_day", "jobs"),
+    [
+        ([], "employee", "", []),
+        ([ENDED], "leaver", "2026-02-28", []),
+        (["1~20260301~~TERM_ASSIGN"], "leaver", "2026-02-28", []),
+        (["1~20200106~20260309~ACTIVE_ASSIGN"], "employee", "2026-03-09", ["1"]),
+        ([ENDED, "2~20260301~~ACTIVE_ASSIGN"], "employee", "", ["2"]),
+        (["2~20190101~~ACTIVE_ASSIGN", ENDED], "employee", "", ["2"]),
+        ([ENDED, "2~20260401~~ACTIVE_ASSIGN"], "employee", "", []),
+        ([ENDED, "1~20200106~~ACTIVE_ASSIGN"], "employee", "", ["1"]),
+    ],
+)
+def test_a_person_may_leave_with_their_last_assignment(posts, state, last_day, jobs):
+    lines = [f"ASG~9001~{post}" for post in posts]
+    person = derive(load_example(LEAVING_ON_ASSIGNMENTS), "PRA~9001~Sampleton", *lines)
+    assert (person.state, person.termination_date, [job.assignment_id for job in person.jobs]) == (
+        state,
+        last_day,
+        jobs,
+    )
+
+
+@pytest.mark.parametrize(
+    ("lines", "expiries"),
+    [
+        (["CMA~9001~New~20260101~20260201"], ["2026-02-01"]),
+        (["CMD~9001~New~20260101"], []),
+        (["CMD~9001~New~20260101", "CMA~9001~New~20260101~20260201"], ["2026-02-01"]),
+        (["CMD~9001~New~20250101"], ["2027-01-01"]),
+        (["CMD~9001~Another~20260101"], ["2027-01-01"]),
+    ],
+)
+def test_the_last_line_about_an_achievement_counts_under_any_name_of_its_competence(lines, expiries):
+    facts = load_facts(load_example(NAMED_ACHIEVEMENTS), "CMA~9001~Old~20260101~20270101", *lines)
+    renamed = Definition(competence_id="6", competence_name="New", date_from=date.min, earlier_names=("Old",))
+    decisions = decide(True, facts, Catalogue({"6": renamed}), {}).values()
+    assert [decision.expires_on for decision in decisions] == expiries
+    assert all(decision.key.startswith(facts[0].key) for decision in decisions)
 
 
 def test_a_detail_is_minimised_too():
