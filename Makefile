@@ -160,7 +160,7 @@ bench: .venv/.ready ## run the benchmarks and print ratios (not part of the test
 bench-release: .venv/.bench ## compare the working tree with an earlier release in alternating runs (5 to 15 minutes)
 	@$(BENCHMARK) bench.release $(BENCH)
 
-bench-dialects: .venv/.ready ## compare a full file of the built-in and the example profile with release 0.3.0 (15 minutes)
+bench-dialects: .venv/.ready ## compare a full file of the built-in and the example profile with release 0.3.0 (20 minutes)
 	@$(BENCHMARK) bench.dialects $(BENCH)
 
 bench-national: .venv/.bench ## benchmark a national-scale night against other tools and limits, and write docs/performance.md (15 minutes)

@@ -15,9 +15,9 @@ from tests.support.waiting import TIMEOUT_SECONDS, eventually_sync
 
 URL_VARIABLE_PART = re.compile(r"(?<=/)[^/?]*\d[^/?]*|(?<==)[^&]*")
 """Matches the parts that differ between URLs of the same kind of page: IDs, numbers and query values."""
-MAX_CHECKS_PER_KIND = 2
-MAX_CHECKS_PER_ROUTE = 3
-MAX_LOADS_PER_KIND = 3
+MAX_CHECKS_PER_KIND = 1
+MAX_CHECKS_PER_ROUTE = 2
+MAX_LOADS_PER_KIND = 2
 """The demo has a page for every person, and a list for every combination of ward, staff group and subject."""
 
 

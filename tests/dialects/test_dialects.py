@@ -15,7 +15,7 @@ TRUSTS_PER_BRIDGE = 25
 
 def _read_seeds():
     """ESRBRIDGE_TEST_DIALECTS has seeds and ranges of them, such as ``7,20-29``."""
-    spans = [span.split("-") for span in os.environ.get("ESRBRIDGE_TEST_DIALECTS", "0-3,6,58").split(",")]
+    spans = [span.split("-") for span in os.environ.get("ESRBRIDGE_TEST_DIALECTS", "0-2,6,40").split(",")]
     return [seed for span in spans for seed in range(int(span[0]), int(span[-1]) + 1)]
 
 

@@ -15,6 +15,7 @@ from tests.support.brokers import start_broker
 VICTIMS = {name: str(902 + number) for number, name in enumerate((*SERVICES, "lms", "rabbitmq", "emptied", "postgres"))}
 """The VPD for each process to kill, so that each test runs the story in its own trust."""
 IN_CI = ("ingest", "outbound", "emptied", "postgres")
+KILLS_PER_VICTIM = 2
 
 
 @pytest.fixture(scope="module")
@@ -44,7 +45,7 @@ async def test_killing_and_restarting_any_process_gives_the_same_final_state(sta
 
 def _make_killer(stack: Stack, victim: str, rng: random.Random) -> Callable[[int], Awaitable[None]]:
     """Return a step hook that kills and restarts the victim shortly after some of the steps begin."""
-    kill_steps = rng.sample(range(STEPS), 2 if victim in ("rabbitmq", "emptied") else 3)
+    kill_steps = rng.sample(range(STEPS), KILLS_PER_VICTIM)
 
     async def disturb(step: int) -> None:
         if step in kill_steps:

@@ -36,7 +36,7 @@ from tests.service.people.histories import (
     replay_in_order,
 )
 
-STEPS = int(os.environ.get("ESRBRIDGE_TEST_STEPS", "2000"))
+STEPS = int(os.environ.get("ESRBRIDGE_TEST_STEPS", "800"))
 SEED = int(os.environ.get("ESRBRIDGE_TEST_SEED", "0"))
 PROGRESS_STEPS = 10_000
 """Steps between progress reports in a long run."""

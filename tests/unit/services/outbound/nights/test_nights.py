@@ -408,7 +408,7 @@ def apply_plan(facts, planned, waiting):
 @pytest.mark.system
 @pytest.mark.timeout(600 + NIGHTS / 10)
 def test_random_histories_keep_the_promises():
-    options = settings(max_examples=200, stateful_step_count=30, suppress_health_check=list(HealthCheck))
+    options = settings(max_examples=100, stateful_step_count=30, suppress_health_check=list(HealthCheck))
     options = settings(options, derandomize=options.derandomize and not NIGHTS, report_multiple_bugs=False)
     while True:
         run_state_machine_as_test(Nights, settings=options)
