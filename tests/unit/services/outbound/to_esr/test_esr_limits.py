@@ -23,9 +23,9 @@ LOADED = item(esr_record_id="E1")
 ECHO = EsrRecord("E1", *FIRE.achievement)
 
 
-def decide(items, content=None, *, day=DAY, feed=None, others=(), person=FERN, **abilities):
+def decide(items, content=None, *, day=DAY, feed=None, others=(), person=FERN, has_ids=True, **abilities):
     desired = DesiredCompletion(content or FIRE, is_active=content is not None)
-    esr = EsrInterface(Abilities(**abilities), tracks_references=False)
+    esr = EsrInterface(Abilities(**abilities), tracks_references=False, feed_has_record_ids=has_ids)
     known = EsrKnowledge(feed or EsrFeed(), tuple(SentCompletion([other]) for other in others))
     return decide_next_step(desired, items, person, POLICY, day, esr, known)
 
@@ -50,6 +50,13 @@ def test_record_id_comes_from_the_feed_until_the_deadline():
     assert decide([item()], **needs).code == "O107"
     assert decide([item()], feed=EsrFeed(1, {ECHO: 1}), **needs).context.record_id == "E1"
     assert decide([item()], day=DAY + timedelta(days=7), **needs).tasks[0].code == "O302"
+
+
+def test_a_joined_id_goes_neither_to_esr_nor_to_its_administrator():
+    joined = {"feed": EsrFeed(1, {EsrRecord("d75f", *FIRE.achievement): 1}), "has_ids": False}
+    assert decide([item()], can_withdraw=False, **joined).tasks[0].record_id == ""
+    assert decide([item()], withdrawal_needs_record_id=True, **joined).code == "O107"
+    assert decide([LOADED], withdrawal_needs_record_id=True, **joined).context.record_id == "E1"
 
 
 def test_only_a_rejected_record_is_resent_if_esr_cannot_detect_repeats():
