@@ -32,8 +32,8 @@ from services.ingest.splitting import leases
 from services.outbound import main as outbound
 from services.outbound.lms.drivers import DriverFactory, create_drivers
 from services.outbound.modes.all_trusts import JOB as RECONCILE
-from services.outbound.store import delivery_store, site_store
-from services.outbound.store.delivery_store import HAS_AWAITING
+from services.outbound.store.to_lms import delivery_store, site_store
+from services.outbound.store.to_lms.delivery_store import HAS_AWAITING
 from services.people import main as people
 from shared.common.clock import Clock
 from shared.common.upgrade import RELEASE

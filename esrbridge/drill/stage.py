@@ -18,7 +18,8 @@ from services.confirmations import store as confirmations
 from services.console import store
 from services.console.dead_letters.views import list_actions
 from services.ingest.schema import ACTIONS as FILE_ACTIONS
-from services.outbound.store import case_store, view_store
+from services.outbound.store.reports import view_store
+from services.outbound.store.to_esr import case_store
 from shared.esr.profile import load_profile
 from shared.esr.writer import write_file
 

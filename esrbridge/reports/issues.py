@@ -12,7 +12,7 @@ from services.confirmations.stats import HAS_UNSETTLED
 from services.console import attention as console
 from services.console.erasure import attention as erasures
 from services.ingest import attention as ingest
-from services.outbound.store import report_store
+from services.outbound.store.reports import report_store
 from services.people import attention as people
 from shared.config import TrustConfig
 from shared.contracts.issues import Issue

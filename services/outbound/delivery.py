@@ -20,8 +20,8 @@ from typing import Final
 
 import structlog
 
-from services.outbound.store import outfile_store
 from services.outbound.store.locks import trust_lock
+from services.outbound.store.to_esr import outfile_store
 from shared.common.clock import LONDON
 from shared.common.config_types.connections import Connection
 from shared.config import BridgeConfig, TrustConfig

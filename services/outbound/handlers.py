@@ -5,9 +5,11 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Final, TypeVar
 
 from services.outbound.model.copies import DeliveryEvent
-from services.outbound.store import confirmation_store, delivery_store, desired_store, esr_record_store
-from services.outbound.store.confirmation_store import COMPLETION_EVENTS
+from services.outbound.store import desired_store
 from services.outbound.store.schema import SCHEMA
+from services.outbound.store.to_esr import confirmation_store, esr_record_store
+from services.outbound.store.to_esr.confirmation_store import COMPLETION_EVENTS
+from services.outbound.store.to_lms import delivery_store
 from shared import events
 from shared.config.accounts import AccountPolicy
 from shared.db.sequencing.barrier import BarrierStore

@@ -13,10 +13,10 @@ from services.outbound.model.mergers import find_partners
 from services.outbound.modes.all_trusts import JOB as SYNC_JOB
 from services.outbound.modes.all_trusts import SyncScheduler
 from services.outbound.modes.night import TrustSync
-from services.outbound.store import report_store
 from services.outbound.store.personal_data import PERSONAL_DATA, erase_people
+from services.outbound.store.reports import report_store
 from services.outbound.store.schema import METADATA
-from services.outbound.store.site_store import HAS_OPEN_RUN, DriverStore
+from services.outbound.store.to_lms.site_store import HAS_OPEN_RUN, DriverStore
 from services.outbound.to_esr.completions import CompletionFileService
 from services.outbound.to_esr.delivery import PUBLISHERS
 from shared.config import TrustConfig

@@ -6,7 +6,8 @@ from pathlib import Path
 from typing import Final
 
 from services.outbound.delivery import purge_outgoing
-from services.outbound.store import hold_store, run_store
+from services.outbound.store.holds import hold_store
+from services.outbound.store.reconciliation import run_store
 from services.outbound.to_esr.completions import CompletionFileService
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWorkFactory

@@ -13,7 +13,7 @@ from services.competency import summary
 from services.confirmations import store as confirmations
 from services.console import store as console
 from services.ingest import store as ingest
-from services.outbound.store import report_store
+from services.outbound.store.reports import report_store
 from services.people import store as people
 from shared.accounting import Fate
 from shared.db.engine import TrustReader

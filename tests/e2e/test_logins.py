@@ -12,7 +12,8 @@ from sandbox.products import KNOWN_USER_IDNUMBER, create_moodle_site
 from services.outbound.api.matches import list_open_matches
 from services.outbound.lms.ldap_directory import LdapDirectory
 from services.outbound.rules import account_values
-from services.outbound.store import run_store, view_store
+from services.outbound.store.reconciliation import run_store
+from services.outbound.store.reports import view_store
 from tests.e2e import feed
 from tests.e2e.test_lms_products import FIRST, VPD, applicant, employee, serve_app
 from tests.e2e.trusts import advance_clock, open_trust

@@ -10,7 +10,7 @@ from sqlalchemy import text
 
 from esrbridge.local.processes import free_ports
 from services.console.peers import SERVICES as PEERS
-from services.outbound.store import report_store
+from services.outbound.store.reports import report_store
 from shared.common import upgrade
 from shared.contracts.issues import Issue, IssueKind
 from shared.db.engine import make_engine

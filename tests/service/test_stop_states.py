@@ -14,7 +14,7 @@ from services.competency.renewal.renewal_warnings import NOT_SHOWN_WARNING
 from services.competency.translation.decision import Verdict
 from services.console.issues.acknowledgements import acknowledge, load_all, split_acknowledged
 from services.outbound.model.completions import CompletionState
-from services.outbound.store import case_store
+from services.outbound.store.to_esr import case_store
 from shared.accounting import GROUPS
 from shared.config import TrustConfig
 from shared.contracts.choices import DeadLetterState, FileStatus

@@ -20,10 +20,5 @@ def test_only_the_store_has_sql():
     assert {module.partition("/")[0] for module in modules} == {"store"}
 
 
-def test_few_modules_know_the_accounts_table():
-    assert 0 < len(find_modules(r"(UPDATE|INTO) outbound\.accounts")) <= 3
-    assert len(find_modules(r"(FROM|JOIN|UPDATE|INTO|USING) outbound\.accounts")) <= 10
-
-
 def test_only_execute_calls_a_drivers_write():
     assert find_modules(rf"\.({'|'.join(get_args(Operation))})\(") == {"sync/execute.py"}

@@ -4,7 +4,8 @@ from time import monotonic
 
 from fastapi import APIRouter, HTTPException
 
-from services.outbound.store import report_store, retry_store, site_store, view_store
+from services.outbound.store.reports import report_store, view_store
+from services.outbound.store.to_lms import retry_store, site_store
 from shared.config import BridgeConfig
 from shared.contracts import accounts as contract
 from shared.contracts import starters, training_record

@@ -2,8 +2,9 @@
 
 from fastapi import APIRouter
 
-from services.outbound.store import case_store, report_store, worklist_store
-from services.outbound.store.case_store import CompletionCommands
+from services.outbound.store.reports import report_store
+from services.outbound.store.to_esr import case_store, worklist_store
+from services.outbound.store.to_esr.case_store import CompletionCommands
 from services.outbound.to_esr.completions import CompletionFileService
 from shared.config import BridgeConfig
 from shared.contracts import outbound as contract

@@ -8,14 +8,10 @@ from fastapi import APIRouter
 from services.outbound.holds.trust_holds import TrustHolds
 from services.outbound.model.holds import WAITING_STATES, HeldChange, Hold, HoldKind, Verdict
 from services.outbound.rules.admission import compute_suspension_limit
-from services.outbound.store import (
-    hold_store,
-    people_store,
-    run_store,
-    suspension_store,
-    view_store,
-    withdrawal_store,
-)
+from services.outbound.store.accounts import people_store
+from services.outbound.store.holds import hold_store, suspension_store, withdrawal_store
+from services.outbound.store.reconciliation import run_store
+from services.outbound.store.reports import view_store
 from shared.config import TrustConfig
 from shared.contracts import accounts, reconciliation, suspensions, withdrawals
 from shared.contracts.base import Reason

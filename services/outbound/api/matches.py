@@ -15,7 +15,8 @@ from services.outbound.decisions.matches import MatchDecision, refuse_neighbours
 from services.outbound.decisions.merger_table import import_table
 from services.outbound.model.matches import StoredMatch
 from services.outbound.model.mergers import find_partners
-from services.outbound.store import handover_store, match_store, people_store, report_store, view_store
+from services.outbound.store.accounts import handover_store, match_store, people_store
+from services.outbound.store.reports import report_store, view_store
 from shared.common.json_types import Json
 from shared.config import BridgeConfig
 from shared.contracts import accounts as contract

@@ -16,7 +16,10 @@ from services.outbound.decisions.stages import (
     start_rollback,
 )
 from services.outbound.model.plans import ADVISORY_KINDS, PlanGaps, Scope, Stage, StoredPlan, StoredStage
-from services.outbound.store import match_store, plan_store, report_store, site_store, stage_store
+from services.outbound.store.accounts import match_store
+from services.outbound.store.go_live import plan_store, stage_store
+from services.outbound.store.reports import report_store
+from services.outbound.store.to_lms import site_store
 from shared.common.counts import format_count
 from shared.config import TrustConfig
 from shared.contracts import plan as contract

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from services.outbound.decisions.matches import MatchDecision, decide_matches
 from services.outbound.model.keys import make_idnumber
 from services.outbound.model.mergers import FormerOwner
-from services.outbound.store import handover_store, match_store, people_store
+from services.outbound.store.accounts import handover_store, match_store, people_store
 from services.outbound.store.desired_store import Policies
 from shared.contracts.mergers import ImportedNumbers, NumberPair, NumberTable, build_refusal
 from shared.db.unit_of_work import UnitOfWorkFactory

@@ -10,18 +10,12 @@ from services.outbound.model.esr_interface import describe_interface
 from services.outbound.model.holds import HeldChange, HoldKind, Verdict
 from services.outbound.rules.admission import compute_suspension_limit
 from services.outbound.rules.completions import decide_case, needs_approval
-from services.outbound.store import (
-    account_store,
-    completion_store,
-    delivery_store,
-    difference_store,
-    hold_store,
-    people_store,
-    run_store,
-    suspension_store,
-    withdrawal_store,
-)
-from services.outbound.store.account_store import Transition
+from services.outbound.store.accounts import account_store, people_store
+from services.outbound.store.accounts.account_store import Transition
+from services.outbound.store.holds import hold_store, suspension_store, withdrawal_store
+from services.outbound.store.reconciliation import difference_store, run_store
+from services.outbound.store.to_esr import completion_store
+from services.outbound.store.to_lms import delivery_store
 from shared import events
 from shared.common.json_types import Json
 from shared.config import TrustConfig

@@ -7,8 +7,8 @@ from typing import Final
 from services.outbound.holds.kinds import SOURCES, HoldSource
 from services.outbound.model.holds import WAITING_STATES, HeldChange, Hold, HoldKind, Verdict
 from services.outbound.rules.admission import admit, apply_verdict, choose_changes
-from services.outbound.store import decision_store, hold_store, suspension_store
-from services.outbound.store.decision_store import AuditedDecision
+from services.outbound.store.holds import decision_store, hold_store, suspension_store
+from services.outbound.store.holds.decision_store import AuditedDecision
 from shared.common.json_types import Json
 from shared.config import TrustConfig
 from shared.contracts.base import Reason

@@ -11,10 +11,11 @@ from time import monotonic
 from typing import Final
 
 from services.outbound.modes.night import TrustSync
-from services.outbound.store import people_store, site_store
+from services.outbound.store.accounts import people_store
+from services.outbound.store.accounts.people_store import HAS_PENDING, HAS_PENDING_JOBS
 from services.outbound.store.locks import SYNC_LOCK, TrustLocks
-from services.outbound.store.people_store import HAS_PENDING, HAS_PENDING_JOBS
-from services.outbound.store.site_store import LmsConnectionState
+from services.outbound.store.to_lms import site_store
+from services.outbound.store.to_lms.site_store import LmsConnectionState
 from shared.db.conditions import ALWAYS, NEVER, any_of
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.platform.service.loops import SHUTDOWN_GRACE_SECONDS

@@ -21,9 +21,11 @@ from services.outbound.model.mergers import NO_MERGER, MergerPartners
 from services.outbound.modes.plan import Planner
 from services.outbound.modes.reconciliation import Reconciler
 from services.outbound.modes.reversal import Reverter
-from services.outbound.store import account_store, delivery_store, desired_store, retry_store, site_store
-from services.outbound.store.account_store import Transition
-from services.outbound.store.site_store import LmsConnectionState
+from services.outbound.store import desired_store
+from services.outbound.store.accounts import account_store
+from services.outbound.store.accounts.account_store import Transition
+from services.outbound.store.to_lms import delivery_store, retry_store, site_store
+from services.outbound.store.to_lms.site_store import LmsConnectionState
 from services.outbound.sync.accounts import AccountSync
 from services.outbound.sync.context import SyncContext
 from services.outbound.sync.jobs import JobSync

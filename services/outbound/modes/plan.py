@@ -13,7 +13,9 @@ from services.outbound.model.completions import CompletionCase, NextStep
 from services.outbound.model.matches import StoredMatch
 from services.outbound.model.plans import PlanGaps, PlannedChange, StoredPlan
 from services.outbound.modes.preview import NightPreview
-from services.outbound.store import completion_store, match_store, people_store, plan_store, stage_store
+from services.outbound.store.accounts import match_store, people_store
+from services.outbound.store.go_live import plan_store, stage_store
+from services.outbound.store.to_esr import completion_store
 from services.outbound.sync.context import SyncWorker
 from services.outbound.sync.linking import AccountLinker
 from services.outbound.sync.reader import AccountReader

@@ -20,15 +20,9 @@ from services.outbound.rules.admission import compute_suspension_limit
 from services.outbound.rules.jobs import decide_carry_over, decide_hierarchy, list_desired_jobs
 from services.outbound.rules.training import EXPIRED_CODES, TrainingChange, decide_withdrawals, decide_write, is_due
 from services.outbound.rules.unique_values import has_unique_values, list_claims, list_releases, list_unique_values
-from services.outbound.store import (
-    delivery_store,
-    handover_store,
-    hold_store,
-    job_store,
-    match_store,
-    people_store,
-    suspension_store,
-)
+from services.outbound.store.accounts import handover_store, job_store, match_store, people_store
+from services.outbound.store.holds import hold_store, suspension_store
+from services.outbound.store.to_lms import delivery_store
 from services.outbound.sync.context import SyncContext, SyncWorker
 from services.outbound.sync.jobs import decide_after_reading
 from services.outbound.sync.reader import AccountReader

@@ -18,14 +18,9 @@ from services.outbound.model.holds import WAITING_STATES, HoldKind
 from services.outbound.model.keys import make_idnumber
 from services.outbound.rules.drift import ObservedState, decide_drift
 from services.outbound.rules.tracking import track
-from services.outbound.store import (
-    account_store,
-    difference_store,
-    entry_store,
-    observed_store,
-    people_store,
-    run_store,
-)
+from services.outbound.store.accounts import account_store, people_store
+from services.outbound.store.reconciliation import difference_store, observed_store, run_store
+from services.outbound.store.reports import entry_store
 from services.outbound.sync.context import SyncWorker
 from services.outbound.sync.reader import search_lost_accounts
 from services.outbound.sync.repairs import Repairer

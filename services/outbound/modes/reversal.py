@@ -24,19 +24,12 @@ from services.outbound.rules.reversal import (
     merge_observed,
 )
 from services.outbound.rules.training import build_withdrawal
-from services.outbound.store import (
-    account_store,
-    decision_store,
-    delivery_store,
-    earlier_store,
-    job_store,
-    match_store,
-    people_store,
-    retry_store,
-    stage_store,
-)
-from services.outbound.store.account_store import Transition
-from services.outbound.store.decision_store import AuditedDecision
+from services.outbound.store.accounts import account_store, job_store, match_store, people_store
+from services.outbound.store.accounts.account_store import Transition
+from services.outbound.store.go_live import earlier_store, stage_store
+from services.outbound.store.holds import decision_store
+from services.outbound.store.holds.decision_store import AuditedDecision
+from services.outbound.store.to_lms import delivery_store, retry_store
 from services.outbound.sync.context import SyncContext, SyncWorker
 from services.outbound.sync.execute import execute, execute_known
 from services.outbound.sync.linking import has_unconfirmed

@@ -21,7 +21,7 @@ from services.outbound.model.matches import DOUBTFUL_LINK
 from services.outbound.rules.desired_state import suspension_date
 from services.outbound.rules.groups import AccountUse, Member, Role, assign_roles, list_related
 from services.outbound.rules.ownership import list_lms_owned
-from services.outbound.store import match_store, people_store
+from services.outbound.store.accounts import match_store, people_store
 from services.outbound.store.schema import ACCOUNTS, HIERARCHY, POLICIES, TRAINING_HISTORY
 from shared import events
 from shared.config import TrustConfig

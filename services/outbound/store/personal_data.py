@@ -4,7 +4,8 @@ from typing import Final
 
 from sqlalchemy import ColumnElement, Table, Text, func, select, text
 
-from services.outbound.store import account_store, schema
+from services.outbound.store import schema
+from services.outbound.store.accounts import account_store
 from services.outbound.store.locks import SYNC_LOCK
 from shared.db import locks
 from shared.db.conditions import one_of

@@ -31,10 +31,11 @@ from services.outbound.rules.unique_values import (
     list_unique_values,
     move_holders_first,
 )
-from services.outbound.store import account_store, delivery_store, handover_store, people_store, retry_store
-from services.outbound.store.account_store import Transition
-from services.outbound.store.people_store import AccountSelection
-from services.outbound.store.retry_store import RefusalRetrier
+from services.outbound.store.accounts import account_store, handover_store, people_store
+from services.outbound.store.accounts.account_store import Transition
+from services.outbound.store.accounts.people_store import AccountSelection
+from services.outbound.store.to_lms import delivery_store, retry_store
+from services.outbound.store.to_lms.retry_store import RefusalRetrier
 from services.outbound.sync.context import SyncContext, SyncWorker
 from services.outbound.sync.execute import execute
 from services.outbound.sync.linking import AccountLinker

@@ -9,7 +9,7 @@ from services.outbound.model.accounts import CANNOT_KEEP_IDNUMBER
 from services.outbound.model.changes import Change, EarlierValue, Operation, ReplacedBy
 from services.outbound.model.copies import CANNOT_WITHDRAW
 from services.outbound.rules.reversal import list_replaced_values
-from services.outbound.store import earlier_store
+from services.outbound.store.go_live import earlier_store
 from services.outbound.sync.context import SyncContext
 from shared.errors import LmsBusyError
 from shared.lms.writer_port import OperationResult, SupportsWithdrawal

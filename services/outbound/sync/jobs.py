@@ -16,9 +16,10 @@ from services.outbound.rules.jobs import (
     record_jobs,
 )
 from services.outbound.rules.uncleared import compare_values, keeps_old_values, list_job_values
-from services.outbound.store import account_store, job_store, retry_store
-from services.outbound.store.account_store import Transition
-from services.outbound.store.retry_store import RefusalRetrier
+from services.outbound.store.accounts import account_store, job_store
+from services.outbound.store.accounts.account_store import Transition
+from services.outbound.store.to_lms import retry_store
+from services.outbound.store.to_lms.retry_store import RefusalRetrier
 from services.outbound.sync.context import SyncContext, SyncWorker
 from services.outbound.sync.execute import execute, execute_known, require_known
 from shared.lms.linking_port import ExistingJob

@@ -13,7 +13,7 @@ from services.outbound.rules.desired_state import needs_directory_lookup
 from services.outbound.rules.drift import add_edits
 from services.outbound.rules.ownership import refresh_lms_values
 from services.outbound.rules.unique_values import list_taken
-from services.outbound.store import account_store, people_store
+from services.outbound.store.accounts import account_store, people_store
 from services.outbound.sync.context import SyncWorker
 from shared.lms.writer_port import Account, Accounts, AccountSearchCriteria, Candidate
 

@@ -22,17 +22,11 @@ from services.outbound.rules.repairs import (
 )
 from services.outbound.rules.reversal import build_overwritten_value, merge_observed
 from services.outbound.rules.training import EXPIRED_CODES
-from services.outbound.store import (
-    account_store,
-    delivery_store,
-    difference_store,
-    earlier_store,
-    job_store,
-    observed_store,
-    people_store,
-    retry_store,
-)
-from services.outbound.store.account_store import Transition
+from services.outbound.store.accounts import account_store, job_store, people_store
+from services.outbound.store.accounts.account_store import Transition
+from services.outbound.store.go_live import earlier_store
+from services.outbound.store.reconciliation import difference_store, observed_store
+from services.outbound.store.to_lms import delivery_store, retry_store
 from services.outbound.sync.context import SyncContext, SyncWorker
 from services.outbound.sync.execute import execute, require_known
 from services.outbound.sync.linking import AccountLinker

@@ -19,7 +19,7 @@ from services.outbound.model.accounts import AccountRow
 from services.outbound.model.keys import make_idnumber
 from services.outbound.model.matches import SECOND_ACCOUNT, Match, StoredMatch
 from services.outbound.rules.account_values import build_desired_account
-from services.outbound.store import handover_store, match_store, people_store
+from services.outbound.store.accounts import handover_store, match_store, people_store
 from services.outbound.sync.context import SyncContext, SyncWorker
 from services.outbound.sync.reader import AccountReader
 from shared import events

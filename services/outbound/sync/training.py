@@ -28,11 +28,14 @@ from services.outbound.rules.training import (
     is_due,
     record_answer,
 )
-from services.outbound.store import account_store, delivery_store, observed_store, retry_store, stage_store
-from services.outbound.store.account_store import Transition
-from services.outbound.store.delivery_store import DeliveryKey, DeliveryUpdate
-from services.outbound.store.retry_store import RefusalRetrier
-from services.outbound.store.site_store import DriverStateStorage
+from services.outbound.store.accounts import account_store
+from services.outbound.store.accounts.account_store import Transition
+from services.outbound.store.go_live import stage_store
+from services.outbound.store.reconciliation import observed_store
+from services.outbound.store.to_lms import delivery_store, retry_store
+from services.outbound.store.to_lms.delivery_store import DeliveryKey, DeliveryUpdate
+from services.outbound.store.to_lms.retry_store import RefusalRetrier
+from services.outbound.store.to_lms.site_store import DriverStateStorage
 from services.outbound.sync.context import SyncContext, SyncWorker
 from services.outbound.sync.execute import execute, require_known
 from shared import events

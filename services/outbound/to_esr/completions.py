@@ -20,10 +20,12 @@ from services.outbound.holds.trust_holds import TrustHolds
 from services.outbound.model.completions import BUILT_IN_INTERFACE
 from services.outbound.model.esr_interface import describe_interface
 from services.outbound.model.holds import HoldKind
-from services.outbound.store import completion_store, counter_store, decision_store, outfile_store
-from services.outbound.store.completion_store import WITHHELD_CODE
-from services.outbound.store.decision_store import AuditedDecision
+from services.outbound.store import counter_store
+from services.outbound.store.holds import decision_store
+from services.outbound.store.holds.decision_store import AuditedDecision
 from services.outbound.store.locks import WRITE_LOCK, trust_lock
+from services.outbound.store.to_esr import completion_store, outfile_store
+from services.outbound.store.to_esr.completion_store import WITHHELD_CODE
 from services.outbound.to_esr.delivery import CompletionFileDelivery
 from services.outbound.to_esr.file_builder import CompletionFileBuilder
 from shared.common.transient_errors import get_error_code, is_database_error, is_transient

@@ -20,9 +20,10 @@ from services.outbound.model.esr_records import (
     person_columns,
 )
 from services.outbound.rules.completions import decide_case, is_awaiting_confirmation, needs_approval
-from services.outbound.store import completion_store, counter_store, outfile_store
+from services.outbound.store import counter_store
 from services.outbound.store.counter_store import FILES_READ_COUNTER
-from services.outbound.store.outfile_store import NewRecord, OutFile
+from services.outbound.store.to_esr import completion_store, outfile_store
+from services.outbound.store.to_esr.outfile_store import NewRecord, OutFile
 from shared import events
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWork

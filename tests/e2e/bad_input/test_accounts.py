@@ -9,7 +9,7 @@ from sandbox.moodle import http as moodle_http
 from sandbox.moodle.schema import TOKEN
 from sandbox.products import KNOWN_USER_IDNUMBER, create_moodle_site, create_totara_site
 from sandbox.totara import http as totara_http
-from services.outbound.store import view_store
+from services.outbound.store.reports import view_store
 from tests.e2e import feed
 from tests.e2e.test_lms_products import FIRST, SECOND, VPD, employee, serve_app
 from tests.e2e.trusts import advance_clock, open_trust

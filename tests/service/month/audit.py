@@ -15,7 +15,7 @@ from services.outbound.model.esr_state import (
     possibly_loaded,
     possibly_removed,
 )
-from services.outbound.store import completion_store
+from services.outbound.store.to_esr import completion_store
 from tests.service.month.world import SimulatedTrust
 
 FINAL_STATES: Final = {"confirmed", "withdrawn", "held_by_esr", "withheld", "settled", "rejected", "unsendable"}

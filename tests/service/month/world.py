@@ -26,8 +26,8 @@ from esrbridge.lms import embedded_site
 from sandbox.esr.system import SandboxEsr
 from sandbox.esr.unreliable_transport import FREQUENT_FAULTS, NO_FAULTS, UnreliableTransport
 from sandbox.simulate import default_mappings
-from services.outbound.store import case_store
-from services.outbound.store.case_store import CompletionCommands
+from services.outbound.store.to_esr import case_store
+from services.outbound.store.to_esr.case_store import CompletionCommands
 from shared.common.clock import LONDON, FixedClock
 from shared.config import load_config
 from shared.lms.files import FIELDS, WITHDRAWN

@@ -7,7 +7,7 @@ from sqlalchemy import text
 
 from sandbox.lms.operations import Adopt, Reactivate, UpdateAccount
 from services.outbound.modes.night import DeferredResultHandler
-from services.outbound.store import retry_store
+from services.outbound.store.to_lms import retry_store
 from shared import events
 from shared.lms.writer_port import DeferredResult, OperationResult
 from tests.service.outbound.bench import FEED, VPD, OutboundBench, make_person

@@ -14,7 +14,7 @@ from sqlalchemy.exc import DBAPIError
 from esrbridge.embedded import as_role
 from services.outbound.lms.circuit import MISCONFIGURED_BACKOFF_SECONDS
 from services.outbound.lms.drivers import create_drivers
-from services.outbound.store.site_store import DriverStateStorage, DriverStore
+from services.outbound.store.to_lms.site_store import DriverStateStorage, DriverStore
 from shared.config import TrustConfig
 from shared.db.engine import make_engine
 from tests.service.outbound.bench import advance_site_time, make_person

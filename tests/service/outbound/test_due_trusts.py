@@ -9,8 +9,8 @@ import pytest
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.store import people_store
-from services.outbound.store.people_store import _TRUSTS
+from services.outbound.store.accounts import people_store
+from services.outbound.store.accounts.people_store import _TRUSTS
 from shared.db.engine import make_engine
 from tests.service.query_plans import disable_autovacuum, max_rows_read
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from services.outbound.store import report_store
+from services.outbound.store.reports import report_store
 from shared import events
 from shared.errors import DecisionError
 from shared.events import TrainingCopy

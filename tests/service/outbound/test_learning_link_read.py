@@ -5,7 +5,7 @@ from collections.abc import AsyncIterator, Sequence
 import pytest
 from sqlalchemy import text
 
-from services.outbound.store import stage_store
+from services.outbound.store.go_live import stage_store
 from shared.lms.products.sandbox.writer import SandboxDriver
 from shared.lms.writer_port import ListingUnsupportedError, ObservedTraining
 from tests.service.outbound.bench import VPD, OutboundBench, make_person

@@ -7,8 +7,8 @@ import pytest
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.store import delivery_store
-from services.outbound.store.delivery_store import _PENDING
+from services.outbound.store.to_lms import delivery_store
+from services.outbound.store.to_lms.delivery_store import _PENDING
 from shared.config import TrustConfig
 from shared.db.engine import make_engine
 from tests.service.query_plans import disable_autovacuum, max_rows_read

@@ -9,7 +9,7 @@ from fastapi import FastAPI
 
 from sandbox.lms.validation import SandboxResult
 from services.outbound.api.accounts import make_people_router
-from services.outbound.store import retry_store
+from services.outbound.store.to_lms import retry_store
 from shared import events
 from shared.config import BridgeConfig
 from shared.contracts.issues import IssueKind

@@ -29,7 +29,8 @@ from services.outbound.model.completions import EsrInterface
 from services.outbound.modes.all_trusts import SyncScheduler
 from services.outbound.modes.night import TrustSync
 from services.outbound.rules.completions import decide_next_step
-from services.outbound.store import completion_store, people_store
+from services.outbound.store.accounts import people_store
+from services.outbound.store.to_esr import completion_store
 from shared import events, records
 from shared.common.clock import LONDON, FixedClock
 from shared.config import BridgeConfig, CompletionPolicy, TrustConfig

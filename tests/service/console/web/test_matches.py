@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from services.console.web.pages.accounts.matches import MASK
-from services.outbound.store import view_store
+from services.outbound.store.reports import view_store
 from shared.contracts.accounts import MATCH_REASONS as REASONS
 from shared.identity import describe_contradictions
 from tests.service.conftest import Serve

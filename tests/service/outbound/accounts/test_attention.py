@@ -6,7 +6,7 @@ import pytest
 from sqlalchemy import text
 
 from sandbox.lms.validation import SandboxResult
-from services.outbound.store import report_store
+from services.outbound.store.reports import report_store
 from shared.config import TrustConfig
 from shared.contracts.issues import IssueKind
 from tests.service.outbound.accounts.conftest import make_people

@@ -6,7 +6,7 @@ import pytest
 from msgspec.structs import replace
 from sqlalchemy import text
 
-from services.outbound.store import report_store
+from services.outbound.store.reports import report_store
 from shared import events
 from shared.errors import DecisionError
 from shared.events import RecordLink

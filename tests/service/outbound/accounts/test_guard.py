@@ -7,7 +7,7 @@ from sqlalchemy import text
 
 from services.outbound.api.counted_holds import describe_suspensions
 from services.outbound.model.holds import HoldKind
-from services.outbound.store import report_store, view_store
+from services.outbound.store.reports import report_store, view_store
 from shared import events
 from shared.errors import DecisionError
 from tests.service.outbound.accounts.conftest import count_suspended, make_people

@@ -11,7 +11,8 @@ from sqlalchemy.exc import DBAPIError
 from services.outbound.lms.circuit import MAX_BACKOFF_SECONDS
 from services.outbound.lms.drivers import LmsDrivers
 from services.outbound.modes.night import TrustSync
-from services.outbound.store import report_store, site_store
+from services.outbound.store.reports import report_store
+from services.outbound.store.to_lms import site_store
 from shared import events
 from shared.common.transient_errors import get_error_code
 from shared.db.engine import make_engine

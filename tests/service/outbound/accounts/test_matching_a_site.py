@@ -8,7 +8,9 @@ from sqlalchemy import text
 
 from services.outbound.api.matches import describe_unmatched
 from services.outbound.decisions.matches import MatchDecision
-from services.outbound.store import desired_store, people_store, report_store
+from services.outbound.store import desired_store
+from services.outbound.store.accounts import people_store
+from services.outbound.store.reports import report_store
 from services.outbound.sync.context import SyncContext
 from services.outbound.sync.linking import AccountLinker
 from shared import events

@@ -12,8 +12,8 @@ from services.outbound.lms.drivers import create_drivers
 from services.outbound.model.mergers import find_partners
 from services.outbound.modes.all_trusts import SyncScheduler
 from services.outbound.modes.night import TrustSync
-from services.outbound.store import run_store
-from services.outbound.store.site_store import DriverStore
+from services.outbound.store.reconciliation import run_store
+from services.outbound.store.to_lms.site_store import DriverStore
 from shared import events
 from shared.config import BridgeConfig
 from shared.contracts.mergers import NumberTable

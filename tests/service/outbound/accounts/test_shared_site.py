@@ -13,8 +13,8 @@ from services.outbound.handlers import OutboundHandlers
 from services.outbound.lms.drivers import create_drivers
 from services.outbound.modes.all_trusts import SyncScheduler
 from services.outbound.modes.night import TrustSync
-from services.outbound.store import view_store
-from services.outbound.store.site_store import DriverStore
+from services.outbound.store.reports import view_store
+from services.outbound.store.to_lms.site_store import DriverStore
 from shared import events
 from shared.common.clock import FixedClock
 from shared.config import BridgeConfig

@@ -7,7 +7,7 @@ import pytest
 from sqlalchemy import text
 
 from services.outbound.api.counted_holds import describe_upcoming
-from services.outbound.store import report_store, view_store
+from services.outbound.store.reports import report_store, view_store
 from shared import events
 from shared.contracts.issues import IssueKind
 from shared.contracts.suspensions import ApprovalRevocation, UpcomingQuery

@@ -15,7 +15,7 @@ from sandbox.lms.site import SandboxLms
 from services.outbound import main
 from services.outbound.handlers import OutboundHandlers
 from services.outbound.lms.drivers import LmsDrivers, create_drivers
-from services.outbound.store import report_store
+from services.outbound.store.reports import report_store
 from shared import events
 from shared.common.clock import FixedClock
 from shared.config import BridgeConfig

@@ -6,7 +6,7 @@ from datetime import date, timedelta
 import pytest
 from sqlalchemy import text
 
-from services.outbound.store.run_store import MAX_FAILURES
+from services.outbound.store.reconciliation.run_store import MAX_FAILURES
 from shared import events
 from shared.contracts import reconciliation as contract
 from shared.errors import LmsUnavailableError

@@ -3,7 +3,7 @@
 from datetime import UTC, date, datetime
 
 from services.outbound.model.drift import RunResult
-from services.outbound.store import run_store
+from services.outbound.store.reconciliation import run_store
 from shared.common.clock import find_day_end
 from shared.db.engine import make_engine
 

@@ -11,7 +11,7 @@ from sqlalchemy import text
 from sqlalchemy.engine import make_url
 
 from services.outbound.handlers import OutboundHandlers
-from services.outbound.store.case_store import CompletionCommands
+from services.outbound.store.to_esr.case_store import CompletionCommands
 from services.outbound.to_esr.completions import CompletionFileService
 from shared import events
 from shared.common.clock import FixedClock

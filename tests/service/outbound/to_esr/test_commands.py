@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from sqlalchemy import text
 
-from services.outbound.store import view_store
+from services.outbound.store.reports import view_store
 from services.outbound.store.schema import METADATA
 from shared import events
 from shared.errors import DecisionError

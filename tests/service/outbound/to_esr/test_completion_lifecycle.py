@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from services.outbound.store import case_store
+from services.outbound.store.to_esr import case_store
 from shared import events
 from shared.config import CompletionPolicy
 from shared.errors import DecisionError

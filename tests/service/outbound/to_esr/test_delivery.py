@@ -11,8 +11,8 @@ from typing import Any, Final
 import pytest
 from sqlalchemy import event, text
 
-from services.outbound.store import outfile_store
 from services.outbound.store.locks import trust_lock
+from services.outbound.store.to_esr import outfile_store
 from services.outbound.to_esr import delivery
 from shared import events
 from shared.common.atomic_files import write_atomically

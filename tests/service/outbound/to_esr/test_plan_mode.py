@@ -4,7 +4,7 @@ import pytest
 
 from services.outbound.decisions.stages import start_rollback
 from services.outbound.modes.plan import preview_completions
-from services.outbound.store import stage_store
+from services.outbound.store.go_live import stage_store
 from shared.contracts.plan import StageRollback
 from tests.service.outbound.to_esr.bench import FERN, ROWAN, VPD, completion_bench
 

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from services.outbound.holds.trust_holds import TrustHolds
-from services.outbound.store import report_store
+from services.outbound.store.reports import report_store
 from shared import events
 from shared.contracts.withdrawals import WithdrawalDecision
 from shared.errors import DecisionError

@@ -7,7 +7,7 @@ import pytest
 import yaml
 
 from services.outbound.decisions.stages import start_rollback
-from services.outbound.store import worklist_store
+from services.outbound.store.to_esr import worklist_store
 from services.outbound.to_esr.completions import CompletionFileService
 from shared import events
 from shared.config.trust_profiles import load_profiles

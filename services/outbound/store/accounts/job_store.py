@@ -20,8 +20,8 @@ from services.outbound.model.jobs import (
 )
 from services.outbound.model.keys import make_idnumber
 from services.outbound.rules.ownership import list_lms_owned
-from services.outbound.store import account_store
-from services.outbound.store.account_store import Transition
+from services.outbound.store.accounts import account_store
+from services.outbound.store.accounts.account_store import Transition
 from services.outbound.store.conditions import (
     ACCOUNT_BARRIER,
     FILE_BARRIER,

@@ -10,8 +10,8 @@ from sqlalchemy import TextClause, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.matches import StoredMatch
-from services.outbound.store import account_store
-from services.outbound.store.account_store import Transition
+from services.outbound.store.accounts import account_store
+from services.outbound.store.accounts.account_store import Transition
 from services.outbound.store.schema import IS_QUESTION, MATCHES, UNMATCHED_ACCOUNTS
 from shared.db.bulk import build_bulk_insert, execute_bulk, to_json
 from shared.lms.writer_port import Candidate

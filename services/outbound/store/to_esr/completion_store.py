@@ -25,9 +25,9 @@ from services.outbound.model.completions import (
 from services.outbound.model.esr_holdings import Amendments, SentCompletion
 from services.outbound.model.esr_records import CompletionContent, ItemContext, parse_content
 from services.outbound.model.esr_state import CompletionItem
-from services.outbound.store import esr_record_store
 from services.outbound.store.conditions import build_stage_condition
 from services.outbound.store.schema import COMPLETIONS, HAS_TASKS
+from services.outbound.store.to_esr import esr_record_store
 from shared.common.clock import LONDON
 from shared.config import TrustConfig
 from shared.db.bulk import build_unnest, execute_bulk, to_json

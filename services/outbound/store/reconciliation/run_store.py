@@ -8,8 +8,8 @@ from sqlalchemy import ColumnElement, func, select, text, update
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.drift import OUTSTANDING_STATES, Run, RunResult
-from services.outbound.store import site_store
 from services.outbound.store.schema import OPEN_RUN, RECONCILIATIONS
+from services.outbound.store.to_lms import site_store
 
 MAX_FAILURES: Final = 10
 """A run or a plan is abandoned after this many interruptions, so that an unreadable site is not read all day."""

@@ -15,8 +15,8 @@ from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from services.outbound.lms.circuit import Circuit
 from services.outbound.model.keys import make_idnumber
-from services.outbound.store import people_store
-from services.outbound.store.people_store import TRUSTS_WITH_WORK
+from services.outbound.store.accounts import people_store
+from services.outbound.store.accounts.people_store import TRUSTS_WITH_WORK
 from services.outbound.store.schema import OPEN_PLAN, OPEN_RUN, SITE_MEMORY, SITES
 from shared.config import TrustConfig
 from shared.db.bulk import build_bulk_insert, execute_bulk, to_json

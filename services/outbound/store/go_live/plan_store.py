@@ -9,9 +9,9 @@ from sqlalchemy import ColumnElement, Row, delete, insert, select, text, update
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.plans import Approval, PlannedChange, StoredPlan
-from services.outbound.store import site_store
-from services.outbound.store.run_store import MAX_FAILURES
+from services.outbound.store.reconciliation.run_store import MAX_FAILURES
 from services.outbound.store.schema import ITEM_COLUMNS, PLAN_ITEMS, PLAN_TOTALS, PLANS
+from services.outbound.store.to_lms import site_store
 from shared.contracts.plan import STAGE_LABELS, PlanItemQuery
 from shared.db.bulk import build_bulk_insert
 from shared.db.locks import lock_for_transaction, make_outbound_key

@@ -11,7 +11,6 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.changes import ReplacedBy
 from services.outbound.model.plans import PlanGaps, Scope, Stage, StoredStage
-from services.outbound.store.completion_store import MAY_BE_SENT
 from services.outbound.store.conditions import (
     ACCOUNT_BARRIER,
     FILE_BARRIER,
@@ -21,6 +20,7 @@ from services.outbound.store.conditions import (
     build_stage_condition,
 )
 from services.outbound.store.schema import COMPLETION_CASES, REFUSED_LEARNING, STAGES
+from services.outbound.store.to_esr.completion_store import MAY_BE_SENT
 from shared.config import TrustConfig
 from shared.contracts.plan import Organisation
 from shared.errors import DecisionError

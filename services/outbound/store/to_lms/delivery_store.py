@@ -19,7 +19,7 @@ from services.outbound.model.copies import (
     make_copy,
     upgrade_delivery,
 )
-from services.outbound.store import handover_store
+from services.outbound.store.accounts import handover_store
 from services.outbound.store.conditions import (
     FILE_BARRIER,
     HAS_ACCOUNT,

@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING, Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.store import site_store, suspension_store
 from services.outbound.store.conditions import ACCOUNT_BARRIER, IS_WAITING, build_stage_condition
-from services.outbound.store.reconciliation_report import RECONCILIATION_ISSUES
+from services.outbound.store.holds import suspension_store
+from services.outbound.store.reconciliation.reconciliation_report import RECONCILIATION_ISSUES
 from services.outbound.store.schema import (
     CANNOT_SIGN_IN,
     COMPLETION_CASES,
@@ -18,6 +18,7 @@ from services.outbound.store.schema import (
     REFUSED_LEARNING,
     WITHDRAWAL_HELD,
 )
+from services.outbound.store.to_lms import site_store
 from shared.common.clock import LONDON
 from shared.config import TrustConfig
 from shared.contracts.base import PersonLabel

@@ -9,10 +9,11 @@ from typing import Any, Final
 from sqlalchemy import Row, and_, exists, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.store import report_store, site_store
-from services.outbound.store.decision_store import VERDICTS
-from services.outbound.store.report_store import OWN_ROWS, count_pending_decisions
+from services.outbound.store.holds.decision_store import VERDICTS
+from services.outbound.store.reports import report_store
+from services.outbound.store.reports.report_store import OWN_ROWS, count_pending_decisions
 from services.outbound.store.schema import DECISIONS, GUARDS
+from services.outbound.store.to_lms import site_store
 from shared.common.credentials import describe_credential
 from shared.common.json_types import Json
 from shared.contracts.accounts import Account, GuardDay, StoredDecision

@@ -5,8 +5,8 @@ from typing import Final
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.drift import Run, RunResult
-from services.outbound.store import run_store
-from services.outbound.store.entry_store import COUNT_QUERY
+from services.outbound.store.reconciliation import run_store
+from services.outbound.store.reports.entry_store import COUNT_QUERY
 from services.outbound.store.schema import OPEN_RUN
 from shared.common.counts import format_count
 from shared.common.json_types import Json

@@ -17,12 +17,13 @@ from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 from services.outbound.lms.drivers import LmsDrivers
 from services.outbound.model.copies import Delivery, make_copy, record_driver_change
 from services.outbound.model.drift import Drift
-from services.outbound.store import account_store, delivery_store, handover_store
-from services.outbound.store.account_store import RETRY_ACCOUNTS, RETRY_JOBS, Transition
+from services.outbound.store.accounts import account_store, handover_store
+from services.outbound.store.accounts.account_store import RETRY_ACCOUNTS, RETRY_JOBS, Transition
+from services.outbound.store.accounts.people_store import HAS_REFUSALS
 from services.outbound.store.conditions import IS_LIVE, build_retry
-from services.outbound.store.delivery_store import DeliveryKey, DeliveryUpdate
-from services.outbound.store.people_store import HAS_REFUSALS
 from services.outbound.store.schema import REFUSED_LEARNING
+from services.outbound.store.to_lms import delivery_store
+from services.outbound.store.to_lms.delivery_store import DeliveryKey, DeliveryUpdate
 from shared import events
 from shared.db.unit_of_work import UnitOfWork
 from shared.events.terms import NO_CAUSE

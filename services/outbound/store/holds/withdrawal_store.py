@@ -9,9 +9,9 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.completions import CompletionKey
 from services.outbound.model.holds import HeldChange, HoldKind, HoldState
-from services.outbound.store.completion_store import IS_SENDABLE
 from services.outbound.store.conditions import FILE_BARRIER, NEEDS_APPROVAL
 from services.outbound.store.schema import WITHDRAWAL_HELD
+from services.outbound.store.to_esr.completion_store import IS_SENDABLE
 from shared.config import TrustConfig
 from shared.db.bulk import execute_bulk
 

@@ -16,8 +16,8 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.outbound.model.accounts import AccountRow
 from services.outbound.model.drift import PersonRecords
 from services.outbound.model.matches import MatchSubject, StoredMatch
-from services.outbound.store import match_store
-from services.outbound.store.account_store import HAS_SHARED_ADDRESS
+from services.outbound.store.accounts import match_store
+from services.outbound.store.accounts.account_store import HAS_SHARED_ADDRESS
 from services.outbound.store.conditions import (
     ACCOUNT_BARRIER,
     AWAITS_ADMISSION,

@@ -1,0 +1,1 @@
+"""People's accounts and jobs, and how they came by them."""

@@ -1,0 +1,1 @@
+"""Plans, approved stages and the values that a rollback restores."""

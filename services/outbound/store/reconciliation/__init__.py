@@ -1,0 +1,1 @@
+"""What the LMS was seen to hold, and how that differs."""

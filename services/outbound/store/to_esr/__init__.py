@@ -1,0 +1,1 @@
+"""Completions for ESR, their files and ESR's answers."""

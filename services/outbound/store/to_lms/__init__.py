@@ -1,0 +1,1 @@
+"""Training for the LMS, and the state of the connection to it."""
