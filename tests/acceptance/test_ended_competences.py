@@ -136,3 +136,19 @@ def test_refused_completion_from_a_merged_record_goes_as_the_successor(trust):
 
     assert list_days(trust, current) == ([], [day])
     assert trust.run("completions cases") == []
+
+
+def test_older_history_stays_withheld_when_the_newest_completion_moves_to_the_successor(trust):
+    trust.esr.accept_earlier_training()
+    person, day = trust.employ(), trust.ago(20)
+    replace_competence(trust)
+    trust.run_nights()
+    for completed in (trust.ago(2000), trust.ago(1200), day):
+        trust.lms.complete(account(person), "FIRE", completed)
+    trust.run_nights(2)
+
+    trust.run("mappings apply", "--why", "agreed")
+    trust.run_nights(2)
+
+    assert trust.received_by_esr() == [("NEW", day), ("NEW", day)]
+    assert list_days(trust, person) == ([], [day])

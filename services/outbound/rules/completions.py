@@ -112,8 +112,15 @@ def is_awaiting_confirmation(desired: DesiredCompletion, items: Sequence[Complet
 
 
 def _is_known_to_esr(desired: DesiredCompletion, items: Sequence[CompletionItem]) -> bool:
-    """Whether the completion was sent and not withdrawn since, or ESR has it from another source."""
-    return items[-1].is_load if items else desired.held_by_esr
+    """Whether the completion was sent and neither refused nor withdrawn since, or ESR has it from another source."""
+    if not items:
+        return desired.held_by_esr
+    for item in reversed(items):
+        if not item.is_load:
+            return False
+        if item.state != "rejected":
+            return True
+    return False
 
 
 def _has_newer_gone(desired: DesiredCompletion, items: Sequence[CompletionItem]) -> bool:

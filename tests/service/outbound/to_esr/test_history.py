@@ -62,3 +62,27 @@ async def test_none_is_sent_while_esr_holds_a_newer_one(bench):
     assert await run_night(bench) == []
     await bench.handle_events(events.CompetenceWithdrawn(**subject, revision=2))
     assert await run_night(bench) == ["2025"]
+
+
+async def test_newer_completion_of_another_version_counts_but_not_of_another_level_or_topic(bench):
+    names = {
+        "2010": "Safeguarding Adults - Level 1 - 3 Years",
+        "2011": "Safeguarding Adults (Version 2) - Level 1 - 1 Year",
+        "2012": "Safeguarding Adults (Version 2) - Level 2 - 1 Year",
+        "2013": "Resuscitation - Level 2 - Adult Basic Life Support - 1 Year",
+        "2014": "Resuscitation - Level 2 - Paediatric Basic Life Support - 1 Year",
+        "2015": "NHS Conflict Resolution (England) - 3 Years",
+        "2016": "Conflict Resolution - Level 1 - 18 Months",
+    }
+    for year, name in names.items():
+        competence = {"competence_id": year, "competence_name": f"NHS|CSTF|{name}|"}
+        await bench.send_completion(key=year, achieved_on=f"{year}-06-01", **competence)
+    assert await run_night(bench) == ["2011", "2012", "2013", "2014", "2016", "2025"]
+
+
+async def test_refused_completion_is_not_sent_again_once_there_is_a_newer_one(bench):
+    await run_night(bench)
+    await bench.confirm("B205")
+    await bench.send_completion(key="2025", competence_name="Fire safety", achieved_on="2025-06-01")
+    await bench.send_completion(key="2026", competence_name="Fire safety", achieved_on="2026-02-01")
+    assert await run_night(bench) == ["2026"]
