@@ -80,6 +80,7 @@ DECISIONS: Final = Table(
     Column("need", Text, nullable=False, comment="competence id or name a parked decision waits for"),
     Column("decision", JSONB, nullable=False),
     Column("answer", Text, nullable=False, server_default="", comment="ESR's answer to a completion we sent"),
+    Column("approved_revision", BigInteger, comment="the revision that a recall or its undo caused"),
     Index("decisions_by_verdict", "vpd", "verdict"),
 )
 
@@ -304,3 +305,28 @@ COMPETENCE_NAMES: Final = Table(
     Column("name", Text, primary_key=True),
 )
 """Every name that a definition has had, because an achievement may name its competence without the ID."""
+
+RECALLS: Final = Table(
+    "recalls",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("number", BigInteger, primary_key=True, autoincrement=False),
+    Column("selection", JSONB, nullable=False),
+    Column("who", Text, nullable=False),
+    Column("why", Text, nullable=False),
+    Column("at", DateTime(timezone=True), nullable=False),
+)
+
+RECALLED_RECORDS: Final = Table(
+    "recalled_records",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("person_id", Text, primary_key=True),
+    Column("number", BigInteger, primary_key=True),
+    Column("position", Integer, primary_key=True),
+    Column("record", JSONB, nullable=False),
+    Column("state", Text, nullable=False, comment="waiting, approved, rejected or undone"),
+    Column("is_due", Boolean, nullable=False, server_default=false(), comment="not derived since"),
+    Index("recalled_records_by_state", "vpd", "state", "number"),
+)
+"""The training that each recall selected when it was opened. Nothing joins later."""

@@ -13,6 +13,7 @@ from services.competency.schema import (
     FACTS,
     HOLDINGS,
     PEOPLE,
+    RECALLED_RECORDS,
     REDERIVE_QUEUE,
     SHARED_UPDATES,
     STAFF,
@@ -63,6 +64,9 @@ PERSONAL_DATA: Final = (
         "records that ESR need not hold as they were sent",
         KEPT_INDEFINITELY,
         by_person(SUPERSEDED_RECORDS),
+    ),
+    PersonalDataTable(
+        RECALLED_RECORDS, "training that was selected for a recall", KEPT_INDEFINITELY, by_person(RECALLED_RECORDS)
     ),
     PersonalDataTable(
         DIFFERENCES, "differences found in ESR's last full file", KEPT_WHILE_CURRENT, by_person(DIFFERENCES)

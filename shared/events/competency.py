@@ -105,6 +105,8 @@ class CompetenceWithdrawn(Event, frozen=True, kw_only=True):
     """Whether the trust's rule is to withdraw it from the LMS. Otherwise it stays and is reported."""
     copies: tuple[TrainingCopy, ...] = ()
     """Every copy of the achievement that was published, in any revision."""
+    approved: bool = False
+    """Whether an approved recall, or its undo, caused this revision. It then needs no other approval."""
 
 
 class CompetenceSuperseded(Event, frozen=True, kw_only=True):
@@ -168,6 +170,8 @@ class CertificationCompleted(Event, frozen=True, kw_only=True):
     """Explains the expiry date."""
     newer_removed: int = 0
     """How often a newer record has left ESR. Each allows one more attempt if ESR answered that it held a newer one."""
+    approved: bool = False
+    """Whether an approved recall, or its undo, caused this revision. It then needs no other approval."""
 
 
 class CertificationWithdrawn(Event, frozen=True, kw_only=True):
@@ -177,6 +181,8 @@ class CertificationWithdrawn(Event, frozen=True, kw_only=True):
     key: str
     revision: int
     reason: str = ""
+    approved: bool = False
+    """Whether an approved recall, or its undo, caused this revision. It then needs no other approval."""
 
 
 class AchievementMissing(Event, frozen=True, kw_only=True):

@@ -34,6 +34,8 @@ class Provenance(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     """The day on which the decision may change without a new fact."""
     shared_from: str = ""
     """The key of the record that it came from, if that is another record of the same person."""
+    arrived_in: int = 0
+    """The number of the file that brought it, if nothing else shows that. Read it with ``get_arrival``."""
 
     # ESR achievements
     copies: tuple[LmsCopy, ...] = ()

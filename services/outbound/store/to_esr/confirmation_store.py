@@ -29,8 +29,9 @@ async def upsert_completions(
         if not is_withdrawn:
             contents[key] = to_json(event), event.revision
         file_no = event.cause.file_no if event.cause.stream == "lms" else 0
-        rows[key] = (event.revision, file_no, is_withdrawn, *contents.get(key, ("{}", 0)))
-    names = (*_KEY, "revision", "file_no", "withdrawn", "content", "content_revision")
+        approved_revision = event.revision if event.approved else -1
+        rows[key] = (event.revision, approved_revision, file_no, is_withdrawn, *contents.get(key, ("{}", 0)))
+    names = (*_KEY, "revision", "approved_revision", "file_no", "withdrawn", "content", "content_revision")
     await execute_in_key_order(connection, _UPSERT_COMPLETIONS, names, rows)
 
 
@@ -86,12 +87,14 @@ _TYPES: Final = {"revision": "bigint", "file_no": "bigint", "content_revision": 
 
 _UPSERT_COMPLETIONS: Final = text(f"""
 INSERT INTO outbound.completions AS held (vpd, person_id, key, revision, file_no, content, content_revision, withdrawn,
-    state, look_on)
+    state, look_on, approved_revision)
 SELECT vpd, person_id, key, revision, file_no, CAST(content AS jsonb), content_revision, withdrawn,
-    CASE WHEN withdrawn THEN 'withdrawn' ELSE 'waiting' END, '0001-01-01'
-FROM {build_unnest(*_KEY, "content", **_TYPES)}
+    CASE WHEN withdrawn THEN 'withdrawn' ELSE 'waiting' END, '0001-01-01', approved_revision
+FROM {build_unnest(*_KEY, "content", approved_revision="bigint", **_TYPES)}
 ON CONFLICT (vpd, person_id, key) DO UPDATE SET look_on = excluded.look_on,
     revision = GREATEST(held.revision, excluded.revision),
+    approved_revision = CASE WHEN held.revision < excluded.approved_revision THEN excluded.approved_revision
+        ELSE held.approved_revision END,
     content_revision = GREATEST(held.content_revision, excluded.content_revision),
     content = CASE WHEN held.content_revision < excluded.content_revision THEN excluded.content ELSE held.content END,
     file_no = CASE WHEN held.revision < excluded.revision THEN excluded.file_no ELSE held.file_no END,

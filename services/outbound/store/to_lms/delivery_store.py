@@ -87,6 +87,8 @@ async def upsert_achievements(connection: AsyncConnection, received: Sequence[De
         outdated[key] = apply_event(stored, newest[key], may_be_written=may_be_written)
     if outdated:
         await connection.execute(_UPDATE, _to_columns(outdated, newest))
+    approved = [key for key in outdated if getattr(newest[key], "approved", False)]
+    await execute_bulk(connection, _APPROVE, _KEY, approved)
 
 
 async def change_deliveries(connection: AsyncConnection, changes: Mapping[DeliveryKey, DeliveryUpdate]) -> None:
@@ -250,6 +252,11 @@ UPDATE outbound.deliveries d SET revision = t.revision, file_no = COALESCE(t.fil
     there = t.there, written = CAST(t.written AS jsonb), retired = CAST(t.retired AS jsonb),
     withdrawals = CAST(t.withdrawals AS jsonb)
 FROM {build_unnest(*_TEXTS, revision="bigint", file_no="bigint", there="boolean")}
+WHERE (d.vpd, d.person_id, d.key) = (t.vpd, t.person_id, t.key)
+""")
+
+_APPROVE: Final = text(f"""
+UPDATE outbound.deliveries d SET approved_revision = d.revision FROM {build_unnest(*_KEY)}
 WHERE (d.vpd, d.person_id, d.key) = (t.vpd, t.person_id, t.key)
 """)
 

@@ -1,0 +1,1 @@
+"""Recalls: selecting false training, approving its withdrawal, and following that through."""

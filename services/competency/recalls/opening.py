@@ -1,0 +1,81 @@
+"""Opens a recall: stores the training that it selects, which then waits for approval."""
+
+from collections.abc import Mapping, Sequence
+from datetime import datetime
+from typing import Final
+
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.competency.recalls import store
+from services.competency.recalls.selection import Criteria, select_records
+from services.competency.recalls.store import RecallEntry
+from services.competency.store import load_decisions, load_definitions
+from services.competency.translation.acceptance import PersonState
+from services.competency.translation.catalogue import Definition
+from services.competency.translation.legacy import add_missing_provenance
+from services.competency.versioning.store import MAPPINGS
+from shared.contracts.recalls import Origin, Selection
+
+PEOPLE_PER_PAGE: Final = 500
+
+
+async def open_mapping_recall(
+    connection: AsyncConnection,
+    vpd: str,
+    competence: str,
+    certification: str,
+    *,
+    who: str,
+    why: str,
+    at: datetime,
+    origin: Origin | None = None,
+) -> int | None:
+    """Open a recall of a wrong mapping, as hold ``recall-<number>``. Return None if no training came under it.
+
+    Call it in the transaction that takes the mapping out of force, because nothing joins a recall later.
+    ``competence`` is an ID or a name. If only one direction was wrong, ``origin`` is where that direction starts.
+    """
+    competence_ids = find_competence_ids(competence, await load_definitions(connection, vpd))
+    entries = await select_entries(connection, vpd, Criteria(competence_ids, certification, origin=origin or ""))
+    if not entries:
+        return None
+    selection = Selection(competence=competence, certification=certification, origin=origin)
+    return await save_recall(connection, vpd, selection, entries, who=who, why=why, at=at)
+
+
+def find_competence_ids(competence: str, definitions: Mapping[str, Definition]) -> set[str]:
+    """Return the IDs of the competences with this name. Otherwise it is an ID, whose definition may have gone."""
+    named = {item.competence_id for item in definitions.values() if competence in item.names}
+    return named or {competence}
+
+
+async def select_entries(connection: AsyncConnection, vpd: str, criteria: Criteria) -> list[RecallEntry]:
+    """Return the training that meets the criteria, by person."""
+    people = await store.list_candidates(connection, vpd, criteria.certification or criteria.course)
+    entries: list[RecallEntry] = []
+    for start in range(0, len(people), PEOPLE_PER_PAGE):
+        keys = [(vpd, person_id) for person_id in people[start : start + PEOPLE_PER_PAGE]]
+        stored = await load_decisions(connection, keys)
+        for key in keys:
+            own = {identity: entry.decision for identity, entry in sorted(stored[key].items())}
+            decisions = add_missing_provenance(own, PersonState(), ())
+            for record in select_records(key[1], list(decisions.values()), criteria):
+                entries.append(RecallEntry(key[1], len(entries) + 1, record))
+    return entries
+
+
+async def save_recall(
+    connection: AsyncConnection,
+    vpd: str,
+    selection: Selection,
+    entries: Sequence[RecallEntry],
+    *,
+    who: str,
+    why: str,
+    at: datetime,
+) -> int:
+    """Store a recall with its records, and return its number."""
+    await MAPPINGS.lock_exclusive(connection, vpd)
+    number = await store.add_recall(connection, vpd, selection, who, why, at)
+    await store.add_entries(connection, vpd, number, entries)
+    return number

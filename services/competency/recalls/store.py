@@ -1,0 +1,116 @@
+"""Queries for recalls and their records. Whoever changes them holds the exclusive lock on the trust's mappings."""
+
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Final
+
+import msgspec
+from sqlalchemy import func, insert, select, text
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.competency.schema import RECALLED_RECORDS, RECALLS
+from services.competency.translation.recall_marks import RecalledRecord
+from shared.contracts.recalls import Recall, RecordState, Selection
+from shared.db.bulk import build_bulk_insert, build_unnest, execute_bulk, to_json
+
+_RECORD: Final = msgspec.json.Decoder(RecalledRecord)
+
+
+@dataclass(frozen=True, slots=True)
+class RecallEntry:
+    """A record in a recall."""
+
+    person_id: str
+    position: int
+    record: RecalledRecord
+    state: RecordState = "waiting"
+    is_due: bool = False
+
+    @property
+    def key(self) -> str:
+        """The name by which an operator picks it. Keys sort by position, and cannot be taken for person IDs."""
+        return f"record-{self.position:07}"
+
+
+async def add_recall(
+    connection: AsyncConnection, vpd: str, selection: Selection, who: str, why: str, at: datetime
+) -> int:
+    """Store a recall and return its number."""
+    highest = await connection.scalar(select(func.max(RECALLS.c.number)).where(RECALLS.c.vpd == vpd))
+    number: int = (highest or 0) + 1
+    values = selection.model_dump(mode="json", include=set(Selection.model_fields))
+    await connection.execute(insert(RECALLS).values(vpd=vpd, number=number, selection=values, who=who, why=why, at=at))
+    return number
+
+
+async def add_entries(connection: AsyncConnection, vpd: str, number: int, entries: Sequence[RecallEntry]) -> None:
+    """Store a recall's records."""
+    rows = [(vpd, entry.person_id, number, entry.position, to_json(entry.record), entry.state) for entry in entries]
+    await execute_bulk(connection, _ADD_ENTRIES, _ENTRY_COLUMNS, rows)
+
+
+async def list_recalls(connection: AsyncConnection, vpd: str, number: int | None = None) -> list[Recall]:
+    """Return a trust's recalls, newest first, or only the one with this number."""
+    rows = await connection.execute(_RECALLS, {"vpd": vpd, "number": number})
+    return [Recall(**row, description=Selection(**row["selection"]).describe()) for row in rows.mappings()]
+
+
+async def load_entries(connection: AsyncConnection, vpd: str, number: int) -> list[RecallEntry]:
+    """Return a recall's records in order."""
+    rows = await connection.execute(_ENTRIES, {"vpd": vpd, "number": number})
+    return [RecallEntry(row.person_id, row.position, _RECORD.decode(row.record), row.state, row.is_due) for row in rows]
+
+
+async def set_state(
+    connection: AsyncConnection, vpd: str, number: int, entries: Sequence[RecallEntry], state: RecordState
+) -> None:
+    """Store a decision on some of a recall's records."""
+    params = {"vpd": vpd, "number": number, "state": state, "is_due": state != "rejected"}
+    await connection.execute(_SET_STATE, params | {"positions": [entry.position for entry in entries]})
+
+
+async def mark_derived(connection: AsyncConnection, people: Collection[tuple[str, str]]) -> None:
+    """Note that these people's decisions now follow their marks. The caller must hold their locks."""
+    await execute_bulk(connection, _MARK_DERIVED, ("vpd", "person_id"), sorted(people))
+
+
+async def list_candidates(connection: AsyncConnection, vpd: str, name: str) -> list[str]:
+    """Return the people with training in this certification or course, or with any if it is empty."""
+    return list(await connection.scalars(_CANDIDATES, {"vpd": vpd, "name": name}))
+
+
+_ENTRY_COLUMNS: Final = ("vpd", "person_id", "number", "position", "record", "state")
+_ADD_ENTRIES: Final = build_bulk_insert(RECALLED_RECORDS, _ENTRY_COLUMNS)
+
+_RECALLS: Final = text("""
+SELECT r.number, r.selection, r.who, r.why, r.at, count(DISTINCT e.person_id) AS people,
+    count(*) FILTER (WHERE e.state = 'waiting') AS waiting, count(*) FILTER (WHERE e.state = 'approved') AS approved,
+    count(*) FILTER (WHERE e.state = 'rejected') AS rejected, count(*) FILTER (WHERE e.state = 'undone') AS undone
+FROM competency.recalls r LEFT JOIN competency.recalled_records e USING (vpd, number)
+WHERE r.vpd = :vpd AND r.number = COALESCE(CAST(:number AS bigint), r.number)
+GROUP BY r.vpd, r.number ORDER BY r.number DESC
+""")
+
+_ENTRIES: Final = text("""
+SELECT person_id, position, CAST(record AS text) AS record, state, is_due FROM competency.recalled_records
+WHERE (vpd, number) = (:vpd, :number) ORDER BY position
+""")
+
+_SET_STATE: Final = text("""
+UPDATE competency.recalled_records SET state = :state, is_due = :is_due
+WHERE (vpd, number) = (:vpd, :number) AND position = ANY(CAST(:positions AS int[]))
+""")
+
+_MARK_DERIVED: Final = text(f"""
+UPDATE competency.recalled_records SET is_due = false WHERE ctid = ANY(ARRAY(
+    SELECT e.at FROM {build_unnest("vpd", "person_id")} CROSS JOIN LATERAL (SELECT ctid AS at
+    FROM competency.recalled_records WHERE (vpd, person_id) = (t.vpd, t.person_id) AND is_due OFFSET 0) e))
+""")  # noqa: S608 - made of constants
+
+_CANDIDATES: Final = text("""
+SELECT DISTINCT person_id FROM competency.decisions WHERE vpd = :vpd
+    AND (CAST(:name AS text) IN ('', decision ->> 'certification', decision ->> 'course')
+        OR decision -> 'provenance' -> 'copies' @> jsonb_build_array(jsonb_build_array(CAST(:name AS text))))
+ORDER BY 1
+""")

@@ -1,0 +1,97 @@
+"""The marks that recalls have put on one person's training, and what each covers. No I/O."""
+
+from collections.abc import Iterator
+from typing import Final, Literal
+
+import msgspec
+
+RECALLED: Final = "recalled"
+"""The ``why`` of a decision on recalled training. It is no verdict, because release 0.3 could not read a new one."""
+
+
+class RecalledCopy(msgspec.Struct, frozen=True, order=True, gc=False):
+    """A copy in the LMS, with the key of the decision that wrote it. ``certification`` is empty for evidence."""
+
+    key: str
+    certification: str
+    day: str
+
+
+class RecalledRecord(msgspec.Struct, frozen=True, kw_only=True, gc=False):
+    """A decision as a recall selected it."""
+
+    source: Literal["esr", "lms"]
+    key: str
+    day: str
+    certification: str
+    competence_id: str
+    competence_name: str
+    is_mapping: bool = False
+    """Whether the training is genuine, and only joining this competence to this certification was wrong."""
+    copies: tuple[RecalledCopy, ...] = ()
+
+    def is_of_element(self, element_id: str, competence_id: str) -> bool:
+        """Whether it is this achievement in ESR."""
+        return (self.source, self.key.partition("|")[0], self.competence_id) == ("esr", element_id, competence_id)
+
+
+class RecallMark(msgspec.Struct, frozen=True, array_like=True, gc=False):
+    """A record whose recall was approved. ``is_due``: the person has not been derived since that, or its undo."""
+
+    record: RecalledRecord
+    is_undone: bool = False
+    is_due: bool = False
+
+
+class RecallMarks(msgspec.Struct, frozen=True, gc=False):
+    """A person's marks. False training that its origin moves to another day is news, and is no longer covered."""
+
+    marks: tuple[RecallMark, ...] = ()
+
+    def covers_completion(self, certification: str, day: str, competence_id: str = "", key: str = "") -> bool:
+        """Whether a completion is false, or wrongly stands for this competence. ``key`` is its decision's, if any.
+
+        It is known by its day, because another read of the LMS may give it another time.
+        """
+        for record in self._list_recalled("lms"):
+            has_same_day = (record.certification, record.day) == (certification, day)
+            if record.is_mapping or not certification:  # a placement's training has no certification
+                if record.competence_id == competence_id and (has_same_day or record.key == key):
+                    return True
+            elif has_same_day:
+                return True
+        return False
+
+    def covers_achievement(self, element_id: str, competence_id: str, day: str, certification: str = "") -> bool:
+        """Whether an achievement is false, or wrongly stands for this certification."""
+        for record in self._list_recalled("esr"):
+            if not record.is_of_element(element_id, competence_id):
+                continue
+            if record.is_mapping:  # a record that ESR renews in place has copies of earlier days too
+                if record.certification == certification and day <= record.day:
+                    return True
+            elif record.day == day:
+                return True
+        return False
+
+    def covers_echo(self, competence_id: str, day: str) -> bool:
+        """Whether a recalled completion was sent to ESR with this competence and day."""
+        return any((record.competence_id, record.day) == (competence_id, day) for record in self._list_recalled("lms"))
+
+    def list_restored_certifications(self, element_id: str, competence_id: str, day: str) -> set[str]:
+        """Return the certifications from which a recall took an achievement before it was undone."""
+        certifications: set[str] = set()
+        for mark in self.marks:
+            if mark.is_undone and mark.record.is_of_element(element_id, competence_id):
+                certifications.update(copy.certification for copy in mark.record.copies if copy.day == day)
+        return certifications - {""}
+
+    def list_due(self) -> list[RecallMark]:
+        """Return the marks that the next derivation is the first to see."""
+        return [mark for mark in self.marks if mark.is_due]
+
+    def _list_recalled(self, source: str) -> Iterator[RecalledRecord]:
+        return (mark.record for mark in self.marks if mark.record.source == source and not mark.is_undone)
+
+
+NO_MARKS: Final = RecallMarks()
