@@ -41,7 +41,7 @@ MENU: Final = {
         "people": "Find people, resolve duplicates, export or erase a person.",
         "accounts": "Show LMS accounts, match them to people, merge trusts.",
         "files": "List, validate, release and request ESR's files.",
-        "completions": "Follow the completions that are sent to ESR.",
+        "completions": "Follow the completions that are sent to ESR, and recall false training.",
         "dead": "Fix, replay and discard failed records.",
         "reconciliation": "Check the LMS, and decide on what differs.",
     },
@@ -54,6 +54,7 @@ MENU: Final = {
 
 OTHER_GROUPS: Final = {
     "accounts merger": "Hand accounts over when trusts merge.",
+    "completions recall": "Recall false training from ESR and the LMS.",
     "people restriction": "Show and change which people in ESR are in scope for a trust.",
     "admin nights": "Show which scheduled steps have run or are due or late, and rerun a step.",
     "admin notify": "Test the notification channels.",
@@ -84,6 +85,7 @@ COMMANDS: Final = {
     "acknowledge": "attention.acknowledge",
     "files validate": "folders.validate",
     "reconciliation run": "reconciliation.reconcile",
+    "completions recall show": "recalls.show",
     "completions worklist": "worklist.worklist",
     "reports compliance": "compliance.compliance",
     "reports starters": "starters.starters",

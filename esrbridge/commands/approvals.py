@@ -21,12 +21,13 @@ from esrbridge.commands.options import (
 )
 from esrbridge.commands.plan import Wait
 from esrbridge.exit_codes import SUCCESS
+from shared.contracts import recalls
 from shared.contracts.approvals import APPROVE_HOLD, GET_HOLD, LIST_HOLDS, MAX_CHANGES, REJECT_HOLD
-from shared.errors import DecisionError
+from shared.errors import BridgeError, DecisionError
 
 if TYPE_CHECKING:
     from esrbridge.targets.session import Session
-    from shared.contracts.approvals import HoldDetails
+    from shared.contracts.approvals import Hold, HoldDetails
     from shared.contracts.base import ResponseModel
 
 app = typer.Typer()
@@ -51,6 +52,7 @@ def list_holds(target: TargetArgument, json_: JsonOption = False, trust: Trust =
 
     async def work(session: "Session") -> None:
         result = await session.call(LIST_HOLDS)
+        result.holds += await _fetch_recalls(session)
         _print(result, describe_holds(result.holds, target, session.vpd), as_json=json_)
 
     run_async(create_target(target, trust, now).run_reads(work))
@@ -112,11 +114,21 @@ def reject(
     _decide("reject", target, hold_id, checksum, why, only, as_json=json_, wait=0, trust=trust, now=now)
 
 
+async def _fetch_recalls(session: "Session") -> "list[Hold]":
+    """Return the recalls that wait. The other holds are listed even if ``competency`` is down or too old."""
+    try:
+        return (await session.call(recalls.LIST_HOLDS)).holds
+    except BridgeError as error:
+        typer.echo(f"Recalls are not listed: {error.sentence}", err=True)
+        return []
+
+
 async def _fetch_all_pages(session: "Session", hold_id: str, *, reveal: bool) -> "HoldDetails":
-    page = first = await session.call(GET_HOLD.at(hold_id), reveal=reveal, limit=MAX_CHANGES)
+    operation = recalls.GET_HOLD if hold_id.startswith(recalls.HOLD_PREFIX) else GET_HOLD
+    page = first = await session.call(operation.at(hold_id), reveal=reveal, limit=MAX_CHANGES)
     changes = list(first.changes)
     while page.next:
-        page = await session.call(GET_HOLD.at(hold_id), reveal=reveal, limit=MAX_CHANGES, after=page.next)
+        page = await session.call(operation.at(hold_id), reveal=reveal, limit=MAX_CHANGES, after=page.next)
         if page.checksum != first.checksum:
             raise DecisionError("the hold changed while it was being read. Run the command again")
         changes += page.changes
@@ -144,7 +156,10 @@ def _decide(
     if not all(chosen):  # a script's unset variable must not decide everything
         raise typer.BadParameter("give a person ID or a key, not an empty value", param_hint="--only")
     destination = create_target(target, trust, now)
-    operation = (APPROVE_HOLD if decision == "approve" else REJECT_HOLD).at(hold_id)
+    operations = {"approve": APPROVE_HOLD, "reject": REJECT_HOLD}
+    if hold_id.startswith(recalls.HOLD_PREFIX):
+        operations = {"approve": recalls.APPROVE_HOLD, "reject": recalls.REJECT_HOLD}
+    operation = operations[decision].at(hold_id)
 
     async def work(session: "Session") -> int:
         result = await session.call(operation, who=destination.who, why=why, checksum=checksum.strip(), only=chosen)

@@ -55,6 +55,10 @@ _ISSUES: Final = text(f"""
 SELECT v.vpd, '{IssueKind.MAPPING_DRAFT}' AS what, 1 AS number, v.at AS since
 FROM competency.mapping_versions v WHERE v.vpd = ANY(CAST(:vpd AS text[])) AND v.state = 'draft'
 UNION ALL
+SELECT r.vpd, '{IssueKind.RECALL_WAITING}', count(*), min(r.at)
+FROM competency.recalls r WHERE r.vpd = ANY(CAST(:vpd AS text[])) AND (SELECT true FROM competency.recalled_records e
+    WHERE (e.vpd, e.state, e.number) = (r.vpd, 'waiting', r.number) LIMIT 1) GROUP BY r.vpd
+UNION ALL
 SELECT v.vpd, '{IssueKind.REQUIREMENTS_DRAFT}', 1, v.at
 FROM competency.requirement_versions v WHERE v.vpd = ANY(CAST(:vpd AS text[])) AND v.state = 'draft'
 UNION ALL

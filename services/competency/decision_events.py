@@ -3,6 +3,8 @@
 from collections.abc import Iterator
 from typing import Any
 
+from msgspec.structs import replace
+
 from services.competency.domain import IGNORED_OUTCOMES, PARKED_OUTCOMES, Decision
 from services.competency.store import PersonKey
 from services.competency.translation.history import TrainingHistory
@@ -12,6 +14,7 @@ from shared.db.unit_of_work import UnitOfWork
 from shared.events import Cause
 
 _LMS_BOUND_VERDICTS = ("certification", "evidence")
+_EVENTS_WITH_LIMITS = (events.CertificationCompleted, events.CertificationWithdrawn, events.CompetenceWithdrawn)
 
 
 def line_outcome(decision: Decision) -> Fate | None:
@@ -27,14 +30,19 @@ def publish_decision(
     revision: int,
     cause: Cause,
     withdraws: bool = False,
+    *,
+    is_approved: bool = False,
 ) -> None:
     """Emit the event for a new, changed or removed (None) decision.
 
-    ``withdraws`` is whether the trust removes from the LMS any achievement that ESR deletes.
+    ``withdraws`` is whether the trust removes from the LMS any achievement that ESR deletes. ``is_approved`` is
+    whether a recall or its undo caused the change.
     """
     subject = decision or previous
     for event in _build_events(key, decision, previous, revision, cause, withdraws):
-        uow.emit(event, key[1], *(subject.identity if subject else ()), revision)
+        needs_mark = is_approved and isinstance(event, _EVENTS_WITH_LIMITS)
+        marked = replace(event, approved=True) if needs_mark else event
+        uow.emit(marked, key[1], *(subject.identity if subject else ()), revision)
 
 
 def publish_ended_mirror(uow: UnitOfWork, key: PersonKey, mirror: Decision, revision: int, cause: Cause) -> None:

@@ -20,8 +20,11 @@ from services.competency.domain import Catalogue, Decision, PersonState, decide
 from services.competency.sharing.exporter import export_training
 from services.competency.sharing.store import note_updates
 from services.competency.store import PersonKey, StoredDecision
+from services.competency.translation.arrival import keep_arrivals
 from services.competency.translation.history import TrainingHistory, list_sent_competences, summarise_history
 from services.competency.translation.lms_records import read_lms_records
+from services.competency.translation.recall_effects import is_caused_by_recall
+from services.competency.translation.recall_marks import RecallMarks
 from services.competency.translation.shared_exports import TrainingSource
 from services.competency.translation.spelling import respell_certifications
 from services.competency.versioning import mappings as versions
@@ -111,10 +114,11 @@ class DecisionDeriver:
                 continue
             earlier = all_decisions(stored)
             decided = decide(known, person_facts, catalogues[key[0]], earlier, day, list_refusals(stored))
-            changes.holdings[key] = compute_holdings(catalogues[key[0]], decided)
+            keep_arrivals(decided, earlier)
+            changes.holdings[key] = compute_holdings(catalogues[key[0]], decided, known.recalls)
             withdraws = mappings[key[0]].on_removal == "withdraw"
             cause = _latest_cause(affected[key], person_facts)
-            _apply_decisions(uow, key, decided, stored, cause, withdraws, changes)
+            _apply_decisions(_Publisher(uow, key, cause, withdraws, known.recalls, changes), decided, stored)
             history = self.summarise(key[0], decided.values(), chain(earlier.values(), decided.values()))
             if history != self.summarise(key[0], active_decisions(stored).values(), earlier.values()):
                 changes.histories[key] = (history, cause)
@@ -122,10 +126,14 @@ class DecisionDeriver:
                 completions = read_lms_records(
                     respell_certifications(person_facts, catalogues[key[0]], decided), day
                 ).live
-                source = TrainingSource("-".join(key), list(decided.values()), completions, catalogues[key[0]])
+                source = TrainingSource(
+                    "-".join(key), list(decided.values()), completions, catalogues[key[0]], known.recalls
+                )
                 await export_training(uow, self._config, key, known, source)
         await store.save_decisions(uow.connection, changes.changed)
         await store.mark_removed(uow.connection, changes.removed)
+        await store.mark_approved(uow.connection, changes.approved)
+        await store.mark_recalls_derived(uow.connection, [key for key in states if states[key].recalls.list_due()])
         await store.schedule_reviews(uow.connection, changes.reviews)
         for key, revision in (await store.advance_history_revisions(uow.connection, changes.histories)).items():
             history, cause = changes.histories[key]
@@ -140,10 +148,31 @@ class _Changes:
 
     changed: list[tuple[PersonKey, StoredDecision]] = field(default_factory=list)
     removed: list[tuple[PersonKey, Decision]] = field(default_factory=list)
+    approved: list[tuple[PersonKey, Decision]] = field(default_factory=list)
     holdings: dict[PersonKey, Sequence[Holding]] = field(default_factory=dict)
     histories: dict[PersonKey, tuple[TrainingHistory, Cause]] = field(default_factory=dict)
     reviews: dict[PersonKey, date | None] = field(default_factory=dict)
     unmapped: dict[tuple[str, str], Cause] = field(default_factory=dict)
+
+
+@dataclass(slots=True)
+class _Publisher:
+    """Publishes one person's changed decisions."""
+
+    uow: UnitOfWork
+    key: PersonKey
+    cause: Cause
+    withdraws: bool
+    recalls: RecallMarks
+    changes: _Changes
+
+    def publish(self, decision: Decision | None, before: Decision | None, revision: int, cause: Cause) -> None:
+        subject = decision or before
+        is_approved = False
+        if subject and is_caused_by_recall(subject, self.recalls):
+            is_approved = True
+            self.changes.approved.append((self.key, subject))
+        publish_decision(self.uow, self.key, decision, before, revision, cause, self.withdraws, is_approved=is_approved)
 
 
 def all_decisions(stored: Dictionary[tuple[str, str], StoredDecision]) -> dict[tuple[str, str], Decision]:
@@ -170,18 +199,15 @@ def active_decisions(stored: Dictionary[tuple[str, str], StoredDecision]) -> dic
 
 
 def _apply_decisions(
-    uow: UnitOfWork,
-    key: PersonKey,
+    publisher: _Publisher,
     decided: Dictionary[tuple[str, str], Decision],
     stored: Dictionary[tuple[str, str], StoredDecision],
-    cause: Cause,
-    withdraws: bool,
-    changes: _Changes,
 ) -> None:
-    """Publish the differences between one person's stored and new decisions, and add them to ``changes``."""
+    """Publish the differences between one person's stored and new decisions, and note them for storing."""
+    uow, key, cause, changes = publisher.uow, publisher.key, publisher.cause, publisher.changes
     active = active_decisions(stored)
     for identity, decision in decided.items():
-        changes.changed += _apply_decision(uow, key, decision, stored.get(identity), cause, withdraws)
+        changes.changed += _apply_decision(publisher, decision, stored.get(identity))
         if decision.why == "unmapped":
             changes.unmapped.setdefault((key[0], decision.competence_name), cause)
     mirrored = {decision.mirror_key for decision in decided.values() if decision.verdict == "mirror"}
@@ -191,9 +217,7 @@ def _apply_decisions(
             publish_ended_mirror(uow, key, decision, revision, cause)
         if identity not in decided:
             changes.removed.append((key, decision))
-            publish_decision(
-                uow, key, None, decision, revision, _withdrawal_cause(decision, decided) or cause, withdraws
-            )
+            publisher.publish(None, decision, revision, _withdrawal_cause(decision, decided) or cause)
             _supersede_parked_line(uow, key[0], decision)
     if (review_on := _next_review(decided.values())) != _next_review(active.values()):
         changes.reviews[key] = review_on
@@ -220,9 +244,10 @@ async def _publish_missing_mappings(uow: UnitOfWork, unmapped: Dictionary[tuple[
 
 
 def _apply_decision(
-    uow: UnitOfWork, key: PersonKey, decision: Decision, stored: StoredDecision | None, cause: Cause, withdraws: bool
+    publisher: _Publisher, decision: Decision, stored: StoredDecision | None
 ) -> list[tuple[PersonKey, StoredDecision]]:
     """Publish a decision and record its line's outcome. Return it for storing if it is new or changed."""
+    uow, key = publisher.uow, publisher.key
     outcome = line_outcome(decision)
     line = (key[0], decision.version.file, decision.version.line)
     before = stored.decision if stored and stored.decision.verdict != "removed" else None
@@ -238,7 +263,7 @@ def _apply_decision(
     revision = stored.revision if stored else 0
     if before is None or before.content != decision.content or _has_news_of_copies(decision, before):
         revision += 1
-        publish_decision(uow, key, decision, before, revision, cause, withdraws)
+        publisher.publish(decision, before, revision, publisher.cause)
     return [(key, StoredDecision(decision, revision))]
 
 

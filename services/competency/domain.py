@@ -21,6 +21,7 @@ from services.competency.translation.decision import IGNORED_OUTCOMES, PARKED_OU
 from services.competency.translation.legacy import add_missing_provenance
 from services.competency.translation.lineage import Lineage
 from services.competency.translation.lms_records import LmsRecord, LmsRecords, read_lms_records
+from services.competency.translation.recall_effects import retire_orphaned_copies, revive_completions
 from services.competency.translation.renamed_elements import list_elements
 from services.competency.translation.spelling import respell_certifications
 from services.competency.translation.to_esr import (
@@ -66,6 +67,7 @@ def decide(
     person = known if isinstance(known, PersonState) else PersonState("employee" if known else "")
     all_facts = respell_certifications(facts, catalogue, before)
     before = add_missing_provenance(before, person, all_facts)
+    before = revive_completions(before, person.recalls)
     lineage, lms = Lineage(before), read_lms_records(all_facts, None if day == date.min else day)
     apply_corrections(lms, lineage)
     copies = {record.completion.key for record in lms.live if lineage.is_copy(record)}
@@ -89,7 +91,7 @@ def decide(
     for item, achievement in imported:
         decided += shared_imports.decide_for_lms(item, achievement, context, certifications)
     if lms.live or imported:
-        in_esr = _group_by_competence(counting)
+        in_esr = _group_by_competence(item for item in counting if _stands_in_esr(item, context))
         completions = [
             decision
             for record in lms.live
@@ -104,7 +106,15 @@ def decide(
         ]
         decided += flag_outdated_current_records(completions, lms, certifications.statuses, day)
     decided += decide_removals(lms, context, before)
-    return {decision.identity: decision for decision in decided}
+    decisions = {decision.identity: decision for decision in decided}
+    for decision in retire_orphaned_copies(decisions, before, person.recalls):
+        decisions[decision.identity] = decision
+    return decisions
+
+
+def _stands_in_esr(item: Achievement, context: PersonContext) -> bool:
+    """A recalled achievement keeps no completion from ESR, except one that would be the very same record."""
+    return not item.is_recalled or context.was_completed_in_lms(item.definition.competence_id, item.day)
 
 
 def is_shown_in_lms(facts: Iterable[Fact], decision: Decision, same_within_days: int) -> bool:
@@ -141,6 +151,7 @@ def _find_current_copies(
     achievements: Sequence[Achievement], records: Sequence[LmsRecord], context: PersonContext
 ) -> list[LmsRecord]:
     """Return the copies whose source still has the same day and has not been ended. The others count for nothing."""
+    recalls = context.person.recalls
     current = {
         (copy.certification, item.day)
         for item in achievements
@@ -148,6 +159,9 @@ def _find_current_copies(
         for decision in item.previous.values()
         for copy in decision.provenance.copies
         if (copy.day, copy.competence_id) == (item.day.isoformat(), item.definition.competence_id)
+        and not recalls.covers_achievement(
+            item.element.competency_element_id, copy.competence_id, copy.day, copy.certification
+        )
     }
     return [record for record in records if record.certification_day in current]
 

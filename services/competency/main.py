@@ -41,6 +41,7 @@ def build(context: Context) -> Component:
         from services.competency.api import make_router
         from services.competency.board.api import add_board_routes
         from services.competency.compliance.api import add_compliance_routes
+        from services.competency.recalls.api import make_recall_router
         from services.competency.rules.api import add_requirement_routes
         from services.competency.starters.api import add_starter_routes
         from services.competency.training_record.api import add_training_record_route
@@ -53,6 +54,7 @@ def build(context: Context) -> Component:
         add_training_record_route(router, context.reader, context.config, context.clock)
         add_requirement_routes(router, context.reader, competency.requirement_commands)
         add_starter_routes(router, context.reader, context.config, context.clock)
+        router.include_router(make_recall_router(context, client))
         add_erasure_route(router, context.reader, PERSONAL_DATA)
         return add_export_route(router, NAME, context.reader, PERSONAL_DATA)
 

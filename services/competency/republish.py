@@ -41,7 +41,7 @@ def build_publishers(deriver: DecisionDeriver) -> dict[str, StatePublisher]:
             key = (vpd, row.person_id)
             if _is_ended_mirror(decision) and (row.person_id, *decision.mirror_key) not in mirrored:
                 publish_ended_mirror(uow, key, decision, row.revision, _cause_of(decision))
-            _republish(uow, key, decision, row.revision, withdraws)
+            _republish(uow, key, decision, row.revision, withdraws, is_approved=row.approved_revision == row.revision)
         return _CURSOR_SEPARATOR.join((rows[-1].person_id, rows[-1].source, rows[-1].key)) if len(rows) == limit else ""
 
     outcomes = create_outcome_publisher("competency", METADATA)
@@ -78,11 +78,13 @@ async def _load_mirrors(uow: UnitOfWork, vpd: str, people: Sequence[str]) -> fro
     return frozenset((row.person_id, *msgspec.convert(row.decision, Decision).mirror_key) for row in rows)
 
 
-def _republish(uow: UnitOfWork, key: tuple[str, str], decision: Decision, revision: int, withdraws: bool) -> None:
+def _republish(
+    uow: UnitOfWork, key: tuple[str, str], decision: Decision, revision: int, withdraws: bool, *, is_approved: bool
+) -> None:
     from_esr, cause = decision.source == "esr", _cause_of(decision)
     if decision.verdict == "removed":
         previous_verdict: Verdict = ("mirror" if _is_ended_mirror(decision) else "evidence") if from_esr else "to_esr"
         removed = msgspec.structs.replace(decision, verdict=previous_verdict)
-        publish_decision(uow, key, None, removed, revision, cause, withdraws)
+        publish_decision(uow, key, None, removed, revision, cause, withdraws, is_approved=is_approved)
     elif decision.verdict != "unmapped":  # only reported to operators
-        publish_decision(uow, key, decision, None, revision, cause, withdraws)
+        publish_decision(uow, key, decision, None, revision, cause, withdraws, is_approved=is_approved)

@@ -13,6 +13,7 @@ from services.competency.domain import Catalogue, Decision, Definition, PersonSt
 from services.competency.esr_confirmations import LAST_SENT_FIRST
 from services.competency.lms_certifications import load_certifications
 from services.competency.schema import DECISIONS, FACTS, METADATA, PEOPLE, SCHEMA
+from services.competency.translation.recall_marks import NO_MARKS, RecallMark, RecallMarks
 from services.competency.translation.shared_training import NO_LINKS, PersonLinks
 from shared.config.mappings import MappingSet
 from shared.contracts.confirmation_codes.remedies import get_remedy
@@ -57,10 +58,17 @@ async def load_people(connection: AsyncConnection, keys: Iterable[PersonKey]) ->
 
 
 def _to_state(
-    state: str, hire_date: str, file_no: int, links: object, shared_with: Sequence[str] | None, awaits_file: bool
+    state: str,
+    hire_date: str,
+    file_no: int,
+    links: object,
+    shared_with: Sequence[str] | None,
+    awaits_file: bool,
+    marks: object,
 ) -> PersonState:
     parsed = msgspec.convert(links, PersonLinks) if links else NO_LINKS
-    return PersonState(state, hire_date, file_no, parsed, tuple(shared_with or ()), awaits_file)
+    recalls = RecallMarks(msgspec.convert(marks, tuple[RecallMark, ...])) if marks else NO_MARKS
+    return PersonState(state, hire_date, file_no, parsed, tuple(shared_with or ()), awaits_file, recalls)
 
 
 def _encode_links(person: Person) -> str | None:
@@ -164,6 +172,17 @@ async def save_decisions(connection: AsyncConnection, changed: Sequence[tuple[Pe
     )
 
 
+async def mark_recalls_derived(connection: AsyncConnection, people: Collection[PersonKey]) -> None:
+    """Note that these people's decisions now follow their marks. The caller must hold their locks."""
+    await execute_bulk(connection, _MARK_DERIVED, ("vpd", "person_id"), sorted(people))
+
+
+async def mark_approved(connection: AsyncConnection, approved: Sequence[tuple[PersonKey, Decision]]) -> None:
+    """Note that a recall caused the stored revision of these decisions, so that a resync says so too."""
+    rows = [(*key, *decision.identity) for key, decision in approved]
+    await execute_bulk(connection, _APPROVE, ("vpd", "person_id", "source", "key"), rows)
+
+
 async def mark_removed(connection: AsyncConnection, removed: Sequence[tuple[PersonKey, Decision]]) -> None:
     """Mark decisions whose fact was deleted. The row remains so that its revision keeps increasing."""
     if removed:
@@ -191,10 +210,14 @@ AWAITS_FILE: Final = (
 )
 """SQL condition: the linked record ``p`` may be about to get, from its own ESR, the training that it would be sent."""
 
+_MARKS: Final = """(SELECT jsonb_agg(jsonb_build_array(r.record, r.state = 'undone', r.is_due))
+    FILTER (WHERE r.state IN ('approved', 'undone'))
+    FROM competency.recalled_records r WHERE (r.vpd, r.person_id) = (p.vpd, p.person_id))"""
+
 _PEOPLE: Final = (
     "SELECT p.vpd, p.person_id, p.state, "
     "CASE WHEN p.state = 'applicant' THEN GREATEST(p.hire_date, p.projected_hire_date) ELSE p.hire_date END, "
-    f"p.file_no, p.links, p.shared_with, {AWAITS_FILE} "
+    f"p.file_no, p.links, p.shared_with, {AWAITS_FILE}, {_MARKS} "
     f"FROM (SELECT * FROM {_KEYS} ORDER BY 1, 2) t CROSS JOIN LATERAL ("
     "SELECT * FROM competency.people p WHERE (p.vpd, p.person_id) = (t.vpd, t.person_id) {lock}) p"
 )
@@ -268,6 +291,17 @@ _SAVE: Final = build_bulk_insert(
 _DECISION_KEYS: Final = (
     "unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[]), CAST(:source AS text[]), CAST(:key AS text[])) "
     "AS t(vpd, person_id, source, key)"
+)
+
+_MARK_DERIVED: Final = text(f"""
+UPDATE competency.recalled_records SET is_due = false WHERE ctid = ANY(ARRAY(
+    SELECT e.at FROM {build_unnest("vpd", "person_id")} CROSS JOIN LATERAL (SELECT ctid AS at
+    FROM competency.recalled_records WHERE (vpd, person_id) = (t.vpd, t.person_id) AND is_due OFFSET 0) e))
+""")
+
+_APPROVE: Final = text(
+    f"UPDATE competency.decisions d SET approved_revision = d.revision FROM {_DECISION_KEYS} "
+    "WHERE (d.vpd, d.person_id, d.source, d.key) = (t.vpd, t.person_id, t.source, t.key)"
 )
 
 _REMOVE: Final = text(

@@ -13,6 +13,7 @@ from services.ingest.arrival import calendar_monitor
 from services.ingest.checking import roster
 from services.ingest.to_esr.full_file_requests import FullFileRequester, list_requests
 from shared.contracts import ingest as contract
+from shared.contracts import recalls
 from shared.contracts.base import Reason
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
@@ -30,6 +31,13 @@ def make_router(
     _add_files(router, reader, work)
     _add_file_actions(router, work, archive_path)
     _add_feed(router, reader, requests)
+
+    @handle(router, recalls.LIST_FILE_NUMBERS)
+    async def list_file_numbers(vpd: Vpd, body: recalls.ArrivalQuery) -> dict[str, list[int]]:
+        """List the numbers of some files from ``esr`` and from the ``lms``. ``competency`` calls this for a recall."""
+        async with reader.trust(vpd) as connection:
+            return await listing.list_numbers(connection, vpd, body)
+
     return router
 
 

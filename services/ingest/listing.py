@@ -3,7 +3,7 @@
 from datetime import datetime
 from typing import Final, get_args
 
-from sqlalchemy import ColumnElement, Text, TextClause, cast, select, text, tuple_
+from sqlalchemy import ColumnElement, Date, Text, TextClause, cast, func, select, text, tuple_
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.ingest.actions import available_actions
@@ -11,8 +11,10 @@ from services.ingest.schema import ANSWERS, FILES, OF_FOLDERS
 from services.ingest.store import describe
 from services.ingest.to_esr import store
 from shared.accounting import Fate
+from shared.common.clock import LONDON
 from shared.contracts.choices import DEFAULT_PAGE_SIZE, FileStatus
 from shared.contracts.ingest import FileConfirmation, FileDetail, FileSummary, LineOutcome
+from shared.contracts.recalls import ArrivalQuery
 from shared.db.ledger import OutcomeLedger
 
 FINAL_STATUSES: Final[frozenset[FileStatus]] = frozenset({"complete", "quarantined", "refused", "discarded"})
@@ -23,6 +25,21 @@ PENDING_STATUSES: Final[tuple[FileStatus, ...]] = tuple(
 )
 
 _SORT_KEY: Final = (FILES.c.received_at, FILES.c.name, FILES.c.sha256)
+
+
+async def list_numbers(connection: AsyncConnection, vpd: str, wanted: ArrivalQuery) -> dict[str, list[int]]:
+    """Return the numbers under which the records of some applied files are stored, by their source."""
+    day = cast(func.timezone(LONDON.key, FILES.c.received_at), Date)
+    query = select(FILES.c.number).where(FILES.c.vpd == vpd, FILES.c.status.in_(("splitting", "split", "complete")))
+    if wanted.name:
+        query = query.where(FILES.c.name == wanted.name)
+    if wanted.since:
+        query = query.where(day >= wanted.since)
+    if wanted.until:
+        query = query.where(day <= wanted.until)
+    from_esr = await connection.scalars(query.where(FILES.c.stream == "feed"))
+    from_lms = await connection.scalars(query.where(FILES.c.stream == "lms"))
+    return {"esr": list(from_esr), "lms": list(from_lms)}
 
 
 async def page(

@@ -738,6 +738,21 @@ class IssueKind(StrEnum):
         [Map the competences](mapping.md#map-competences).
         """,
     )
+    RECALL_WAITING = Declaration(
+        "recall-waiting",
+        meaning="a recall of false training needs approval",
+        advice="Check whose training it covers, then approve or reject it.",
+        page="recalls",
+        section="mappings",
+        command=Command("approvals list"),
+        alert=Alert("RecallWaits"),
+        topic=Topic.TRAINING,
+        runbook="""
+        Someone has selected training as false, or has said that a mapping was wrong. It still counts, and ESR still
+        passes it on to other employers. Ask an approver to [decide the recall](recall.md#approve-it).
+        """,
+        since="0.4.0",
+    )
     MAPPING_DRAFT = Declaration(
         "mapping-draft",
         meaning="a draft of the mappings needs approval",

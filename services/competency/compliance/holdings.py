@@ -5,6 +5,7 @@
 * An LMS completion counts as the competences it is mapped to in the ESR direction, whether or not they are sent to ESR,
   with the mapping's expiry. So does one known only from a certification report, but an expired or assigned row with no
   expiry has lost its dates and is ignored.
+* Recalled training does not count.
 * A copy never counts by itself. The LMS's copy of an achievement is ignored. ESR's copy of a completion stands in for
   it only while the LMS still has the completion.
 * The same competence achieved on the same day is the same training from two sources: an expiry takes precedence over
@@ -23,8 +24,9 @@ import msgspec
 from services.competency.compliance.status import NEVER_EXPIRES
 from services.competency.domain import Decision
 from services.competency.translation.catalogue import Catalogue
+from services.competency.translation.recall_marks import NO_MARKS, RECALLED, RecallMarks
 
-_NOT_COUNTED: Final = ("not_accepted", "taken_back", "no_longer_mapped")
+_NOT_COUNTED: Final = ("not_accepted", "taken_back", "no_longer_mapped", RECALLED)
 
 
 class Holding(msgspec.Struct, frozen=True, order=True, gc=False):
@@ -35,10 +37,12 @@ class Holding(msgspec.Struct, frozen=True, order=True, gc=False):
     expires_on: date | None
 
 
-def compute_holdings(catalogue: Catalogue, decided: Mapping[tuple[str, str], Decision]) -> list[Holding]:
+def compute_holdings(
+    catalogue: Catalogue, decided: Mapping[tuple[str, str], Decision], recalls: RecallMarks = NO_MARKS
+) -> list[Holding]:
     """Return a person's holdings in order, one for each competence and date that can count."""
     expiries: dict[tuple[str, date], set[date | None]] = defaultdict(set)
-    for holding in _lms_holdings(decided.values(), catalogue):
+    for holding in _lms_holdings(decided.values(), catalogue, recalls):
         expiries[holding.competence_id, holding.achieved_on].add(holding.expires_on)
     from_lms = set(expiries)
     for decision in decided.values():
@@ -72,7 +76,7 @@ def _never_expires(decision: Decision, day: date, catalogue: Catalogue) -> bool:
     return definition is None or catalogue.esr_expiry(definition, day).known
 
 
-def _lms_holdings(decisions: Iterable[Decision], catalogue: Catalogue) -> Iterator[Holding]:
+def _lms_holdings(decisions: Iterable[Decision], catalogue: Catalogue, recalls: RecallMarks) -> Iterator[Holding]:
     completions = {
         (decision.certification, decision.provenance.day, decision.provenance.lms_expiry)
         for decision in decisions
@@ -83,7 +87,8 @@ def _lms_holdings(decisions: Iterable[Decision], catalogue: Catalogue) -> Iterat
         for row in catalogue.mapping_set.mappings:
             if row.certification != certification or not row.to_esr or not row.covers(day):
                 continue
-            if definition := catalogue.definition_for(row):
+            definition = catalogue.definition_for(row)
+            if definition and not recalls.covers_completion(certification, completed_on, definition.competence_id):
                 expiry = catalogue.expiry(row, definition, day, date.fromisoformat(lms_expiry) if lms_expiry else None)
                 if expiry.known:
                     yield Holding(definition.competence_id, day, expiry.day)

@@ -7,8 +7,8 @@ from typing import Final
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.recalls import store
+from services.competency.recalls.entries import RecallEntry
 from services.competency.recalls.selection import Criteria, select_records
-from services.competency.recalls.store import RecallEntry
 from services.competency.store import load_decisions, load_definitions
 from services.competency.translation.acceptance import PersonState
 from services.competency.translation.catalogue import Definition

@@ -1,36 +1,22 @@
 """Queries for recalls and their records. Whoever changes them holds the exclusive lock on the trust's mappings."""
 
-from collections.abc import Collection, Sequence
-from dataclasses import dataclass
-from datetime import datetime
+from collections.abc import Sequence
+from datetime import date, datetime
 from typing import Final
 
 import msgspec
 from sqlalchemy import func, insert, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.competency.recalls.entries import RecallEntry
+from services.competency.recalls.progress import Standing
 from services.competency.schema import RECALLED_RECORDS, RECALLS
 from services.competency.translation.recall_marks import RecalledRecord
 from shared.contracts.recalls import Recall, RecordState, Selection
 from shared.db.bulk import build_bulk_insert, build_unnest, execute_bulk, to_json
+from shared.errors import DecisionError
 
 _RECORD: Final = msgspec.json.Decoder(RecalledRecord)
-
-
-@dataclass(frozen=True, slots=True)
-class RecallEntry:
-    """A record in a recall."""
-
-    person_id: str
-    position: int
-    record: RecalledRecord
-    state: RecordState = "waiting"
-    is_due: bool = False
-
-    @property
-    def key(self) -> str:
-        """The name by which an operator picks it. Keys sort by position, and cannot be taken for person IDs."""
-        return f"record-{self.position:07}"
 
 
 async def add_recall(
@@ -56,6 +42,27 @@ async def list_recalls(connection: AsyncConnection, vpd: str, number: int | None
     return [Recall(**row, description=Selection(**row["selection"]).describe()) for row in rows.mappings()]
 
 
+async def require_recall(connection: AsyncConnection, vpd: str, number: int) -> Recall:
+    """Return a recall. Raises DecisionError if it does not exist."""
+    recalls = await list_recalls(connection, vpd, number)
+    if not recalls:
+        raise DecisionError(f"there is no recall {number}. 'esrbridge completions recall list' shows the numbers")
+    return recalls[0]
+
+
+async def load_standings(
+    connection: AsyncConnection, vpd: str, entries: Sequence[RecallEntry], today: date, *, reveal: bool
+) -> dict[int, Standing]:
+    """Return the standing of each record by its position. Names and employee numbers need ``reveal``."""
+    names = ("position", "person_id", "source", "key", "certification", "day")
+    rows = [
+        (item.position, item.person_id, item.record.source, item.record.key, item.record.certification, item.record.day)
+        for item in entries
+    ]
+    standings = await execute_bulk(connection, _STANDINGS, names, rows, vpd=vpd, today=today, reveal=reveal)
+    return {position: Standing(*values) for position, *values in standings}
+
+
 async def load_entries(connection: AsyncConnection, vpd: str, number: int) -> list[RecallEntry]:
     """Return a recall's records in order."""
     rows = await connection.execute(_ENTRIES, {"vpd": vpd, "number": number})
@@ -68,11 +75,6 @@ async def set_state(
     """Store a decision on some of a recall's records."""
     params = {"vpd": vpd, "number": number, "state": state, "is_due": state != "rejected"}
     await connection.execute(_SET_STATE, params | {"positions": [entry.position for entry in entries]})
-
-
-async def mark_derived(connection: AsyncConnection, people: Collection[tuple[str, str]]) -> None:
-    """Note that these people's decisions now follow their marks. The caller must hold their locks."""
-    await execute_bulk(connection, _MARK_DERIVED, ("vpd", "person_id"), sorted(people))
 
 
 async def list_candidates(connection: AsyncConnection, vpd: str, name: str) -> list[str]:
@@ -102,15 +104,25 @@ UPDATE competency.recalled_records SET state = :state, is_due = :is_due
 WHERE (vpd, number) = (:vpd, :number) AND position = ANY(CAST(:positions AS int[]))
 """)
 
-_MARK_DERIVED: Final = text(f"""
-UPDATE competency.recalled_records SET is_due = false WHERE ctid = ANY(ARRAY(
-    SELECT e.at FROM {build_unnest("vpd", "person_id")} CROSS JOIN LATERAL (SELECT ctid AS at
-    FROM competency.recalled_records WHERE (vpd, person_id) = (t.vpd, t.person_id) AND is_due OFFSET 0) e))
-""")  # noqa: S608 - made of constants
-
 _CANDIDATES: Final = text("""
 SELECT DISTINCT person_id FROM competency.decisions WHERE vpd = :vpd
     AND (CAST(:name AS text) IN ('', decision ->> 'certification', decision ->> 'course')
         OR decision -> 'provenance' -> 'copies' @> jsonb_build_array(jsonb_build_array(CAST(:name AS text))))
 ORDER BY 1
+""")
+
+_STANDINGS: Final = text(f"""
+SELECT t.position, COALESCE(CASE WHEN :reveal THEN s.name END, '') AS name,
+    COALESCE(CASE WHEN :reveal THEN s.employee_number END, '') AS employee_number,
+    COALESCE(s.organisation_name, '') AS ward,
+    COALESCE((SELECT bool_or(d.verdict NOT IN ('removed', 'withdrawn') AND CASE WHEN t.source = 'esr'
+        THEN split_part(d.key, '|', 1) = split_part(t.key, '|', 1) AND d.decision ->> 'achieved_on' = t.day
+        ELSE (d.decision ->> 'certification', d.decision -> 'provenance' ->> 'day') = (t.certification, t.day) END)
+        FROM competency.decisions d WHERE (d.vpd, d.person_id, d.source) = (:vpd, t.person_id, t.source)
+    ), false) AS is_at_origin,
+    ARRAY(SELECT h.competence_id FROM competency.holdings h
+        WHERE (h.vpd, h.person_id) = (:vpd, COALESCE(NULLIF(s.human, ''), t.person_id))
+        AND :today BETWEEN h.achieved_on AND COALESCE(h.expires_on, 'infinity')) AS valid_competences
+FROM {build_unnest("person_id", "source", "key", "certification", "day", position="int")}
+LEFT JOIN LATERAL (SELECT * FROM competency.staff WHERE (vpd, person_id) = (:vpd, t.person_id) LIMIT 1) s ON true
 """)

@@ -10,6 +10,7 @@ from services.competency.compliance.holdings import Holding
 from services.competency.compliance.status import NEVER_EXPIRES
 from services.competency.translation.catalogue import Definition, version_family
 from services.competency.translation.decision import Decision
+from services.competency.translation.recall_marks import RECALLED
 from shared.contracts.starters import INDUCTION_DAYS, RENEWAL_DAYS, TrainingResult
 
 _BEST_FIRST: Final[tuple[TrainingResult, ...]] = ("accepted", "not_accepted", "undated", "expired")
@@ -48,7 +49,7 @@ class TransferReader:
         for decision in decisions:
             if not decision.achieved_on or decision.verdict in _NOT_TRAINING:
                 continue
-            if decision.why in ("taken_back", "no_longer_mapped"):
+            if decision.why in ("taken_back", "no_longer_mapped", RECALLED):
                 continue
             is_local = decision.source == "lms" or decision.verdict == "mirror" or decision.provenance.is_copy
             if decision.achieved_on >= first_day or (is_local and not decision.provenance.shared_from):

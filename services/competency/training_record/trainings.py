@@ -134,6 +134,7 @@ _STATES: Mapping[str, TrainingState] = {
     "parked_person": "parked_person",
     "parked_competence": "parked_competence",
     "not_accepted": "not_accepted",
+    "recalled": "recalled",
     "taken_back": "removed_in_lms",
     "withdrawn": "removed_in_lms",
 }

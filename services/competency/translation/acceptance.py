@@ -10,6 +10,7 @@ from typing import Final
 
 import msgspec
 
+from services.competency.translation.recall_marks import NO_MARKS, RecallMarks
 from services.competency.translation.shared_training import NO_LINKS, PersonLinks
 from shared.config.mappings import Acceptance, TrainingSource
 
@@ -27,6 +28,7 @@ class PersonState(msgspec.Struct, frozen=True, gc=False):
     """The keys of the records that hold this one's training."""
     awaits_file: bool = False
     """For a linked record, whether that file may still have achievements to come."""
+    recalls: RecallMarks = NO_MARKS
 
 
 class AcceptanceBasis(msgspec.Struct, frozen=True, array_like=True, gc=False):

@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from datetime import date
 
 import msgspec
+from msgspec.structs import replace
 
 from services.competency.renewal.esr_expiry import Expiry
 from services.competency.translation.acceptance import (
@@ -55,12 +56,22 @@ class PersonContext:
         """Whether the last valid day has passed."""
         return validity.day is not None and validity.day < self.day
 
+    def is_recalled(self, record: LmsRecord, competence_id: str = "") -> bool:
+        """Whether a completion is false, or wrongly stands for this competence."""
+        recalls = self.person.recalls
+        if not recalls.marks:
+            return False
+        certification, identity = record.completion.certification_idnumber, self.identities[record.completion.key]
+        return recalls.covers_completion(certification, record.day.isoformat(), competence_id, identity)
+
     def was_completed_in_lms(self, competence_id: str, day: date) -> bool:
         """Whether one of the LMS's own completions on ``day`` stands for this competence."""
         for record in self.own_completions:
             if record.day != day:
                 continue
             earlier = self.lineage.by_identity.get(self.identities[record.completion.key], {}).values()
+            if self.is_recalled(record, competence_id):
+                continue
             mapped = self.catalogue.competences_for(record.completion.certification_idnumber, day)
             if any(decision.was_sent and decision.competence_id == competence_id for decision in earlier) or any(
                 definition is not None and definition.competence_id == competence_id for _, definition in mapped
@@ -87,7 +98,8 @@ class Achievement(msgspec.Struct, frozen=True, gc=False):
     is_copy: bool = False
     """Whether it is ESR's copy of a completion that the bridge sent."""
     is_outdated_copy: bool = False
-    """Whether the LMS has since removed that completion, or given it another date."""
+    """Whether the LMS has since removed that completion, or given it another date, or it was recalled."""
+    is_recalled: bool = False
 
     @property
     def is_accepted(self) -> bool:
@@ -165,9 +177,31 @@ def build_achievement(
         for row in rows
         if origin.meets(catalogue.acceptance_for(row, definition))
     ]
-    return Achievement(
+    achieved = Achievement(
         fact, element, definition, day, expiry, basis, rows, accepted, previous, is_copy, is_outdated_copy
     )
+    return apply_recalls(achieved, context)
+
+
+def apply_recalls(achieved: Achievement, context: PersonContext) -> Achievement:
+    """Take away an achievement's recalled mappings. After an undo, give them back even if they have ended."""
+    recalls, definition = context.person.recalls, achieved.definition
+    if not recalls.marks:
+        return achieved
+    training = (achieved.element.competency_element_id, definition.competence_id, achieved.day.isoformat())
+    if recalls.covers_achievement(*training):
+        return replace(achieved, accepted=(), is_recalled=True)
+    accepted = list(achieved.accepted)
+    restored = recalls.list_restored_certifications(*training) - {row.certification for row in achieved.rows}
+    if achieved.is_accepted:
+        for certification in sorted(restored):
+            row = MappingRow(competence_id=definition.competence_id, certification=certification)
+            accepted.append(
+                (row, determine_validity(achieved.day, achieved.expiry, definition, row, context.catalogue))
+            )
+    rows = [row for row in achieved.rows if not recalls.covers_achievement(*training, row.certification)]
+    accepted = [pair for pair in accepted if not recalls.covers_achievement(*training, pair[0].certification)]
+    return replace(achieved, rows=rows, accepted=accepted)
 
 
 def _undecided(fact: Fact, verdict: Verdict, previous: Mapping[str, Decision], need: str = "") -> Decision:

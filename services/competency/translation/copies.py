@@ -38,6 +38,8 @@ def record_provenance(decision: Decision, achieved: Achievement, validity: Expir
     review_on, conflict = "", None
     if decision.why == "taken_back" and not context.has_expired(validity):
         review_on, conflict = _await_withdrawal(decision, before, achieved, context.day)
+        if conflict and context.person.recalls.covers_echo(decision.competence_id, decision.achieved_on):
+            conflict = (ConflictCode.STILL_IN_ESR, _describe_recalled_echo(achieved))
     elif context.day != date.min and (achieved.day - context.day).days > MAX_WAIT_DAYS:
         review_on = (achieved.day - timedelta(days=MAX_WAIT_DAYS)).isoformat()
         conflict = (ConflictCode.IMPOSSIBLE_DATE, _describe_future_day(achieved))
@@ -51,11 +53,18 @@ def record_provenance(decision: Decision, achieved: Achievement, validity: Expir
         conflict=conflict,
         review_on=review_on,
         copies=copies,
-        retired=_find_retired(decision, _leave_out_history(copies, achieved), context) if before else (),
+        retired=_find_retired(decision, copies, achieved, context) if before else (),
         basis=achieved.basis,
         valid_until=valid_until if valid_until != decision.expires_on else "",
     )
     return replace(decision, provenance=provenance)
+
+
+def _describe_recalled_echo(achieved: Achievement) -> str:
+    return (
+        f"The completion on {achieved.day} was recalled, but ESR still has it "
+        f"(element {achieved.element.competency_element_id}). It does not count for compliance. Delete it in ESR."
+    )
 
 
 def _describe_future_day(achieved: Achievement) -> str:
@@ -85,17 +94,29 @@ def _leave_out_history(copies: tuple[LmsCopy, ...], achieved: Achievement) -> tu
     )
 
 
-def _find_retired(decision: Decision, copies: tuple[LmsCopy, ...], context: PersonContext) -> tuple[TrainingCopy, ...]:
+def _find_retired(
+    decision: Decision, copies: tuple[LmsCopy, ...], achieved: Achievement, context: PersonContext
+) -> tuple[TrainingCopy, ...]:
     """Return the copies that must leave the LMS. A day on which the LMS has a completion of its own stays."""
-    retired = {copy.reference for copy in copies if _is_wrong(copy, decision)}
-    if not retired:
+    current = _leave_out_history(copies, achieved)
+    wrong = {copy for copy in current if _is_wrong(copy, decision)}
+    if context.person.recalls.marks:
+        wrong |= {copy for copy in copies if _is_recalled(copy, achieved, context)}
+    if not wrong:
         return ()
-    retired -= {copy.reference for copy in copies if not _is_wrong(copy, decision)}
+    retired = {copy.reference for copy in wrong} - {copy.reference for copy in current if copy not in wrong}
     own = {
         TrainingCopy(record.completion.certification_idnumber, record.day.isoformat())
         for record in context.own_completions
     }
     return tuple(sorted(retired - own))
+
+
+def _is_recalled(copy: LmsCopy, achieved: Achievement, context: PersonContext) -> bool:
+    recalls, element_id = context.person.recalls, achieved.element.competency_element_id
+    if achieved.is_outdated_copy and recalls.covers_echo(copy.competence_id, copy.day):
+        return True
+    return recalls.covers_achievement(element_id, copy.competence_id, copy.day, copy.certification)
 
 
 def _is_wrong(copy: LmsCopy, decision: Decision) -> bool:

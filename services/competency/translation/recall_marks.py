@@ -48,15 +48,17 @@ class RecallMarks(msgspec.Struct, frozen=True, gc=False):
 
     marks: tuple[RecallMark, ...] = ()
 
-    def covers_completion(self, certification: str, day: str, competence_id: str = "", key: str = "") -> bool:
-        """Whether a completion is false, or wrongly stands for this competence. ``key`` is its decision's, if any.
+    def covers_completion(self, certification: str, day: str, competence_id: str = "", identity: str = "") -> bool:
+        """Whether a completion is false, or wrongly stands for this competence.
 
-        It is known by its day, because another read of the LMS may give it another time.
+        It is known by its day, because another read of the LMS may give it another time. A wrong mapping
+        stays wrong on any day, so it is also known by the ``identity`` with which its decision keys begin.
         """
         for record in self._list_recalled("lms"):
             has_same_day = (record.certification, record.day) == (certification, day)
             if record.is_mapping or not certification:  # a placement's training has no certification
-                if record.competence_id == competence_id and (has_same_day or record.key == key):
+                has_same_identity = f"{record.key}|".startswith(f"{identity}|")
+                if record.competence_id == competence_id and (has_same_day or has_same_identity):
                     return True
             elif has_same_day:
                 return True

@@ -14,11 +14,12 @@ from msgspec.structs import replace
 from services.competency.translation.catalogue import Catalogue, Definition, version_family
 from services.competency.translation.decision import Decision
 from services.competency.translation.lms_records import LmsRecord
+from services.competency.translation.recall_marks import NO_MARKS, RECALLED, RecallMarks
 from services.competency.translation.shared_training import SharedTraining
 from shared.config.mappings import MappingRow
 from shared.events import RecordLink
 
-_NO_LONGER_TRUE: Final = ("taken_back", "no_longer_mapped")
+_NO_LONGER_TRUE: Final = ("taken_back", "no_longer_mapped", RECALLED)
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,6 +30,7 @@ class TrainingSource:
     decisions: Sequence[Decision]
     completions: Sequence[LmsRecord]
     catalogue: Catalogue
+    recalls: RecallMarks = NO_MARKS
 
 
 def list_exports(source: TrainingSource, link: RecordLink, earlier: Sequence[SharedTraining]) -> list[SharedTraining]:
@@ -80,7 +82,8 @@ def _list_completions(
     }
     for record in source.completions:
         completion, identity = record.completion, identities.get(record.completion.key)
-        if identity is None:
+        certification, day = completion.certification_idnumber, record.day.isoformat()
+        if identity is None or source.recalls.covers_completion(certification, day):
             continue
         is_shared_site = link.purpose == "shared-site"
         training = SharedTraining(
@@ -97,7 +100,11 @@ def _list_completions(
             course=completion.course_idnumber,
         )
         shared_as = [item.competence_id for item in earlier if item.identity == identity]
-        competences = find_competences(completion.certification_idnumber, record.day, shared_as, source.catalogue)
+        competences = [
+            (row, definition)
+            for row, definition in find_competences(certification, record.day, shared_as, source.catalogue)
+            if not source.recalls.covers_completion(certification, day, definition.competence_id, identity)
+        ]
         if is_shared_site and not competences:
             yield training  # the other trust may map the certification
         for row, definition in competences:

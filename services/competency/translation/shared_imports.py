@@ -12,7 +12,7 @@ import msgspec
 from msgspec.structs import replace
 
 from services.competency.translation.acceptance import PersonState
-from services.competency.translation.achievements import Achievement, PersonContext, build_achievement
+from services.competency.translation.achievements import Achievement, PersonContext, apply_recalls, build_achievement
 from services.competency.translation.catalogue import Catalogue, Definition, version_family
 from services.competency.translation.decision import Decision, PreviousDecisions
 from services.competency.translation.provenance import Provenance
@@ -63,7 +63,14 @@ def read_imports(
         if training.certification and link.purpose == "shared-site":
             for mapped, definition in _apply_own_mappings(training, catalogue, before):
                 imports.setdefault(mapped.element_id, Import(fact, mapped, link, definition))
-    return list(imports.values())
+    return [item for item in imports.values() if not _is_recalled(item, person)]
+
+
+def _is_recalled(item: Import, person: PersonState) -> bool:
+    training, competence_id = item.training, item.definition.competence_id
+    return person.recalls.covers_completion(
+        training.certification, training.achieved_on, competence_id, training.element_id
+    )
 
 
 def parse_imports(
@@ -214,7 +221,8 @@ def _to_achievement(item: Import, context: PersonContext) -> Achievement:
             (row, determine_validity(item.day, achieved.expiry, item.definition, row, catalogue)) for row in rows
         ]
     accepted = accepted if training.is_accepted else ()
-    return replace(achieved, rows=rows, accepted=accepted, is_copy=False, is_outdated_copy=False)
+    achieved = replace(achieved, rows=rows, accepted=accepted, is_copy=False, is_outdated_copy=False)
+    return apply_recalls(achieved, context)
 
 
 def _is_for_esr(item: Import, context: PersonContext) -> bool:

@@ -1,6 +1,6 @@
 """Translates LMS completions into ESR competences: one per mapping, sent once. No I/O.
 
-Records that came from ESR, or that ESR already holds, are not sent. Only the LMS can take back a decision to send. A
+Records that came from ESR, or that ESR already holds, are not sent. Only the LMS or a recall takes one back. A
 completion whose date it corrects keeps its decision keys, so that ESR receives a correction. So does one
 that ESR refused, when it follows its mapping to another version of the competence.
 """
@@ -17,6 +17,7 @@ from services.competency.translation.catalogue import Catalogue, Definition, ver
 from services.competency.translation.decision import Decision, PreviousDecisions
 from services.competency.translation.lms_records import LmsRecord
 from services.competency.translation.provenance import NO_PROVENANCE, Provenance
+from services.competency.translation.recall_marks import RECALLED
 from services.competency.translation.spelling import keeps_spelling
 from services.competency.translation.validity import EARLY_RENEWAL_DAYS, describe_mistyped_expiry, find_expiry_warnings
 from shared.config.mappings import MappingRow
@@ -64,6 +65,10 @@ def decide_completion(
     base = Decision("lms", identity, "not_staff", record.fact.version, certification=name, provenance=provenance)
     if record.fact.owner.startswith(NON_STAFF_PREFIX):  # ESR has no record of them, whatever their current state
         return [base]
+    if not is_copy and context.is_recalled(record):
+        # As it is not mapped, reconciliation does not write it back to an LMS that has lost it.
+        provenance = replace(provenance, is_mapped=False, conflict=None)
+        return [replace(base, verdict="not_for_esr", why=RECALLED, reason="it was recalled", provenance=provenance)]
     previous = context.lineage.by_identity.get(identity, {})
     targets = _find_targets(record, identity, previous, in_esr, context)
     if not targets and is_mapped:
@@ -103,9 +108,13 @@ def _find_targets(
     """Return the competences to send a completion as, by decision key. A changed mapping withdraws nothing."""
     catalogue = context.catalogue
     mapped = catalogue.competences_for(record.completion.certification_idnumber, record.day)
-    targets: dict[str, _Target] = {f"{identity}|{row.competence_reference}": (row, found) for row, found in mapped}
+    targets: dict[str, _Target] = {
+        f"{identity}|{row.competence_reference}": (row, found)
+        for row, found in mapped
+        if found is None or not context.is_recalled(record, found.competence_id)
+    }
     for key, sent in previous.items():
-        if sent.verdict != "to_esr":
+        if sent.verdict != "to_esr" or context.is_recalled(record, sent.competence_id):
             continue
         row, mapped_definition = targets.pop(key, (None, None))
         definition = catalogue.find(sent.competence_id, sent.competence_name) or mapped_definition

@@ -17,6 +17,7 @@ from services.competency.translation.certification_status import NO_STATUS, Cert
 from services.competency.translation.copies import record_provenance
 from services.competency.translation.decision import Decision, Verdict
 from services.competency.translation.prediction import expiry_mismatch_warnings, predict_upload
+from services.competency.translation.recall_marks import RECALLED
 from services.competency.translation.validity import determine_validity, find_expiry_warnings
 from shared.config.mappings import MappingRow
 
@@ -95,6 +96,8 @@ def _certification_keys(
 
 
 def _decide_unmapped(decision: Decision, achieved: Achievement) -> Decision:
+    if achieved.is_recalled:
+        return replace(decision, verdict="older", why=RECALLED, reason="it was recalled")
     if achieved.is_outdated_copy:
         return _as_taken_back(decision, achieved.day)
     if achieved.is_copy:

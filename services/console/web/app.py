@@ -28,6 +28,7 @@ from services.console.web.pages.oversight import audit, settings
 from services.console.web.pages.overview import acknowledge, resync, tonight
 from services.console.web.pages.people import duplicates, training
 from services.console.web.pages.privacy import erasure, subject_access
+from services.console.web.pages.recalls import recalls
 from services.console.web.pages.requirements import versions as requirements
 from services.console.web.pages.starters import report as starters
 from services.console.web.pages.worklist import entries as worklist
@@ -42,7 +43,7 @@ PAGES: Final[Mapping[tuple[str, str], Page]] = {
     route: page
     for module in (
         *(sign_in, tonight, acknowledge, resync, audit, settings),
-        *(arrivals, full_file, upload, letters, runs, completions, worklist),
+        *(arrivals, full_file, upload, letters, runs, completions, worklist, recalls),
         *(training, duplicates, subject_access, erasure),
         *(inbox, upcoming, task_list, plan, matches, reconciliation, lms),
         *(compliance, starters, mappings, requirements),

@@ -64,6 +64,7 @@ MENU: Final = (
     MenuEntry("files", "Files", "Every file received from ESR and the LMS.", ("viewer",)),
     MenuEntry("reconciliation", "Reconciliation", "Differences between the bridge and the LMS."),
     MenuEntry("worklist", "ESR worklist", "Changes that only ESR's administrator can make."),
+    MenuEntry("recalls", "Recalls", "Take false training back from ESR and the LMS."),
     MenuEntry("duplicates", "Duplicates", "ESR records that may be the same person."),
     MenuEntry("person", "Subject access", "Everything that is stored about one person."),
     MenuEntry("erasure", "Erase a person", "Erase someone who has left, or readmit them."),

@@ -2,12 +2,13 @@
 
 from fastapi import APIRouter
 
-from services.outbound.store.reports import report_store
+from services.outbound.store.reports import copy_store, report_store
 from services.outbound.store.to_esr import case_store, worklist_store
 from services.outbound.store.to_esr.case_store import CompletionCommands
 from services.outbound.to_esr.completions import CompletionFileService
 from shared.config import BridgeConfig
 from shared.contracts import outbound as contract
+from shared.contracts import recalls
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.platform.service.routing import Vpd, handle, require_trust
@@ -66,4 +67,19 @@ def make_router(
         async with work.engine.begin() as connection:
             return await worklist_store.close_entry(connection, vpd, body, work.clock.now())
 
+    _add_copy_routes(router, reader)
     return router
+
+
+def _add_copy_routes(router: APIRouter, reader: TrustReader) -> None:
+    @handle(router, recalls.LIST_SENT)
+    async def list_sent(vpd: Vpd, body: recalls.SentFileQuery) -> list[recalls.CompletionRef]:
+        """List the completions that a file took to ESR. ``competency`` calls this for a recall."""
+        async with reader.trust(vpd) as connection:
+            return await copy_store.list_sent(connection, vpd, body.name)
+
+    @handle(router, recalls.LIST_COPIES)
+    async def list_copies(vpd: Vpd, body: recalls.PeopleQuery) -> recalls.Copies:
+        """List some people's copies of training in ESR and the LMS. ``competency`` calls this for a recall."""
+        async with reader.trust(vpd) as connection:
+            return await copy_store.list_copies(connection, vpd, body.person_ids)

@@ -9,7 +9,7 @@ from services.console.web.context import PageRequest
 from services.console.web.page_helpers import fetch_optional
 from services.console.web.pages.accounts.questions import Question, fetch_questions
 from services.console.web.pages.approvals.holds import fetch_hold
-from shared.contracts import approvals, ingest, mappings, plan, requirements
+from shared.contracts import approvals, ingest, mappings, plan, recalls, requirements
 from shared.contracts.issues import Issue, IssueKind
 
 MAX_ROWS_SHOWN: Final = 20
@@ -31,6 +31,7 @@ class Waiting:
     files: Sequence[ingest.FileDetail]
     mappings: mappings.Mappings | None
     requirements: requirements.RequirementVersions | None
+    recalls: Sequence[recalls.Recall]
     others: Sequence[Issue]
     unavailable: Sequence[str]
 
@@ -38,12 +39,13 @@ class Waiting:
 async def collect_waiting(context: PageRequest) -> Waiting:
     """Return what waits, with the first rows of each list."""
     vpd = context.vpd
-    listed, questions, files, mapped, required, report = await asyncio.gather(
+    listed, questions, files, mapped, required, recalled, report = await asyncio.gather(
         fetch_optional(context, approvals.LIST_HOLDS.at(vpd)),
         fetch_questions(context),
         _fetch_held_files(context),
         fetch_optional(context, mappings.GET_MAPPINGS.at(vpd)),
         fetch_optional(context, requirements.GET_REQUIREMENTS.at(vpd)),
+        fetch_optional(context, recalls.LIST_RECALLS.at(vpd)),
         context.site.fetch_issues([context.trust]),
     )
     stages = [hold for hold in listed.holds if hold.kind == "go-live"] if listed else []
@@ -54,7 +56,7 @@ async def collect_waiting(context: PageRequest) -> Waiting:
     answers = {
         "outbound": (listed, questions, *holds, *([status] if is_planning else [])),
         "ingest": (files,),
-        "competency": (mapped, required),
+        "competency": (mapped, required, recalled),
     }
     return Waiting(
         holds=[hold for hold in holds if hold and hold.count],
@@ -64,6 +66,7 @@ async def collect_waiting(context: PageRequest) -> Waiting:
         files=files or [],
         mappings=mapped if mapped and mapped.draft else None,
         requirements=required if required and required.draft else None,
+        recalls=[recall for recall in recalled or () if recall.waiting],
         others=[issue for issue in report.of(vpd) if issue.what in _OTHER_DECISIONS],
         unavailable=sorted({*report.unread, *(name for name, parts in answers.items() if None in parts)}),
     )

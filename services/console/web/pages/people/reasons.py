@@ -31,6 +31,7 @@ _NOT_COUNTING: Final[dict[str, tuple[str, Fix | None]]] = {
         "The completion {day} was removed in the LMS. If that was a mistake, it needs entering there again.",
         None,
     ),
+    "recalled": ("The training {day} was recalled as false.", Fix(("recalls",), "View the recalls")),
     "parked_person": (
         "Training has arrived, but it is waiting for ESR to send the person's own record.",
         notes.FULL_FILE,

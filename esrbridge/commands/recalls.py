@@ -1,0 +1,76 @@
+"""``esrbridge completions recall show``: a recall's progress and its lists of people."""
+
+from pathlib import Path
+from typing import Annotated, Final
+
+import typer
+
+from esrbridge.commands.options import (
+    JsonOption,
+    Now,
+    Reveal,
+    TargetArgument,
+    Trust,
+    create_target,
+    exit_on_error,
+    print_result,
+    returns,
+    run_async,
+    save_file,
+)
+from shared.common.counts import format_count
+from shared.contracts.command import Table
+from shared.contracts.recalls import GET_RECALL, LIST_LABELS, RowList
+from shared.errors import ConfigurationError
+
+_TEXT: Final = (
+    "Recall {number}: {description}",
+    Table(
+        {
+            "Person": "{person_id}[ {name}]",
+            "Competence": "{competence!c}",
+            "Certification": "{certification}",
+            "Achieved": "{achieved_on}",
+            "Recall": "{state}",
+            "In ESR": "{in_esr}",
+            "In the LMS": "{in_lms}",
+            "Left": "{left_on}",
+        },
+        of="rows",
+        empty="This list is empty.",
+    ),
+    *(f"[{label} (--list {name}): {{counts.{name}:,}}]" for name, label in LIST_LABELS.items()),
+    "[Waiting for approval as recall-{number}: {waiting:record}, checksum {checksum}]",
+    "[{is_clear!x}Neither side has a copy any more.]",
+)
+
+
+@returns(GET_RECALL)
+def show(
+    target: TargetArgument,
+    number: Annotated[int, typer.Argument(help="The recall's number.")],
+    rows: Annotated[RowList, typer.Option("--list", help="Which records to list.")] = "all",
+    output: Annotated[Path | None, typer.Option("--output", help="Write a .csv file.", dir_okay=False)] = None,
+    reveal: Reveal = False,
+    json_: JsonOption = False,
+    trust: Trust = "",
+    now: Now = None,
+) -> None:
+    """Show what each side holds of a recall, who is now untrained, and who has left with the record."""
+    from shared.contracts.recall_sheet import build_sheet
+    from shared.formats.spreadsheets import write_csv
+
+    with exit_on_error():
+        if output is not None and (json_ or output.suffix.lower() != ".csv"):
+            raise ConfigurationError("--output needs a file name that ends in .csv, and no --json")
+        destination = create_target(target, trust, now)
+    recall = run_async(
+        destination.run_reads(lambda session: session.call(GET_RECALL.at(number), rows=rows, reveal=reveal))
+    )
+    if output is None:
+        print_result(recall.to_json(), _TEXT, as_json=json_)
+        return
+    sheet = build_sheet(recall.rows)
+    with exit_on_error():
+        save_file(output, write_csv([sheet.headings, *sheet.rows]).encode("utf-8-sig"))
+    typer.echo(f"{output}: {format_count(len(recall.rows), 'row')}")
