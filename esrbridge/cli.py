@@ -86,6 +86,7 @@ COMMANDS: Final = {
     "files validate": "folders.validate",
     "reconciliation run": "reconciliation.reconcile",
     "completions recall show": "recalls.show",
+    "completions recall undo": "recalls.undo",
     "completions worklist": "worklist.worklist",
     "reports compliance": "compliance.compliance",
     "reports starters": "starters.starters",

@@ -1,7 +1,7 @@
-"""``esrbridge completions recall show``: a recall's progress and its lists of people."""
+"""``esrbridge completions recall``: a recall's progress and lists of people, and its undo."""
 
 from pathlib import Path
-from typing import Annotated, Final
+from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
@@ -11,6 +11,7 @@ from esrbridge.commands.options import (
     Reveal,
     TargetArgument,
     Trust,
+    Why,
     create_target,
     exit_on_error,
     print_result,
@@ -20,8 +21,13 @@ from esrbridge.commands.options import (
 )
 from shared.common.counts import format_count
 from shared.contracts.command import Table
-from shared.contracts.recalls import GET_RECALL, LIST_LABELS, RowList
+from shared.contracts.recalls import GET_RECALL, LIST_LABELS, UNDO_RECALL, RowList
 from shared.errors import ConfigurationError
+
+if TYPE_CHECKING:
+    from esrbridge.targets.session import Session
+
+Number = Annotated[int, typer.Argument(help="The recall's number.")]
 
 _TEXT: Final = (
     "Recall {number}: {description}",
@@ -48,7 +54,7 @@ _TEXT: Final = (
 @returns(GET_RECALL)
 def show(
     target: TargetArgument,
-    number: Annotated[int, typer.Argument(help="The recall's number.")],
+    number: Number,
     rows: Annotated[RowList, typer.Option("--list", help="Which records to list.")] = "all",
     output: Annotated[Path | None, typer.Option("--output", help="Write a .csv file.", dir_okay=False)] = None,
     reveal: Reveal = False,
@@ -74,3 +80,29 @@ def show(
     with exit_on_error():
         save_file(output, write_csv([sheet.headings, *sheet.rows]).encode("utf-8-sig"))
     typer.echo(f"{output}: {format_count(len(recall.rows), 'row')}")
+
+
+@returns(UNDO_RECALL)
+def undo(
+    target: TargetArgument,
+    number: Number,
+    why: Why,
+    only: Annotated[
+        list[str] | None,
+        typer.Option("--only", metavar="ID", help="Only this person ID or key. Repeat it, or use commas."),
+    ] = None,
+    json_: JsonOption = False,
+    trust: Trust = "",
+    now: Now = None,
+) -> None:
+    """Let recalled training count again, and write its copies back."""
+    chosen = [part.strip() for value in only or () for part in value.split(",")]
+    destination = create_target(target, trust, now)
+
+    async def work(session: "Session") -> None:
+        recall = await session.call(UNDO_RECALL.at(number), who=destination.who, why=why, only=chosen)
+        await session.wait_until_idle()
+        text = "Recall {number} is undone for {undone:record}[, and still covers {approved:,}]."
+        print_result(recall.to_json(), text, as_json=json_)
+
+    run_async(destination.run_actions(work))

@@ -23,7 +23,7 @@ from shared.contracts.base import (
     Timestamp,
 )
 from shared.contracts.choices import MAX_ROWS
-from shared.contracts.command import Argument, Command, Each
+from shared.contracts.command import Command, Each
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.rights import Right
 
@@ -277,12 +277,5 @@ COMMANDS: Final = (
             "[, {rejected:,} rejected][, {undone:,} undone]",
             empty="No training has been recalled.",
         ),
-    ),
-    Command(
-        "completions recall undo",
-        UNDO_RECALL,
-        "Let recalled training count again, and write its copies back.",
-        (Argument("number", "The recall's number.", kind=int),),
-        text="Recall {number} is undone for {undone:record}[, and still covers {approved:,}].",
     ),
 )

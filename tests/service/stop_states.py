@@ -80,6 +80,7 @@ STOP_STATES = {
     "completion: `rejected` with any other code": "completions",
     "completion: `overdue` at an ESR that cannot detect a repeat": "completions",
     "completion: `worklist`": "esr-worklist",
+    "recall: waits for approval": "recall-waiting",
     "completion: its answer fits nothing": "answers-odd",
     "completion: confirmed, and missing from ESR's next full file": "missing-in-esr",
     "trust: errors in its settings": "settings",  # it keeps its former settings

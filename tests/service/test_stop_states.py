@@ -189,6 +189,9 @@ EXAMPLES = {
         [completion("overdue", "O204", waits_for="operator")]
     ],
     "completion: `worklist`": [[completion("worklist", "O301", tasks=[{"action": "delete"}])]],
+    "recall: waits for approval": [
+        [("competency.recalls", {"number": 1}), ("competency.recalled_records", {"number": 1, "state": "waiting"})]
+    ],
     "completion: its answer fits nothing": [[("confirmations.findings", {"stands": True, "reason": "C101"})]],
     "completion: confirmed, and missing from ESR's next full file": [
         [("competency.comparisons", {"compared_at": NOW}), ("competency.differences", {"difference": "missing"})]

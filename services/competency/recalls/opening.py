@@ -1,6 +1,7 @@
 """Opens a recall: stores the training that it selects, which then waits for approval."""
 
-from collections.abc import Mapping, Sequence
+from collections import defaultdict
+from collections.abc import AsyncIterator, Mapping, Sequence
 from datetime import datetime
 from typing import Final
 
@@ -8,11 +9,13 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.recalls import store
 from services.competency.recalls.entries import RecallEntry
-from services.competency.recalls.selection import Criteria, select_records
+from services.competency.recalls.selection import Criteria, select_records, select_shared_copies
 from services.competency.store import load_decisions, load_definitions
 from services.competency.translation.acceptance import PersonState
 from services.competency.translation.catalogue import Definition
+from services.competency.translation.decision import Decision
 from services.competency.translation.legacy import add_missing_provenance
+from services.competency.translation.recall_marks import RecalledRecord
 from services.competency.versioning.store import MAPPINGS
 from shared.contracts.recalls import Origin, Selection
 
@@ -52,16 +55,28 @@ def find_competence_ids(competence: str, definitions: Mapping[str, Definition]) 
 async def select_entries(connection: AsyncConnection, vpd: str, criteria: Criteria) -> list[RecallEntry]:
     """Return the training that meets the criteria, by person."""
     people = await store.list_candidates(connection, vpd, criteria.certification or criteria.course)
+    selected: dict[str, list[RecalledRecord]] = defaultdict(list)
+    async for person_id, decisions in _read_decisions(connection, vpd, people):
+        selected[person_id] += select_records(person_id, decisions, criteria)
+    by_source = {f"{vpd}-{person_id}": list(records) for person_id, records in selected.items()}
+    async for person_id, decisions in _read_decisions(connection, vpd, await store.list_linked(connection, vpd)):
+        shared = select_shared_copies(decisions, by_source)
+        selected[person_id] += [record for record in shared if record not in selected[person_id]]
     entries: list[RecallEntry] = []
+    for person_id in sorted(selected):
+        for record in selected[person_id]:
+            entries.append(RecallEntry(person_id, len(entries) + 1, record))
+    return entries
+
+
+async def _read_decisions(
+    connection: AsyncConnection, vpd: str, people: Sequence[str]
+) -> AsyncIterator[tuple[str, list[Decision]]]:
     for start in range(0, len(people), PEOPLE_PER_PAGE):
         keys = [(vpd, person_id) for person_id in people[start : start + PEOPLE_PER_PAGE]]
-        stored = await load_decisions(connection, keys)
-        for key in keys:
-            own = {identity: entry.decision for identity, entry in sorted(stored[key].items())}
-            decisions = add_missing_provenance(own, PersonState(), ())
-            for record in select_records(key[1], list(decisions.values()), criteria):
-                entries.append(RecallEntry(key[1], len(entries) + 1, record))
-    return entries
+        for (_, person_id), stored in (await load_decisions(connection, keys)).items():
+            decisions = {identity: stored[identity].decision for identity in sorted(stored)}
+            yield person_id, list(add_missing_provenance(decisions, PersonState(), ()).values())
 
 
 async def save_recall(

@@ -48,6 +48,30 @@ def select_records(person_id: str, decisions: Sequence[Decision], criteria: Crit
             yield record
 
 
+def select_shared_copies(
+    decisions: Sequence[Decision], selected: Mapping[str, Sequence[RecalledRecord]]
+) -> Iterator[RecalledRecord]:
+    """Yield what a record has made of false training on the person's other records, which ``selected`` has by key."""
+    for decision in decisions:
+        origins = selected.get(decision.provenance.shared_from, ())
+        if decision.verdict == "removed" or not any(_is_shared_as(origin, decision) for origin in origins):
+            continue
+        if decision.source == "esr":
+            record = _select_achievement(decision, Criteria())
+        else:
+            record = _select_completion(decision, decisions, Criteria())
+        if record is not None:
+            yield record
+
+
+def _is_shared_as(origin: RecalledRecord, decision: Decision) -> bool:
+    if origin.is_mapping or origin.day != decision.achieved_on:
+        return False
+    if origin.competence_id:
+        return origin.competence_id == decision.competence_id
+    return origin.certification == decision.certification
+
+
 def _find_arrivals(person_id: str, decisions: Sequence[Decision], criteria: Criteria) -> dict[tuple[str, ...], int]:
     """Return the first file of each origin, so that a file which only repeats training does not select it."""
     arrivals: dict[tuple[str, ...], int] = {}

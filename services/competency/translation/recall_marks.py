@@ -56,8 +56,8 @@ class RecallMarks(msgspec.Struct, frozen=True, gc=False):
         """
         for record in self._list_recalled("lms"):
             has_same_day = (record.certification, record.day) == (certification, day)
-            if record.is_mapping or not certification:  # a placement's training has no certification
-                has_same_identity = f"{record.key}|".startswith(f"{identity}|")
+            if record.is_mapping or not certification:  # shared training may have no certification
+                has_same_identity = record.is_mapping and f"{record.key}|".startswith(f"{identity}|")
                 if record.competence_id == competence_id and (has_same_day or has_same_identity):
                     return True
             elif has_same_day:
@@ -87,6 +87,11 @@ class RecallMarks(msgspec.Struct, frozen=True, gc=False):
             if mark.is_undone and mark.record.is_of_element(element_id, competence_id):
                 certifications.update(copy.certification for copy in mark.record.copies if copy.day == day)
         return certifications - {""}
+
+    def list_restored_competences(self, certification: str, day: str) -> list[str]:
+        """Return the competences that a recall took from a completion before it was undone."""
+        undone = [mark.record for mark in self.marks if mark.is_undone and mark.record.source == "lms"]
+        return [record.competence_id for record in undone if (record.certification, record.day) == (certification, day)]
 
     def list_due(self) -> list[RecallMark]:
         """Return the marks that the next derivation is the first to see."""

@@ -100,6 +100,7 @@ def _list_completions(
             course=completion.course_idnumber,
         )
         shared_as = [item.competence_id for item in earlier if item.identity == identity]
+        shared_as += source.recalls.list_restored_competences(certification, day)
         competences = [
             (row, definition)
             for row, definition in find_competences(certification, record.day, shared_as, source.catalogue)

@@ -59,6 +59,7 @@ HEALTHY_RESPONSES: dict[str, Any] = {
     "confirmations/completions/ledger": {"completions": [], "next": ""},
     "outbound/completion-cases": [],
     "outbound/completion-worklist": [],
+    "competency/recalls": [],
     "outbound/decisions": [],
     "people/people": [],
     "people/duplicates": [],

@@ -1,0 +1,39 @@
+"""The pages for recalls."""
+
+from shared.contracts.recalls import LIST_LABELS, RecallRow
+from tests.service.console.web.rig import open_console_rig
+
+PAGE = "/trusts/991/recalls"
+ROW = dict.fromkeys(RecallRow.model_fields, "1") | {
+    "certification": "=<b>FIRE", "achieved_on": "2026-03-01", "left_on": "2026-03-02", "state": "waiting",
+    "in_esr": "copy", "in_lms": "origin", "lists": ["all"],
+}  # fmt: skip
+RECALL = {
+    "number": 1, "selection": {}, "description": "course FIRE", "who": "sam", "why": "false", "people": 1,
+    "at": "2026-03-01T09:00:00+00:00", "waiting": 1, "approved": 0, "rejected": 0, "undone": 0,
+}  # fmt: skip
+DETAILS = {"checksum": "c0ffee", "is_clear": False, "counts": dict.fromkeys(LIST_LABELS, 1), "rows": [ROW]}
+RESPONSES = {
+    "competency/recalls": [RECALL],
+    "POST competency/recalls": RECALL,
+    "competency/recalls/1": RECALL | DETAILS,
+    "POST competency/recall-approvals/recall-1/approve": {"decision": "approve"},
+}
+
+
+async def test_an_operator_opens_a_recall_and_only_an_approver_decides_it(module_database, passwords):
+    async with open_console_rig(module_database, passwords["console"]) as site:
+        site.responses.update(RESPONSES)
+        await site.sign_in("operator")
+        assert (await site.form(PAGE, PAGE, course="FIRE", since="yesterdy", why="false")).status_code == 422
+        assert (await site.form(PAGE, PAGE, course="FIRE", since="01/03/2026", why="false")).status_code == 303
+        assert "=&lt;b&gt;FIRE" in (await site.browser.get(f"{PAGE}/1")).text
+        assert "'=<b>FIRE" in (await site.browser.get(f"{PAGE}/1/download?list=left")).text
+        approval = {"decision": "approve", "checksum": "c0ffee", "only": "1, 2", "why": "seen"}
+        assert (await site.form(PAGE, f"{PAGE}/1", **approval)).status_code == 403
+
+        await site.sign_in("approver")
+        assert "Review and decide recall 1" in (await site.browser.get("/trusts/991/guards")).text
+        assert (await site.form(f"{PAGE}/1", f"{PAGE}/1", **approval)).status_code == 303
+        opened, approved = (body for _, body in site.posted)
+        assert (opened["since"], approved["checksum"], approved["only"]) == ("2026-03-01", "c0ffee", ["1", "2"])
