@@ -14,7 +14,7 @@ PYTEST = deploy/local/with-rabbitmq $(PYTHON) -m pytest -n $(WORKERS)
 BENCHMARK := deploy/local/with-rabbitmq $(RUN)/python -m
 SOAK := $(RUN)/python -m pytest --timeout 0
 
-.PHONY: help install demo demo-console drill browser test test-system test-release test-rabbitmq-installed coverage .coverage-report test-fast rabbitmq-4 e2e lint types check format docs openapi sbom wheel plugins up bench bench-release bench-dialects bench-national bench-nation bench-week bench-search bench-learning bench-reconcile bench-plan bench-matching crash-points fuzz histories tenants five-years month dialects cluster replicas million big-file faulty-files clean
+.PHONY: help install demo demo-console drill browser test test-system test-release test-rabbitmq-installed coverage .coverage-report test-fast rabbitmq-4 e2e lint types check format docs openapi sbom wheel plugins up bench bench-release bench-dialects bench-national bench-nation bench-week bench-search bench-learning bench-reconcile bench-recall bench-plan bench-matching crash-points fuzz histories tenants five-years month dialects cluster replicas million big-file faulty-files clean
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-15s %s\n", $$1, $$2}'
@@ -184,6 +184,9 @@ bench-learning: .venv/.ready ## time search, the person page, starters and the m
 
 bench-reconcile: .venv/.ready ## compare reconciling 18,750 accounts and 150,000 training records with loading them
 	@$(BENCHMARK) bench.reconcile $(BENCH)
+
+bench-recall: .venv/.ready ## compare recalling 5,000 training records with sending them, in each direction
+	@$(RUN)/python -m bench.recall $(BENCH)
 
 bench-plan: .venv/.ready ## compare making a go-live plan for 18,000 people with loading their full file
 	@$(BENCHMARK) bench.plan $(BENCH)

@@ -3,6 +3,7 @@
 import csv
 
 from tests.acceptance.trust import FIRE, RESUSCITATION, SAFEGUARDING, account
+from tests.released.folder import open_released_folder
 from tests.support.cli import run_cli
 
 HOLD_EVERY_WITHDRAWAL = {"max_changes_always": 0, "max_changes_percent": 0}
@@ -90,8 +91,9 @@ def test_a_night_s_false_renewals_give_way_to_earlier_training_and_stay_away(tru
     night = trust.clock.today()
     brought, sent = (max((trust.folder / trust.vpd).glob(name)).name for name in ("from-esr/*_CSC_*", "to-esr/*_CMP_*"))
     trust.esr.delete(element)
+    trust.run_nights()
     trust.run("files request", "--why", "check")
-    trust.run_nights(2)
+    trust.run_nights()
 
     for name, people in ((brought, {in_esr, deleted}), (sent, {in_lms, genuine})):
         number = open_recall(trust, "--file", name)
@@ -135,3 +137,58 @@ def test_an_esr_without_withdrawals_is_cleared_through_the_worklist(trust, tmp_p
     trust.esr.delete(entry["esr_record_id"])
     trust.run_nights()
     assert trust.run("completions recall show", number)["is_clear"]
+
+
+def test_a_recall_holds_when_records_are_merged_before_or_after_it(trust):
+    trust.settings["reconciliation"] = HOLD_EVERY_WITHDRAWAL
+    trust.esr.accept_earlier_training()
+    applicant, day = trust.esr.add_applicant(trust.ago(-3)), trust.ago(5)
+    trust.run_nights()
+    for course in ("FIRE", "SGA"):
+        trust.lms.complete(account(applicant), course, day)
+    employee = trust.esr.add_employee(trust.clock.today(), same_person_as=applicant)
+    trust.run_nights()
+    decide(trust, "approve", open_recall(trust, "--course", "FIRE"))
+    trust.run("people same", applicant, employee, "--why", "one person")
+    trust.run_nights(2)
+    assert (trust.esr.days(employee, FIRE), trust.esr.days(employee, SAFEGUARDING)) == ([], [day])
+
+    number = open_recall(trust, "--since", trust.first_day)
+    decide(trust, "approve", number)
+    trust.run_nights(2)
+    assert (trust.esr.days(employee, SAFEGUARDING), trust.compliance(), list_holds(trust)) == ([], {}, [])
+
+    trust.run("completions recall undo", number, "--why", "genuine")
+    trust.run_nights(2)
+    assert trust.esr.days(employee, SAFEGUARDING) == [day]
+
+
+def test_training_that_release_0_3_stored_is_recalled_and_mistakes_change_nothing(tmp_path):
+    with open_released_folder("0.3.0", tmp_path) as folder:
+
+        def run(command):
+            return folder.run(f"{command} --trust 901 --json")["json"]
+
+        def refuse(command, *options):
+            return run_cli(*command.split(), folder.path, *options, "--trust", "901", "--why", "x", code=2).output
+
+        for selection, message in (
+            ((), "select the training"),
+            (("--course", "FIER"), "no training matches"),
+            (("--file", "none.DAT", "--course", "FIRE"), "no training matches"),
+            (("--course", "", "--since", "2020-01-01"), "course"),
+            (("--competence", FIRE), "needs both"),
+            (("--until", "2030-01-01"), "needs a first day"),
+        ):
+            assert message in refuse("completions recall open", *selection)
+        assert run("completions recall open FOLDER --since 2020-01-01 --why false")["number"] == 1
+        shown = run("completions recall show FOLDER 1")
+        assert {("copy", "origin"), ("origin", "copy")} <= {(row["in_esr"], row["in_lms"]) for row in shown["rows"]}
+        assert "another checksum" in refuse("approvals approve", "recall-1", "--checksum", "0")
+        assert "nothing was" in refuse("approvals approve", "recall-1", "--checksum", shown["checksum"], "--only", "1")
+        assert "no approved" in refuse("completions recall undo", "1")
+
+        run(f"approvals approve FOLDER recall-1 --checksum {shown['checksum']} --why checked")
+        for _ in range(2):
+            folder.run_night()
+        assert run("completions recall show FOLDER 1 --list outstanding")["rows"] == []

@@ -2,6 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import AsyncIterator, Mapping, Sequence
+from dataclasses import replace
 from datetime import datetime
 from typing import Final
 
@@ -10,7 +11,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.competency.recalls import store
 from services.competency.recalls.entries import RecallEntry
 from services.competency.recalls.selection import Criteria, select_records, select_shared_copies
-from services.competency.store import load_decisions, load_definitions
+from services.competency.store import load_decisions, load_definitions, load_people
 from services.competency.translation.acceptance import PersonState
 from services.competency.translation.catalogue import Definition
 from services.competency.translation.decision import Decision
@@ -55,11 +56,16 @@ def find_competence_ids(competence: str, definitions: Mapping[str, Definition]) 
 async def select_entries(connection: AsyncConnection, vpd: str, criteria: Criteria) -> list[RecallEntry]:
     """Return the training that meets the criteria, by person."""
     people = await store.list_candidates(connection, vpd, criteria.certification or criteria.course)
+    linked = await store.list_linked(connection, vpd)
+    placements: set[str] = set()
+    for person in (await load_people(connection, [(vpd, person_id) for person_id in linked])).values():
+        placements.update(link.key for link in person.links.links if link.purpose == "placement")
+    criteria = replace(criteria, placements=placements)
     selected: dict[str, list[RecalledRecord]] = defaultdict(list)
     async for person_id, decisions in _read_decisions(connection, vpd, people):
         selected[person_id] += select_records(person_id, decisions, criteria)
     by_source = {f"{vpd}-{person_id}": list(records) for person_id, records in selected.items()}
-    async for person_id, decisions in _read_decisions(connection, vpd, await store.list_linked(connection, vpd)):
+    async for person_id, decisions in _read_decisions(connection, vpd, linked):
         shared = select_shared_copies(decisions, by_source)
         selected[person_id] += [record for record in shared if record not in selected[person_id]]
     entries: list[RecallEntry] = []

@@ -27,6 +27,8 @@ class Criteria:
     """The contents of the file that took it to ESR."""
     published_from: Mapping[CompletionKey, int] = field(default_factory=dict)
     """The LMS file from which each completion was published. Release 0.3 kept no other trace of its arrival."""
+    placements: Collection[str] = ()
+    """The keys of other trusts' records that are linked for a placement."""
 
 
 def select_records(person_id: str, decisions: Sequence[Decision], criteria: Criteria) -> Iterator[RecalledRecord]:
@@ -89,6 +91,8 @@ def _select_completion(decision: Decision, others: Sequence[Decision], criteria:
     day = decision.provenance.day or decision.achieved_on
     if not day or decision.provenance.is_copy or decision.verdict in ("removed", "withdrawn"):
         return None
+    if (criteria.course or criteria.certification) and _was_shared_as_competence(decision, criteria):
+        return None
     if criteria.course and criteria.course not in (decision.certification, decision.course):
         return None
     if criteria.certification and not _is_of_mapping(decision, criteria):
@@ -135,6 +139,12 @@ def _select_achievement(decision: Decision, criteria: Criteria) -> RecalledRecor
         is_mapping=bool(criteria.certification) and not is_deleted,
         copies=tuple(RecalledCopy(decision.key, copy.certification, copy.day) for copy in copies),
     )
+
+
+def _was_shared_as_competence(decision: Decision, criteria: Criteria) -> bool:
+    """Whether it owes nothing to this trust's courses and mappings, although it names a certification."""
+    source = decision.provenance.shared_from
+    return bool(source) and (not decision.completed_at or source in criteria.placements)
 
 
 def _is_of_mapping(item: Decision | LmsCopy, criteria: Criteria) -> bool:

@@ -55,9 +55,9 @@ class RecallMarks(msgspec.Struct, frozen=True, gc=False):
         stays wrong on any day, so it is also known by the ``identity`` with which its decision keys begin.
         """
         for record in self._list_recalled("lms"):
-            has_same_day = (record.certification, record.day) == (certification, day)
-            if record.is_mapping or not certification:  # shared training may have no certification
-                has_same_identity = record.is_mapping and f"{record.key}|".startswith(f"{identity}|")
+            has_same_identity = f"{record.key}|".startswith(f"{identity}|")
+            has_same_day = record.day == day and (has_same_identity or record.certification == certification != "")
+            if record.is_mapping:
                 if record.competence_id == competence_id and (has_same_day or has_same_identity):
                     return True
             elif has_same_day:

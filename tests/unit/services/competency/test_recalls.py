@@ -1,0 +1,65 @@
+"""What a recall selects, and what its marks cover."""
+
+from msgspec.structs import replace
+
+from services.competency.domain import PersonState, decide
+from services.competency.recalls.selection import Criteria, select_records
+from services.competency.translation.arrival import keep_arrivals
+from services.competency.translation.provenance import Provenance
+from services.competency.translation.recall_effects import is_caused_by_recall
+from services.competency.translation.recall_marks import NO_MARKS, RecallMark, RecallMarks
+from tests.unit.services.competency.test_domain import MAPPED
+from tests.unit.services.competency.test_provenance import FIRST, SECOND, TODAY, row
+
+
+def derive(before, *facts, recalls=NO_MARKS):
+    return decide(PersonState("employee", recalls=recalls), facts, MAPPED, before, TODAY)
+
+
+def select(decisions, **criteria):
+    return list(select_records("1", list(decisions.values()), Criteria(**criteria)))
+
+
+def list_sent_days(decisions):
+    return [decision.achieved_on for decision in decisions.values() if decision.verdict == "to_esr"]
+
+
+SENT = derive({}, row(SECOND, 1))
+[DECISION] = SENT.values()
+MAPPING = {"competence_ids": {DECISION.competence_id}, "certification": "FIRE"}
+
+
+def mark(**criteria):
+    return RecallMarks(tuple(RecallMark(record, is_due=True) for record in select(SENT, **criteria)))
+
+
+def test_a_file_does_not_select_the_completion_that_it_only_moved_into_the_history():
+    renewed = derive(SENT, row(SECOND, 1), row(SECOND, 2, "history"), row(FIRST, 2))
+    as_in_release_0_3 = select(renewed, files={"lms": {2}}, published_from={("1", DECISION.key): 1})
+    keep_arrivals(renewed, SENT)
+    assert select(renewed, files={"lms": {2}}) == as_in_release_0_3
+    assert [record.day for record in as_in_release_0_3] == [str(FIRST)]
+
+
+def test_a_completion_stays_recalled_when_it_is_read_with_another_time():
+    assert list_sent_days(derive(SENT, row(SECOND, 1), row(SECOND, 2, time="14:05:00"), recalls=mark())) == []
+
+
+def test_a_corrected_day_is_news_unless_the_mapping_was_wrong():
+    facts = (row(SECOND, 1), row(FIRST, 2, replaces=SECOND))
+    assert list_sent_days(derive(SENT, *facts, recalls=mark())) == [str(FIRST)]
+    assert list_sent_days(derive(SENT, *facts, recalls=mark(**MAPPING))) == []
+
+
+def test_a_mapping_does_not_select_what_another_record_shared_as_a_competence():
+    shared = replace(DECISION, provenance=Provenance(shared_from="998-2"))
+    assert select({1: shared}, **MAPPING)
+    assert not select({1: shared}, **MAPPING, placements={"998-2"})
+    assert not select({1: replace(shared, completed_at="")}, **MAPPING)
+
+
+def test_an_approval_covers_neither_other_training_nor_later_changes():
+    recalls = mark()
+    assert is_caused_by_recall(DECISION, recalls)
+    assert not is_caused_by_recall(replace(DECISION, competence_id="2", certification="SGA"), recalls)
+    assert not is_caused_by_recall(DECISION, RecallMarks((RecallMark(recalls.marks[0].record),)))
