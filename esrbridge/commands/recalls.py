@@ -20,7 +20,7 @@ from esrbridge.commands.options import (
     save_file,
 )
 from shared.common.counts import format_count
-from shared.contracts.command import Table
+from shared.contracts.command import Table, Text
 from shared.contracts.recalls import GET_RECALL, LIST_LABELS, UNDO_RECALL, RowList
 from shared.errors import ConfigurationError
 
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 Number = Annotated[int, typer.Argument(help="The recall's number.")]
 
-_TEXT: Final = (
+_TEXT: Final[Text] = (
     "Recall {number}: {description}",
     Table(
         {

@@ -107,7 +107,7 @@ class RecallCommands:
     async def _fetch_publications(self, vpd: str, criteria: Criteria) -> dict[CompletionKey, int]:
         async with self._work.reading() as connection:
             people = await store.list_candidates(connection, vpd, criteria.certification or criteria.course)
-        published_from = {}
+        published_from: dict[CompletionKey, int] = {}
         for start in range(0, len(people), PEOPLE_PER_PAGE):
             page = people[start : start + PEOPLE_PER_PAGE]
             copies = await self._client.call(contract.LIST_COPIES.at(vpd), person_ids=page)

@@ -39,15 +39,15 @@ class Waiting:
 async def collect_waiting(context: PageRequest) -> Waiting:
     """Return what waits, with the first rows of each list."""
     vpd = context.vpd
-    listed, questions, files, mapped, required, recalled, report = await asyncio.gather(
+    listed, questions, files, mapped, required, report = await asyncio.gather(
         fetch_optional(context, approvals.LIST_HOLDS.at(vpd)),
         fetch_questions(context),
         _fetch_held_files(context),
         fetch_optional(context, mappings.GET_MAPPINGS.at(vpd)),
         fetch_optional(context, requirements.GET_REQUIREMENTS.at(vpd)),
-        fetch_optional(context, recalls.LIST_RECALLS.at(vpd)),
         context.site.fetch_issues([context.trust]),
     )
+    recalled = await fetch_optional(context, recalls.LIST_RECALLS.at(vpd))
     stages = [hold for hold in listed.holds if hold.kind == "go-live"] if listed else []
     names = [hold.id for hold in listed.holds if hold not in stages] if listed else []
     holds = await asyncio.gather(*(fetch_hold(context, name, MAX_ROWS_SHOWN) for name in names))
