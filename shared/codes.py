@@ -313,6 +313,16 @@ class CompletionCode(Code):
         "ESR keeps one record for each person and competence, and has one that is at least as new",
         "No action is needed. It will be sent if that record is removed.",
     )
+    O109 = (
+        "O109",
+        "it is on hold, because it is part of a surge or its expiry date looks mistyped",
+        "Check that the training took place. Then approve or reject it with 'esrbridge approvals'.",
+    )
+    O110 = (
+        "O110",
+        "an operator rejected sending it",
+        "Correct it in the LMS, or recall it. To send it after all, name it with 'esrbridge approvals approve --only'.",
+    )
     O201 = (
         "O201",
         "ESR has not confirmed the completion, and the trust's limit on resends has been reached",

@@ -18,7 +18,11 @@ def describe_holds(holds: Sequence[Hold], target: str, vpd: str) -> Iterator[str
     yield f"{'ID':{width}}  Changes  Rejected  {'Checksum':16}  If approved"
     for hold in holds:
         yield f"{hold.id:{width}}  {hold.count:7,}  {hold.rejected:8,}  {hold.checksum:16}  {hold.on_approval}"
-    yield f"next: {_format_command('show', target, holds[0].id, vpd)}"
+    undecided = [hold for hold in holds if not hold.is_settled]
+    if undecided:
+        yield f"next: {_format_command('show', target, undecided[0].id, vpd)}"
+    else:
+        yield "All of these have been rejected, so none needs a decision."
 
 
 def describe_hold(hold: HoldDetails, target: str, vpd: str) -> Iterator[str]:
@@ -32,8 +36,11 @@ def describe_hold(hold: HoldDetails, target: str, vpd: str) -> Iterator[str]:
     if any(MASK in (change.before, change.after) for change in hold.changes):
         yield "Names and other values of accounts are hidden. Add --reveal to see them."
     if hold.rejected:
-        yield "An approval without --only also covers the rejected changes."
+        yield "A rejected change is approved only if --only names it."
     options = f"--checksum {hold.checksum} --why REASON"
+    if hold.is_settled:
+        yield f"to reverse one: {_format_command('approve', target, hold.id, vpd)} {options} --only ID"
+        return
     yield f"next: {_format_command('approve', target, hold.id, vpd)} {options}  # {hold.on_approval}"
     yield f"  or: {_format_command('reject', target, hold.id, vpd)} {options}  # {hold.on_rejection}"
 
@@ -59,6 +66,8 @@ def _describe_change(change: HeldChange, *, has_key: bool) -> str:
         subject = code
     if after.count(": ") == 1 and change.before.startswith(field := after.partition(": ")[0] + ": "):
         after = after.removeprefix(field)
+    if change.before and not after and has_key:
+        after = "empty"
     values = " -> ".join(filter(None, (change.before, after)))
     line = ": ".join(filter(None, (change.person_id and f"person {change.person_id}", subject, values)))
     key = f" [{change.key}]" if has_key and change.key != change.person_id else ""

@@ -168,5 +168,14 @@ def _build_completion_event(key: PersonKey, decision: Decision, revision: int) -
         method=decision.method,
         course=decision.course,
         newer_removed=decision.provenance.newer_removed,
+        doubt=_describe_doubt(decision),
         reason=decision.reason,
     )
+
+
+def _describe_doubt(decision: Decision) -> str:
+    """An impossible date without a warning about the expiry is an edit that was not applied."""
+    conflict = decision.provenance.conflict
+    if decision.warnings and conflict and conflict[0] == events.ConflictCode.IMPOSSIBLE_DATE:
+        return "the expiry is years beyond the renewal period"
+    return ""

@@ -7,7 +7,8 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
-from services.outbound.lms.drivers import DriverFactory, describe_plugins, make_directory
+from services.outbound.lms.directory import make_directory
+from services.outbound.lms.drivers import DriverFactory, describe_plugins
 from shared.common.clock import Clock
 from shared.config import TrustConfig
 from shared.contracts.connections import ConnectionCheck

@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING
 from services.outbound import scheduled_tasks
 from services.outbound.delivery import JOB, FileDeliverer
 from services.outbound.handlers import BARRIER_JOB, QUEUE, OutboundHandlers
-from services.outbound.lms.drivers import DriverFactory, create_drivers, make_directory
+from services.outbound.lms.directory import make_directory
+from services.outbound.lms.drivers import DriverFactory, create_drivers
 from services.outbound.model.mergers import find_partners
 from services.outbound.modes.all_trusts import JOB as SYNC_JOB
 from services.outbound.modes.all_trusts import SyncScheduler

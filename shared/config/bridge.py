@@ -27,6 +27,7 @@ from shared.config.notifications import NotificationChannel, TimeOfDay
 from shared.config.people import PeopleSettings
 from shared.config.retention import RetentionSettings
 from shared.config.secret_file import Sender
+from shared.config.surges import SurgePolicy
 from shared.config.validation_errors import describe_error
 
 Weekday = Literal["mon", "tue", "wed", "thu", "fri", "sat", "sun"]
@@ -153,6 +154,8 @@ class TrustConfig(_Section):
     """When completions are sent to ESR."""
     reconciliation: ReconciliationPolicy = ReconciliationPolicy()
     """When the LMS is checked, and how much may change without approval."""
+    surges: SurgePolicy = SurgePolicy()
+    """How many completions and updates a day need no approval."""
     calendar: FileCalendar = FileCalendar()
     """When ESR's files are expected."""
     compliance: ComplianceSettings = ComplianceSettings()

@@ -51,7 +51,7 @@ class DueErasures(RequestModel):
 
 
 class Hold(ResponseModel):
-    """A list of changes that wait for a decision. ``count`` includes the ``rejected`` ones, which stay on hold."""
+    """A list of changes that wait for a decision. ``count`` includes the ``rejected`` ones, which need none."""
 
     id: str
     kind: str
@@ -61,6 +61,11 @@ class Hold(ResponseModel):
     since: Timestamp | None
     on_approval: str
     on_rejection: str
+
+    @property
+    def is_settled(self) -> bool:
+        """Whether all of its changes have been rejected."""
+        return 0 < self.rejected == self.count
 
 
 class Holds(ResponseModel):
@@ -89,7 +94,7 @@ class HoldDetails(Hold):
 
 
 class DecidedHold(ResponseModel):
-    """The number of changes decided, and of those still on hold. ``plan`` is the plan that checks a go-live stage."""
+    """The number of changes decided, and of those that still need a decision. ``plan`` checks a go-live stage."""
 
     id: str
     decision: Literal["approve", "reject"]

@@ -369,8 +369,7 @@ class IssueKind(StrEnum):
         ```
 
         If they have, [approve](approvals.md) the suspensions, giving the checksum that you saw. If not, reject them and
-        have ESR corrected. Rejected suspensions stay on hold until the corrected file arrives. `--only` decides some of
-        them.
+        have ESR corrected. Their accounts and jobs then stay open. `--only` decides some of them.
         """,
     )
     MATCHES = Declaration(
@@ -860,7 +859,7 @@ class IssueKind(StrEnum):
         esrbridge approvals approve TARGET repairs --checksum CHECKSUM --why REASON
         ```
 
-        Rejected repairs stay on hold until they are approved or a check no longer finds them. An approved repair
+        Rejecting them leaves the LMS as it is, and needs no more attention. An approved repair
         [can usually be undone](reconciliation.md#undo-a-repair).
         """,
     )
@@ -904,6 +903,59 @@ class IssueKind(StrEnum):
         runbook="""
         The LMS could not be read in ten attempts. Fix the cause as for [LmsWaits](#lmswaits), then run
         `esrbridge reconcile TARGET`.
+        """,
+    )
+    ESR_COMPLETIONS = Declaration(
+        "esr-completions",
+        since="0.4.0",
+        meaning="completions for ESR need approval, because there are unusually many or an expiry looks mistyped",
+        advice="Ask the course's owner whether the training took place. Then approve or reject the completions.",
+        page="guards",
+        command=Command("approvals list"),
+        alert=Alert("EsrCompletionsHeld", after="15m"),
+        topic=Topic.TRAINING,
+        runbook="""
+        A course or the whole trust has [far more completions than usual](approvals.md#surges), or one expires years too
+        late. Ask whether a course was edited, a mapping added or a file uploaded.
+
+        ```sh
+        esrbridge approvals show TARGET esr-completions
+        esrbridge approvals approve TARGET esr-completions --checksum CHECKSUM --why REASON
+        esrbridge approvals reject TARGET esr-completions --checksum CHECKSUM --why REASON
+        ```
+
+        A rejected completion is not sent, but it counts for compliance until it is corrected in the LMS or
+        [recalled](recall.md).
+        """,
+    )
+    ACCOUNT_UPDATES = Declaration(
+        "account-updates",
+        since="0.4.0",
+        meaning="one field would be changed or emptied in unusually many accounts",
+        advice="Check ESR's last file and any change to the settings. Then approve or reject the updates.",
+        page="guards",
+        command=Command("approvals list"),
+        alert=Alert("AccountUpdatesHeld", after="15m"),
+        topic=Topic.LMS,
+        runbook="""
+        [A mass update](approvals.md#surges) of accounts is on hold. Their other fields are kept up to date. See the
+        values with `esrbridge approvals show TARGET account-updates --reveal`. If they are wrong, reject them, and
+        correct ESR, the profile or `accounts.fields`.
+        """,
+    )
+    JOB_UPDATES = Declaration(
+        "job-updates",
+        since="0.4.0",
+        meaning="unusually many job assignments would be removed, or have one field changed or emptied",
+        advice="Ask HR whether there has been a reorganisation. Then approve or reject the updates.",
+        page="guards",
+        command=Command("approvals list"),
+        alert=Alert("JobUpdatesHeld", after="15m"),
+        topic=Topic.LMS,
+        runbook="""
+        [A mass update](approvals.md#surges) of jobs is on hold. It could change who must do which training. See the
+        values with `esrbridge approvals show TARGET job-updates`. If they are wrong, reject them, and correct ESR or
+        the settings.
         """,
     )
     ESR_WITHDRAWALS = Declaration(

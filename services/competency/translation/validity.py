@@ -57,13 +57,14 @@ def find_expiry_warnings(
 def describe_mistyped_expiry(
     day: date, shown: Expiry, definition: Definition, row: MappingRow, catalogue: Catalogue
 ) -> str:
-    """Return a message if the LMS's expiry, which ESR is sent, is years beyond the renewal period."""
+    """Return a message if the LMS's expiry is years beyond the renewal period."""
     period = find_contradiction(day, shown, definition, _trust_period(day, row, catalogue), catalogue)
     if not (period and period.day and shown.day) or shown.day.year - period.day.year < _MISTYPED_YEARS:
         return ""
     return (
         f"The completion on {day} expires on {shown.day} in the LMS, but its renewal period ends on {period.day}. "
-        "ESR and compliance have the LMS's date. Correct it in the LMS, or give the mapping 'expiry: esr'."
+        "Compliance has the LMS's date, and sending it to ESR needs approval. Correct it in the LMS, or "
+        "give the mapping 'expiry: esr'."
     )
 
 

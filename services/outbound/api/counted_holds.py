@@ -6,7 +6,7 @@ from typing import Final
 from fastapi import APIRouter
 
 from services.outbound.holds.trust_holds import TrustHolds
-from services.outbound.model.holds import WAITING_STATES, HeldChange, Hold, HoldKind, Verdict
+from services.outbound.model.holds import ALL_GROUPS, WAITING_STATES, HeldChange, Hold, HoldKind, Verdict
 from services.outbound.rules.admission import compute_suspension_limit
 from services.outbound.store.accounts import people_store
 from services.outbound.store.holds import hold_store, suspension_store, withdrawal_store
@@ -56,7 +56,7 @@ def make_counted_router(work: UnitOfWorkFactory, reader: TrustReader, get_trust:
 
 def _add_decisions(router: APIRouter, work: UnitOfWorkFactory, get_trust: TrustLookup) -> None:
     async def decide(vpd: str, hold_id: str, verdict: Verdict, reason: Reason, expected: int) -> int:
-        return (await TrustHolds(work, get_trust(vpd)).decide(hold_id, verdict, reason, expected=expected))[0]
+        return (await TrustHolds(work, get_trust(vpd)).decide(hold_id, verdict, reason, expected=expected)).decided
 
     @handle(router, accounts.RELEASE_SUSPENSIONS, refusal_code=False)
     async def release_suspensions(vpd: Vpd, body: accounts.SuspensionDecision) -> accounts.ReleasedSuspensions:
@@ -67,7 +67,7 @@ def _add_decisions(router: APIRouter, work: UnitOfWorkFactory, get_trust: TrustL
 
     @handle(router, accounts.REFUSE_SUSPENSIONS, refusal_code=False)
     async def refuse_suspensions(vpd: Vpd, body: accounts.SuspensionDecision) -> accounts.RefusedSuspensions:
-        """Keep the suspensions on hold. Returns 409 unless they are the ``expected`` ones that were shown."""
+        """Reject the held suspensions. Returns 409 unless they are the ``expected`` ones that were shown."""
         return accounts.RefusedSuspensions(
             refused=await decide(vpd, HoldKind.SUSPENSIONS, "reject", body, body.expected)
         )
@@ -117,7 +117,7 @@ def _add_decisions(router: APIRouter, work: UnitOfWorkFactory, get_trust: TrustL
 
     @handle(router, reconciliation.REJECT_REPAIRS, refusal_code=False)
     async def reject_repairs(vpd: Vpd, body: reconciliation.RepairDecision) -> reconciliation.RejectedRepairs:
-        """Record that the repairs must stay held. Returns 409 if their count differs from ``expected``."""
+        """Reject the held repairs. Returns 409 if their count differs from ``expected``."""
         return reconciliation.RejectedRepairs(
             rejected=await decide(vpd, HoldKind.REPAIRS, "reject", body, body.expected)
         )
@@ -126,14 +126,16 @@ def _add_decisions(router: APIRouter, work: UnitOfWorkFactory, get_trust: TrustL
 async def describe_suspensions(work: UnitOfWorkFactory, trust: TrustConfig, limit: int) -> accounts.PendingSuspensions:
     """Return the due suspensions. ``held`` is whether an operator must decide. If not, they go ahead by themselves."""
     holds, kind, today = TrustHolds(work, trust), HoldKind.SUSPENSIONS, work.clock.today()
-    changes = (await holds.show(kind, includes_new=True, is_shown=bool(limit))).changes
-    is_held = any(change.state in WAITING_STATES for change in await holds.admit(kind, is_preview=True))
+    changes = (await holds.show(kind, includes_new=True, is_shown=bool(limit))).undecided
+    judged = await TrustHolds(work, trust, is_preview=True).apply_limits(kind)
+    is_held = any(change.state == "held" for change in judged)
     async with work.reading() as connection:
         accounts_today = await suspension_store.count_active(connection, trust.vpd, closed_on=today)
         rows = await people_store.load_accounts(connection, trust.vpd, [change.person_id for change in changes[:limit]])
+        admitted = await hold_store.count_admitted(connection, trust.vpd, kind, today)
         return accounts.PendingSuspensions(
             suspensions=len(changes),
-            closed_today=await hold_store.count_admitted(connection, trust.vpd, kind, today),
+            closed_today=admitted[ALL_GROUPS],
             accounts=await suspension_store.count_active(connection, trust.vpd),
             allowed=compute_suspension_limit(trust.accounts, accounts_today),
             held=is_held,
@@ -158,8 +160,9 @@ async def describe_upcoming(
         active = await suspension_store.count_active(connection, trust.vpd)
         changes = await suspension_store.load_upcoming(connection, trust, today, query.day or days[0].day, last)
         for day, items in changes.items():
-            hold = Hold(HoldKind.UPCOMING_SUSPENSIONS, [item for item in items if item.state == "held"], day)
+            hold = Hold(HoldKind.UPCOMING_SUSPENSIONS, [item for item in items if item.state in WAITING_STATES], day)
             await hold_store.save_list(connection, trust.vpd, hold, is_shown=bool(query.limit))
+            changes[day] = [item for item in items if item.state != "rejected"]
     return [
         suspensions.UpcomingDay(
             day=day.day,
@@ -172,7 +175,7 @@ async def describe_upcoming(
             people=[_describe_leaver(item) for item in changes[day.day] if item.key > query.after][: query.limit],
         )
         for day, open_accounts, allowed in suspension_store.forecast_limits(trust, days, active)
-        if day.day in changes
+        if changes.get(day.day)
     ]
 
 

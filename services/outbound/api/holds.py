@@ -49,7 +49,8 @@ def make_holds_router(work: UnitOfWorkFactory, get_trust: TrustLookup) -> APIRou
         async with work.reading() as connection:
             people = {change.person_id for change in page}
             labels = await report_store.load_labels(connection, vpd, people, reveal=query.reveal)
-        changes = [_describe_change(mask_change(item, reveal=query.reveal), labels[item.person_id]) for item in page]
+        masked = [mask_change(item, shown.kind, reveal=query.reveal) for item in page]
+        changes = [_describe_change(item, labels[item.person_id]) for item in masked]
         cursor = page[-1].key if rest[query.limit :] else ""
         return contract.HoldDetails(**vars(_describe(shown)), changes=changes, next=cursor)
 
@@ -67,8 +68,8 @@ def make_holds_router(work: UnitOfWorkFactory, get_trust: TrustLookup) -> APIRou
     async def admit_erasures(vpd: Vpd, body: contract.DueErasures) -> contract.AdmittedErasures:
         """Return who may be erased now, and hold the others. The console's retention step calls this."""
         due = [HeldChange(key, key, why, why, "stored", "erased") for key, why in body.people.items()]
-        holds = TrustHolds(work, get_trust(vpd))
-        changes = await holds.admit(HoldKind.ERASURES, due, body.limit, is_preview=body.is_preview)
+        holds = TrustHolds(work, get_trust(vpd), is_preview=body.is_preview)
+        changes = await holds.apply_limits(HoldKind.ERASURES, due, body.limit)
         return contract.AdmittedErasures(
             person_ids=[change.person_id for change in changes if change.state == "approved"]
         )
@@ -166,7 +167,7 @@ def _describe(hold: Hold) -> contract.Hold:
         checksum=hold.checksum,
         count=len(hold.changes),
         rejected=sum(change.state == "rejected" for change in hold.changes),
-        since=min((change.since for change in hold.changes if change.since), default=None),
+        since=min((change.since for change in hold.undecided or hold.changes if change.since), default=None),
         on_approval=hold.kind.on_approval,
         on_rejection=hold.kind.on_rejection,
     )
@@ -186,7 +187,9 @@ def _describe_change(change: HeldChange, label: PersonLabel) -> contract.HeldCha
     )
 
 
-def mask_change(change: HeldChange, *, reveal: bool) -> HeldChange:
+def mask_change(change: HeldChange, kind: HoldKind = HoldKind.REPAIRS, *, reveal: bool) -> HeldChange:
     """Return a change with the values of an account masked, unless ``reveal``."""
-    is_personal = change.subject.startswith(DifferenceCode.ACCOUNT_CHANGED)
-    return replace(change, before=MASK, after=MASK) if is_personal and not reveal else change
+    is_personal = kind is HoldKind.ACCOUNT_UPDATES or change.subject.startswith(DifferenceCode.ACCOUNT_CHANGED)
+    if reveal or not is_personal:
+        return change
+    return replace(change, before=MASK, after=change.after and MASK)

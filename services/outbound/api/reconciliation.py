@@ -163,14 +163,15 @@ def _add_decisions(router: APIRouter, work: UnitOfWorkFactory, reader: TrustRead
 async def _describe_status(connection: AsyncConnection, vpd: str, now: datetime) -> contract.ReconciliationStatus:
     running = await run_store.get_open(connection, vpd, is_dry_run=False)
     attention = await _count_attention(connection, vpd, now)
-    held = (await difference_store.count(connection, vpd, 0))[0].get("held", 0)
+    states, _ = await difference_store.count(connection, vpd, 0)
+    held = states.get("held", 0)
     latest = await run_store.get_latest(connection, vpd)
-    last = await view_store.list_decisions(connection, vpd, HoldKind.REPAIRS, limit=1) if held else []
+    last = await view_store.list_decisions(connection, vpd, HoldKind.REPAIRS, limit=1) if "rejected" in states else []
     return contract.ReconciliationStatus(
         latest=_describe_run(latest, attention) if latest else None,
         running=_describe_run(running, attention) if running else None,
         held=held,
-        rejection=next((item for item in last if item.decision == "reject" and item.details["repairs"] >= held), None),
+        rejection=next((item for item in last if item.decision == "reject" and not held), None),
         needs_attention=attention,
     )
 

@@ -13,7 +13,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.outbound.model.plans import ADVISORY_KINDS, Approval, PlanGaps, Scope, Stage, StoredStage
 from services.outbound.store.go_live import plan_store, stage_store
 from services.outbound.store.go_live.plan_store import SHOWN_STATES
-from services.outbound.store.holds import decision_store
+from services.outbound.store.holds import decision_store, surge_store
 from services.outbound.store.holds.decision_store import AuditedDecision
 from services.outbound.store.locks import WRITE_LOCK, trust_lock
 from services.outbound.store.to_esr import completion_store
@@ -87,6 +87,7 @@ async def decide_approval(
         earlier = current.scope if current else frozenset()
         widened = None if scope is None or earlier is None else scope | earlier
         await stage_store.save_stage(connection, vpd, approval.stage, "approved", widened, now)
+        await surge_store.approve_stage(connection, vpd, approval.stage, number, scope, now.date())
     details = {"stage": approval.stage, "plan": number, "changed": changed, **asdict(gaps)}
     decision = AuditedDecision(PLAN_SUBJECT, state, "rule", f"compared with plan {approval.baseline}", details)
     await decision_store.record_decision(connection, vpd, decision, now)

@@ -1,18 +1,10 @@
-"""Builds the drivers for a trust's LMS, one for each part of the work, and its directory, from ``bridge.yaml``.
+"""Builds the drivers for a trust's LMS, one for each part of the work, from ``bridge.yaml``."""
 
-The settings and secrets that they are built with have a fingerprint, so that changing them ends a backoff early.
-"""
-
-import asyncio
-import hashlib
-import secrets
-from collections.abc import Awaitable, Callable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
-from functools import lru_cache, partial
+from functools import partial
 from pathlib import Path
-from typing import Any, Final, Protocol
-
-from pydantic import BaseModel
+from typing import Any
 
 from shared.common.clock import Clock
 from shared.config import TrustConfig
@@ -22,9 +14,6 @@ from shared.lms.registry import get_driver
 from shared.lms.throttle import RateLimitedTransport
 from shared.lms.writer_port import Accounts, Channel, Jobs, Learning, PluginDescriber, PluginDescription
 from shared.network.http_client import create_external_transport
-
-PBKDF2_ITERATIONS: Final = 200_000
-"""Slows brute-force attacks on a weak password by anyone who can read the stored hash."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,7 +54,7 @@ async def create_drivers(trust: TrustConfig, files: Path, clock: Clock, records:
         folder=files / trust.vpd,
         clock=clock,
         records=records,
-        open_secret=partial(_open_checked_secret, trust.vpd),
+        open_secret=partial(open_checked_secret, trust.vpd),
         transport=transport,
         syncs_jobs=trust.syncs_jobs,
     )
@@ -75,7 +64,7 @@ async def create_drivers(trust: TrustConfig, files: Path, clock: Clock, records:
     return LmsDrivers(writers[lms.accounts_driver], jobs, writers[lms.learning_driver], transport)
 
 
-def _open_checked_secret(vpd: str, path: Path | None) -> Callable[[], str]:
+def open_checked_secret(vpd: str, path: Path | None) -> Callable[[], str]:
     """Return a function that reads a secret, after reading it once so that a bad file is reported early."""
     read = create_secret_reader(vpd, path)
     read()
@@ -85,70 +74,3 @@ def _open_checked_secret(vpd: str, path: Path | None) -> Callable[[], str]:
 async def describe_plugins(channels: Sequence[Channel]) -> list[PluginDescription]:
     """Return each plugin's description."""
     return [await channel.describe_plugin() for channel in channels if isinstance(channel, PluginDescriber)]
-
-
-class Directory(Protocol):
-    """Finds user names."""
-
-    async def find_usernames(self, employee_numbers: Sequence[str]) -> dict[str, str]:
-        """Return user names by employee number. Raises DirectoryUnavailableError."""
-        ...
-
-
-def make_directory(trust: TrustConfig) -> Directory | None:
-    """Create a trust's LDAP directory client, or return None if it has none. Raises ConfigurationError."""
-    settings = trust.accounts.directory
-    if not settings.url:
-        return None
-    from services.outbound.lms.ldap_directory import LdapDirectory  # noqa: PLC0415 - few trusts have one
-
-    return LdapDirectory(settings, _open_checked_secret(trust.vpd, settings.password_file))
-
-
-async def read_credentials(trust: TrustConfig) -> bytes:
-    """Return a fingerprint of the settings of a trust's LMS and directory, and of the secret files they name.
-
-    It is unsalted, so it must stay in this process and never be stored.
-    """
-    return await asyncio.to_thread(_fingerprint, trust.lms, trust.accounts.directory)
-
-
-async def hash_credentials(credentials: bytes) -> str:
-    """Return a salted hash of the fingerprint that is safe to store."""
-    return await asyncio.to_thread(_salted_hash, credentials, secrets.token_hex(16))
-
-
-async def verify_credentials(credentials: bytes, stored_hash: str) -> bool:
-    """Whether a stored hash matches these credentials."""
-    salt = stored_hash.partition("$")[0]
-    return bool(stored_hash) and await asyncio.to_thread(_salted_hash, credentials, salt) == stored_hash
-
-
-def _fingerprint(*sections: BaseModel) -> bytes:
-    digest = hashlib.sha256()
-    for section in sections:
-        digest.update(section.model_dump_json().encode())
-        for path in _secret_paths(section):
-            digest.update(_file_digest(path))
-    return digest.digest()
-
-
-@lru_cache(maxsize=1024)
-def _salted_hash(credentials: bytes, salt: str) -> str:
-    return f"{salt}${hashlib.pbkdf2_hmac('sha256', credentials, salt.encode(), PBKDF2_ITERATIONS).hex()}"
-
-
-def _secret_paths(section: BaseModel) -> Iterator[Path]:
-    for _, value in section:
-        if isinstance(value, BaseModel):
-            yield from _secret_paths(value)
-        elif isinstance(value, Path):
-            yield value
-
-
-def _file_digest(path: Path) -> bytes:
-    """Return a file's digest, or its read error, since that can change too."""
-    try:
-        return hashlib.sha256(path.read_bytes()).digest()
-    except OSError as error:
-        return str(error.strerror).encode()

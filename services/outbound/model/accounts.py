@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import date, datetime
 from enum import StrEnum
-from typing import Any, Final, Literal
+from typing import Any, Final
 
 from services.outbound.model.drift import Drift
 from services.outbound.model.keys import is_retired
@@ -50,8 +50,14 @@ class AccountRow:
     closed_on: date | None = None
     """When the bridge last sent a suspension, or found it already suspended when due."""
     suspended_by: str = ""
-    admission: Literal["", "new", "held"] = ""
-    """The state of a due suspension that has not been admitted."""
+    is_held: bool = False
+    """Whether it takes no step, because its suspension is on hold."""
+    held_updates: Mapping[str, str] = field(default_factory=dict)
+    """The fingerprint of each update that is held or rejected, by key."""
+    reviewed_until: date | None = None
+    """The last day on which a stage's approval or a new link exempts its updates from the limits."""
+    has_failed_update: bool = False
+    """Whether an import has refused ``seen`` after accepting it, so that it has to be sent again."""
     drift: Sequence[Drift] = ()
     """What others have changed in the account, where the repair is on hold or was undone."""
     edits: Drift | None = None
@@ -126,6 +132,7 @@ class AccountResult:
     warnings: str | None = None
     taken: Mapping[str, str] | None = None
     lms_suspends: bool | None = None
+    has_failed_update: bool | None = None
     login_messages: Sequence[str] = ()
 
 

@@ -7,15 +7,17 @@ from typing import Any, Generic, Literal, TypeVar
 import msgspec
 
 from services.outbound.model.drift import Drift
+from services.outbound.model.holds import Dependency
 from services.outbound.model.keys import make_idnumber
 from shared.events import TrainingCopy
 from shared.lms.linking_port import AccountLink, ExistingJob
-from shared.lms.writer_port import Account, JobAssignment
+from shared.lms.writer_port import Account, JobAssignment, OperationResult
 
 Operation = Literal[
     "link_accounts", "adopt", "set_idnumbers", "reactivate", "ensure_account", "update_account", "suspend",
     "send_login_messages", "put_hierarchy", "adopt_jobs", "restore_jobs", "put_job_assignment", "remove_job_assignment",
     "withdraw_completion", "withdraw_evidence", "record_completion", "add_evidence", "unlink_accounts", "retract_links",
+    "approve_resets",
 ]  # fmt: skip
 """The drivers' operations, in the order in which the changes of one batch are executed."""
 ChangeCause = Literal["esr", "link", "drift", "reversal"]
@@ -38,6 +40,8 @@ class Change(msgspec.Struct, Generic[ValueT], frozen=True):
     """What someone else had written, which is kept so that it can be put back."""
     unedited: ValueT | None = None
     """The bridge's own values, if ``after`` keeps edits whose repair is on hold."""
+    depends_on: tuple[Dependency, ...] = ()
+    """The fields that it updates, the leavers that it follows from, or the difference that it repairs."""
 
     @property
     def written(self) -> ValueT:
@@ -52,6 +56,16 @@ class AccountChange(Change[Account], frozen=True):
     """Any but the final step is followed by another."""
     emails: tuple[str, ...] = ()
     """The kinds of message that the person then needs: a password, an invitation or their new user name."""
+
+
+ChangeT = TypeVar("ChangeT", bound=Change[Any])
+
+
+class Outcome(msgspec.Struct, Generic[ChangeT], frozen=True):
+    """A change that was executed, with the LMS's answer."""
+
+    change: ChangeT
+    result: OperationResult
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,6 +8,7 @@ from typing import Any, Final, Literal
 from services.outbound.model.esr_holdings import Amendments, EsrFeed, SentCompletion
 from services.outbound.model.esr_records import NO_CONTEXT, CompletionContent, ItemContext, person_columns
 from services.outbound.model.esr_state import CompletionItem
+from services.outbound.model.holds import make_digest
 from shared.esr.abilities import Abilities
 from shared.events import Change, Person, PersonState
 
@@ -169,7 +170,7 @@ class CompletionCase:
     person: Person | None
     barred: bool
     is_approved: bool
-    """Whether the withdrawal of this revision has been admitted."""
+    """Whether this revision has been admitted."""
     state: str
     code: str
     is_rolling_back: bool = False
@@ -177,6 +178,19 @@ class CompletionCase:
     fault_column: str = ""
     waits_for: str = ""
     known: EsrKnowledge = NO_KNOWLEDGE
+    hold_state: str = ""
+    """With ``hold_fingerprint``, its entry in the hold of completions, if it has one."""
+    hold_fingerprint: str = ""
+
+    @property
+    def fingerprint(self) -> str:
+        """Identifies what ESR would be told. A decision about sending it lasts while this stays the same."""
+        return make_digest(*self.desired.content.achievement)
+
+    @property
+    def doubt(self) -> str:
+        """Why it needs approval whatever the limit, if it does."""
+        return str(self.event_data.get("doubt", ""))
 
     @property
     def person_summary(self) -> PersonSummary | None:
@@ -184,3 +198,25 @@ class CompletionCase:
         if self.person is None or not self.person.last_name:
             return None
         return PersonSummary(self.person.state, self.person.revision, person_columns(self.person))
+
+
+@dataclass(frozen=True, slots=True)
+class EsrChange:
+    """A completion with its next step."""
+
+    case: CompletionCase
+    step: NextStep
+
+    @property
+    def key(self) -> CompletionKey:
+        """Identifies the completion."""
+        return (self.case.person_id, self.case.key)
+
+
+@dataclass(frozen=True, slots=True)
+class CompletionHistory:
+    """A trust's completions by course and day, its employees, and the day of its last file before today."""
+
+    by_course: Mapping[str, Mapping[date, int]]
+    staff: int
+    last_sent_on: date | None

@@ -193,8 +193,6 @@ class DeliveryRow:
     key: str
     content: dict[str, Any]
     delivery: Delivery
-    needs_approval: bool = False
-    """Whether it is a withdrawal that has not been admitted."""
     is_account_read: bool = True
     is_merged: bool = False
     """Whether the person now uses another account, so that this one only has wrong copies withdrawn."""

@@ -216,11 +216,23 @@ class Drift:
 
         It repeats those whose repair is ``held``, unless ESR has news for them. ``old`` may itself hold such an edit.
         """
-        edits = {name: value for name, value, _ in held if old.get(name) == value} | self.values_in_lms
-        kept = {name: edits[name] for name, _, it in held if name in edits and new.get(name) in (old.get(name), it)}
-        lost = tuple(EditedValue(name, it, new[name]) for name, it in edits.items() if (new | kept).get(name, it) != it)
-        reference = join_names(lost) if self.kind == "account" else self.reference
-        return kept, replace(self, values=lost, reference=reference) if lost else None
+        edits = {edit.name: edit.in_lms for edit in held if old.get(edit.name) == edit.in_lms}
+        edits |= self.values_in_lms
+        kept = {}
+        for edit in held:
+            has_news = new.get(edit.name) not in (old.get(edit.name), edit.written)
+            if edit.name in edits and not has_news:
+                kept[edit.name] = edits[edit.name]
+        lost = []
+        for name, value in edits.items():
+            if name not in kept and new.get(name, value) != value:
+                lost.append(EditedValue(name, value, new[name]))
+        return kept, self.narrow(lost) if lost else None
+
+    def narrow(self, values: Sequence[EditedValue]) -> "Drift":
+        """Return the same difference with other edits."""
+        reference = join_names(values) if self.kind == "account" else self.reference
+        return replace(self, values=tuple(values), reference=reference)
 
     def describe(self, state: HoldState = "new") -> HeldChange:
         """Return its repair as an operator sees it."""
@@ -296,8 +308,8 @@ refused: the LMS refused the repair. ignored: it refused for a reason that does 
 undoing: an operator has asked for the value that a repair overwrote.
 """
 
-OUTSTANDING_STATES: Final[tuple[DifferenceState, ...]] = (
-    "found", "held", "queued", "watched", "conflict", "returned", "refused", "undoing"
+OUTSTANDING_STATES: Final = (
+    "found", "held", "rejected", "queued", "watched", "conflict", "returned", "refused", "undoing"
 )  # fmt: skip
 """While a difference is in one of these, ESR and the LMS are not known to agree."""
 
@@ -312,6 +324,8 @@ class Difference:
     is_approved: bool = False
     run: int = 0
     refusal: str = ""
+    is_rejected: bool = False
+    """Whether its held repair has been rejected. The hold stores that."""
 
 
 RunState = Literal["requested", "repairing", "done", "failed"]
@@ -330,6 +344,11 @@ class RunResult(msgspec.Struct, frozen=True):
     """The number of differences in each state."""
     codes: dict[str, int] = {}
     """The number of differences of each kind that were or are to be repaired."""
+
+    @property
+    def records(self) -> int:
+        """The number of accounts and training records that were checked."""
+        return (self.accounts or 0) + (self.training or 0)
 
 
 @dataclass(frozen=True, slots=True)

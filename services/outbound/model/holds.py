@@ -1,11 +1,11 @@
 """Changes that are limited per day or always need approval, and the lists in which they wait."""
 
 import hashlib
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
 from datetime import date, datetime
 from enum import StrEnum
-from typing import Final, Literal
+from typing import Final, Literal, NamedTuple
 
 HoldState = Literal["new", "upcoming", "unsettled", "held", "rejected", "approved", "scheduled", "withheld"]
 """A change is proposed as ``new`` (the limit decides), ``held`` (it needs approval whatever the limit), ``upcoming``
@@ -14,6 +14,11 @@ HoldState = Literal["new", "upcoming", "unsettled", "held", "rejected", "approve
 """
 Verdict = Literal["approve", "reject"]
 WAITING_STATES: Final = ("held", "rejected")
+"""A change in these states is not made. Only a held one needs attention, or counts towards a limit."""
+Limits = Mapping[str, int]
+"""The changes a day that need no approval, by group. A group that is missing has no limit."""
+ALL_GROUPS: Final = ""
+SUSPENDED: Final = "suspended"
 
 
 class HoldKind(StrEnum):
@@ -27,22 +32,36 @@ class HoldKind(StrEnum):
         member = str.__new__(cls, value)
         member._value_ = value
         member.on_approval = on_approval
-        member.on_rejection = on_rejection or "They stay on hold."
+        member.on_rejection = on_rejection
         return member
 
-    SUSPENSIONS = ("suspensions", "The accounts are suspended.")
-    UPCOMING_SUSPENSIONS = ("upcoming-suspensions", "The accounts are suspended on their day.", "They are held then.")
+    SUSPENSIONS = ("suspensions", "The accounts are suspended.", "The accounts and their jobs stay open.")
+    UPCOMING_SUSPENSIONS = (
+        "upcoming-suspensions",
+        "The accounts are suspended on their day.",
+        "The accounts and their jobs stay open.",
+    )
+    ACCOUNT_UPDATES = ("account-updates", "The accounts get the new values.", "They keep their present values.")
+    JOB_UPDATES = ("job-updates", "The jobs get the new values.", "They keep their present values.")
+    ESR_COMPLETIONS = (
+        "esr-completions",
+        "The completions go to ESR with the next file.",
+        "They are not sent. They count for compliance until they are corrected in the LMS or recalled.",
+    )
     LMS_WITHDRAWALS = ("lms-withdrawals", "The training is removed from the LMS.", "It stays in the LMS.")
     ESR_WITHDRAWALS = (
         "esr-withdrawals",
         "The training is removed from ESR.",
         "It stays in ESR, and is written back to the LMS.",
     )
-    REPAIRS = ("repairs", "The LMS gets the bridge's values.")
+    REPAIRS = ("repairs", "The LMS gets the bridge's values.", "The LMS stays as it is.")
     PURGED_TRAINING = ("purged-training", "The training is written to the LMS again.", "It stays purged.")
-    RESETS = ("resets", "The LMS archives the learners' work and resets their courses.")
-    ERASURES = ("erasures", "The next retention step erases the people from the bridge.")
+    RESETS = ("resets", "The LMS archives the learners' work and resets their courses.", "They are not reset.")
+    ERASURES = ("erasures", "The next retention step erases the people from the bridge.", "They are not erased.")
     GO_LIVE = ("go-live", "The stage is written, if a fresh plan lists the same.", "Nothing is written.")
+
+
+SURGE_KINDS: Final = (HoldKind.ACCOUNT_UPDATES, HoldKind.JOB_UPDATES, HoldKind.ESR_COMPLETIONS)
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,6 +76,11 @@ class HeldChange:
     after: str = ""
     state: HoldState = "new"
     since: datetime | None = None
+    group: str = field(default=ALL_GROUPS, compare=False)
+    """The course or field that has a limit of its own. This and the following values are not stored."""
+    is_counted: bool = field(default=True, compare=False)
+    """If not, it uses up no limit, but still waits with its group."""
+    revision: int = field(default=0, compare=False)
 
     @property
     def own_key(self) -> str:
@@ -67,6 +91,13 @@ class HeldChange:
     def digest(self) -> str:
         """Identifies the change as it is now, without personal values. An earlier list cannot overrule a rejection."""
         return make_digest(self.key, self.fingerprint, str(self.state == "rejected"))
+
+
+class Dependency(NamedTuple):
+    """Something that a hold must release before a change is made."""
+
+    kind: HoldKind
+    change: HeldChange
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,6 +112,16 @@ class Hold:
     def id(self) -> str:
         """The name by which an operator refers to it."""
         return f"{HoldKind.SUSPENSIONS}-{self.day}" if self.day else self.kind.value
+
+    @property
+    def noun(self) -> str:
+        """What its changes are called."""
+        return self.kind.rpartition("-")[2]
+
+    @property
+    def undecided(self) -> list[HeldChange]:
+        """The changes that have not been rejected."""
+        return [change for change in self.changes if change.state != "rejected"]
 
     @property
     def checksum(self) -> str:

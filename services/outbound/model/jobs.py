@@ -2,8 +2,10 @@
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
+from datetime import date
 
 from services.outbound.model.drift import Drift
+from services.outbound.model.holds import HeldChange
 from shared.events import HierarchyChanged, Person
 from shared.lms.linking_port import ExistingJob
 from shared.lms.writer_port import HierarchyItem, JobAssignment
@@ -46,6 +48,12 @@ class JobsRow:
     """The edits of jobs whose repair is on hold or was undone."""
     existing: Mapping[str, ExistingJob] = field(default_factory=dict)
     """What the LMS holds in place of the jobs that are about to be written, by the bridge's idnumber."""
+    held_updates: Mapping[str, str] = field(default_factory=dict)
+    """The fingerprint of each update that is held or rejected, by key."""
+    reviewed_until: date | None = None
+    """The last day on which a stage's approval or a new link exempts its updates from the limits."""
+    is_suspended_on_leaving: bool = True
+    """If not, no hold of suspensions stands between a wrong termination and the end of the person's jobs."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,3 +95,5 @@ class JobReferences:
 
     items: Collection[str]
     managers: Mapping[str, ManagerJobs]
+    held_leavers: Mapping[str, HeldChange] = field(default_factory=dict)
+    """The suspensions of these people and their managers that are held or rejected, by person ID."""

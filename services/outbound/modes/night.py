@@ -7,36 +7,31 @@ from typing import Final
 
 import structlog
 
-from services.outbound.holds.trust_holds import TrustHolds
 from services.outbound.lms.circuit import Circuit
-from services.outbound.lms.drivers import (
-    Directory,
-    LmsDrivers,
-    describe_plugins,
-    hash_credentials,
-    read_credentials,
-    verify_credentials,
-)
+from services.outbound.lms.credentials import hash_credentials, read_credentials, verify_credentials
+from services.outbound.lms.directory import Directory
+from services.outbound.lms.drivers import LmsDrivers, describe_plugins
 from services.outbound.model.mergers import NO_MERGER, MergerPartners
 from services.outbound.modes.plan import Planner
 from services.outbound.modes.reconciliation import Reconciler
 from services.outbound.modes.reversal import Reverter
 from services.outbound.store import desired_store
-from services.outbound.store.accounts import account_store
-from services.outbound.store.accounts.account_store import Transition
-from services.outbound.store.to_lms import delivery_store, retry_store, site_store
+from services.outbound.store.to_lms import retry_store, site_store
 from services.outbound.store.to_lms.site_store import LmsConnectionState
 from services.outbound.sync.accounts import AccountSync
 from services.outbound.sync.context import SyncContext
+from services.outbound.sync.deferred_results import DeferredResultHandler
+from services.outbound.sync.driver_change import apply_driver_change
 from services.outbound.sync.jobs import JobSync
-from services.outbound.sync.training import TrainingSync, apply_driver_change
-from shared import events
+from services.outbound.sync.login_messages import LoginMessageSender
+from services.outbound.sync.lost_accounts import LostAccountFinder
+from services.outbound.sync.resets import manage_resets
+from services.outbound.sync.training import TrainingSync
 from shared.common.transient_errors import get_error_code, is_database_error, is_transient, safe_log_message
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import ConfigurationError, LmsBusyError, LmsMisconfiguredError, TransientError
-from shared.events.terms import NO_CAUSE
-from shared.lms.writer_port import Channel, Finding, SiteProblem, SupportsDeferredResults
+from shared.lms.writer_port import Channel, Finding, SiteProblem
 
 RESULTS_POLL_INTERVAL_SECONDS: Final = 60.0
 """Time between polls of an LMS that reports results later."""
@@ -48,50 +43,21 @@ IDLE_INTERVAL_SECONDS: Final = 3600.0
 log = structlog.get_logger(__name__)
 
 
-class DeferredResultHandler:
-    """Records results that the LMS reports after accepting a batch, as HR Import does in its log.
-
-    Most are refusals. Once an account is imported, training that another driver could not deliver to it is requeued.
-    """
-
-    def __init__(self, work: UnitOfWorkFactory, vpd: str, channels: Sequence[Channel]) -> None:
-        self._work = work
-        self._vpd = vpd
-        self._drivers = [channel for channel in channels if isinstance(channel, SupportsDeferredResults)]
-        self.is_supported = bool(self._drivers)
-
-    async def run(self) -> int:
-        """Process every driver's new results. Return the number of refusals."""
-        results = [result for driver in self._drivers for result in await driver.fetch_deferred_results()]
-        refused = [result for result in results if result.result.status == "rejected"]
-        if refused:
-            async with self._work.unit() as uow:
-                for result in sorted(refused, key=lambda item: (item.kind, item.key)):
-                    key, code, today = result.key, result.result.code, self._work.clock.today()
-                    for revision in await retry_store.record_refusal(uow.connection, self._vpd, result, today):
-                        event = events.DeliveryFailed(vpd=self._vpd, cause=NO_CAUSE, subject=key, code=code)
-                        uow.emit(event, key, revision, code)
-        imported = [item.key for item in results if (item.kind, item.result.status) == ("account", "applied")]
-        if created := [key.removeprefix(f"{self._vpd}-") for key in imported]:
-            async with self._work.engine.begin() as connection:
-                await account_store.apply(connection, self._vpd, Transition.FOUND, created, is_reattached=False)
-                await delivery_store.requeue_for_accounts(connection, self._vpd, created)
-        for driver in self._drivers:
-            await driver.acknowledge_results()
-        return len(refused)
-
-
 class LmsSession:
     """The drivers and sync passes for one LMS, built with ``credentials``. The drivers cache the site's state."""
 
     def __init__(self, context: SyncContext, credentials: bytes) -> None:
-        self.site, self.credentials = context.site, credentials
-        self.accounts, self.training = AccountSync(context), TrainingSync(context)
-        self.checker, self.planner = Reconciler(context), Planner(context)
+        self.context = context
+        self.site = context.site
+        self.credentials = credentials
+        self.training = TrainingSync(context)
+        self.checker = Reconciler(context)
+        self.planner = Planner(context)
         self.deferred_results = DeferredResultHandler(context.work, context.trust.vpd, self.site.channels)
-        accounts = self.accounts
-        jobs = [JobSync(context).run] if self.site.jobs is not None and context.trust.syncs_jobs else []
-        self.parts = [Reverter(context).run, accounts.keep_open, *jobs, accounts.run, accounts.send_messages]
+        self.parts = [Reverter(context).run, context.keep_accounts_open]
+        if self.site.jobs is not None and context.trust.syncs_jobs:
+            self.parts.append(JobSync(context).run)
+        self.parts += [AccountSync(context).run, LoginMessageSender(context).run]
         self.policy_applied = False
         """Whether the trust's current account policy has been applied."""
         self.checked = False
@@ -214,8 +180,9 @@ class TrustSync:
             return 1
         done = await session.deferred_results.run()
         state.next_results_poll = monotonic() + RESULTS_POLL_INTERVAL_SECONDS
-        if state.checked_on != (today := self._work.clock.today()):
-            done += await session.accounts.check_for_missing()
+        today = self._work.clock.today()
+        if state.checked_on != today:
+            done += await LostAccountFinder(session.context).check_for_missing()
             async with self._work.engine.begin() as connection:
                 await retry_store.retry_sample(connection, self.trust.vpd, session.site)
             state.checked_on, session.idle_until, session.health_due_at = today, 0.0, 0.0
@@ -250,10 +217,10 @@ class TrustSync:
                 busy = error
         if not done and session.site.learning is not None:
             done = await session.training.run()
-        if not done and (done := await session.training.manage_resets()):
+        if not done and (done := await manage_resets(session.context)):
             session.health_due_at = 0.0
         if not done:
-            await TrustHolds(self._work, self.trust).drop_unneeded()
+            await session.context.holds.drop_unneeded()
         if check and not done:
             done = await session.planner.run_next()
         if busy is not None and not done:

@@ -17,11 +17,12 @@ from services.outbound.store.accounts import match_store, people_store
 from services.outbound.store.go_live import plan_store, stage_store
 from services.outbound.store.to_esr import completion_store
 from services.outbound.sync.context import SyncWorker
+from services.outbound.sync.existing_training import await_linked_history, find_date_error
 from services.outbound.sync.linking import AccountLinker
 from services.outbound.sync.reader import AccountReader
 from services.outbound.sync.survey import SecondAccountFinder
-from services.outbound.sync.training import await_linked_history, find_date_error
-from services.outbound.to_esr.file_builder import WITHHELD_STATES, CompletionFileBuilder
+from services.outbound.to_esr.file_builder import CompletionFileBuilder
+from services.outbound.to_esr.withheld import WITHHELD_STATES
 from shared.codes import LmsCode
 from shared.common.read_ahead import read_ahead
 from shared.common.transient_errors import get_error_code

@@ -5,11 +5,13 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Final
 
+from services.outbound.holds.gate import admit
 from services.outbound.holds.trust_holds import TrustHolds
 from services.outbound.model.accounts import CANNOT_KEEP_IDNUMBER, AccountRow, MatchState
 from services.outbound.model.changes import SiteAbilities
 from services.outbound.model.copies import DeliveryRow, KnownTraining
 from services.outbound.model.holds import HeldChange, HoldKind
+from services.outbound.model.jobs import JobsRow
 from services.outbound.model.keys import make_idnumber
 from services.outbound.model.mergers import PendingHandover
 from services.outbound.model.plans import PlannedChange, Stage
@@ -17,7 +19,8 @@ from services.outbound.rules import descriptions
 from services.outbound.rules.account_values import build_linked_account, list_owned_by_lms
 from services.outbound.rules.accounts import AccountDecision, decide_account, decide_takeover, decide_with_taken_values
 from services.outbound.rules.admission import compute_suspension_limit
-from services.outbound.rules.jobs import decide_carry_over, decide_hierarchy, list_desired_jobs
+from services.outbound.rules.hierarchy import decide_hierarchy
+from services.outbound.rules.job_adoption import decide_carry_over
 from services.outbound.rules.training import EXPIRED_CODES, TrainingChange, decide_withdrawals, decide_write, is_due
 from services.outbound.rules.unique_values import has_unique_values, list_claims, list_releases, list_unique_values
 from services.outbound.store.accounts import handover_store, job_store, match_store, people_store
@@ -60,6 +63,8 @@ class NightPreview(SyncWorker):
     def __init__(self, context: SyncContext, site_accounts: Iterable[Candidate], abilities: SiteAbilities) -> None:
         super().__init__(context)
         self._abilities = abilities
+        self._live_trust = self._trust.model_copy(update={"mode": "live"})
+        self._holds = TrustHolds(self._work, self._live_trust, is_preview=True)
         self._open_accounts = 0
         self._linked_leavers: list[HeldChange] = []
         self._holders = {
@@ -73,33 +78,39 @@ class NightPreview(SyncWorker):
         """Yield pages of the changes to hierarchies, accounts, jobs and training."""
         async with self._work.reading() as connection:
             rows = await job_store.load_all_items(connection, self._vpd) if self._trust.syncs_jobs else []
-            held = await hold_store.list_waiting_keys(connection, self._vpd)
         changes = decide_hierarchy(self._trust, rows, ())
         yield [PlannedChange("accounts", "", "", *descriptions.describe_hierarchy(change)) for change in changes]
         async with read_ahead(self._preview_pages()) as pages:
             async for page, previews in pages:
-                training = await self._describe_training(page, iter(previews), held)
+                training = await self._describe_training(page, iter(previews))
                 stages: dict[Stage, _Items] = {"accounts": page.items, "training": training}
                 for stage, items in stages.items():
                     yield [
                         PlannedChange(stage, key, page.decisions[key].row.person.organisation_id, *item)
                         for key, item in items
                     ]
-        yield await self._admit(held)
+        yield await self._apply_limits()
 
-    async def _admit(self, held: set[str]) -> list[PlannedChange]:
+    async def _apply_limits(self) -> list[PlannedChange]:
         """Return what the daily limits would put on hold if all were written for everyone. So it has no ward."""
-        live = self._trust.model_copy(update={"mode": "live"})
+        items = []
+        for kind, stage in _LIMITED_KINDS.items():
+            async with self._work.reading() as connection:
+                held = await hold_store.list_waiting_keys(connection, self._vpd, kind)
+            changes = [
+                change for change in await self._judge(kind) if change.state == "held" and change.key not in held
+            ]
+            items += [PlannedChange(stage, it.person_id, "", "over-limit", f"{kind}: {it.subject}") for it in changes]
+        return items
+
+    async def _judge(self, kind: HoldKind) -> list[HeldChange]:
+        if kind is not HoldKind.SUSPENSIONS:
+            return await self._holds.apply_limits(kind)
+        # The store does not know yet the accounts that would be taken over.
         async with self._work.reading() as connection:
-            due = await suspension_store.load_due(connection, live, self._work.clock.today())
-        limit = compute_suspension_limit(live.accounts, self._open_accounts)
-        given = {HoldKind.SUSPENSIONS: ([*due, *self._linked_leavers], limit)}
-        return [
-            PlannedChange(stage, change.person_id, "", "over-limit", f"{kind}: {change.subject}")
-            for kind, stage in _LIMITED_KINDS.items()
-            for change in await TrustHolds(self._work, live).admit(kind, *given.get(kind, ()), is_preview=True)
-            if change.state == "held" and change.key not in held
-        ]
+            due = await suspension_store.load_due(connection, self._live_trust, self._work.clock.today())
+        limit = compute_suspension_limit(self._trust.accounts, self._open_accounts)
+        return await self._holds.apply_limits(kind, [*due, *self._linked_leavers], limit)
 
     async def _preview_pages(self) -> AsyncGenerator[tuple[_Page, list[CompletionPreview]], None]:
         """The LMS is the slowest part, so the next page is decided and the last described while it works."""
@@ -192,41 +203,54 @@ class NightPreview(SyncWorker):
     async def _preview_jobs(
         self, decisions: Mapping[str, AccountDecision], handovers: Mapping[str, PendingHandover]
     ) -> _Items:
-        day = self._work.clock.today()
-        async with self._work.reading() as connection:
-            rows = [
-                replace(
-                    row,
-                    closed=bool(item.account and item.account.suspended),
-                    is_lms_owned="jobs" in list_owned_by_lms(self._trust, item.row),
-                )
-                for row in await job_store.load_people(connection, self._trust, list(decisions))
-                for item in (decisions[row.person_id],)
-                if not row.closed or item.row.is_pending or item.steps  # the night does not return to a leaver's jobs
-            ]
-            desired = {row.person_id: list_desired_jobs(self._trust, row) for row in rows}
-            references = await job_store.load_references(connection, self._vpd, desired.values(), is_forecast=True)
-        changes, adopted = await decide_after_reading(self._context, rows, desired, references)
-        for row in (row for row in rows if row.person_id in handovers and not row.is_lms_owned):
+        rows = await self._load_jobs(decisions)
+        decision = await decide_after_reading(self._context, rows, is_forecast=True)
+        changes, adopted = decision.changes, decision.adoptable
+        for row in rows:
+            if row.person_id not in handovers or row.is_lms_owned:
+                continue
             old_jobs = [ExistingJob("", job, "") for job in handovers[row.person_id].jobs]
-            for change in decide_carry_over(self._trust, row.person, old_jobs, day):
+            for change in decide_carry_over(self._trust, row.person, old_jobs, self._work.clock.today()):
                 adopted[row.person_id, change.key] = change.before
-                changes += [change] if change.operation == "put_job_assignment" else []
-        return [
-            (change.person_id, item)
-            for change in changes
-            for item in descriptions.describe_job(change, adopted.get((change.person_id, change.key)))
-        ]
+                if change.operation == "put_job_assignment":
+                    changes.append(change)
+        admitted = await admit(self._holds, changes)
+        items: _Items = []
+        for change in admitted.changes:
+            existing = adopted.get((change.person_id, change.key))
+            items += _name_person(change.person_id, descriptions.describe_job(change, existing))
+        return items
 
-    async def _describe_training(self, page: _Page, previews: Iterator[CompletionPreview], held: set[str]) -> _Items:
+    async def _load_jobs(self, decisions: Mapping[str, AccountDecision]) -> list[JobsRow]:
+        """Return these people's jobs, with their accounts as they would be."""
+        async with self._work.reading() as connection:
+            stored = await job_store.load_people(connection, self._trust, list(decisions))
+        rows = []
+        for row in stored:
+            decision = decisions[row.person_id]
+            if row.closed and not (decision.row.is_pending or decision.steps):
+                continue  # the night does not return to a leaver's jobs
+            is_closed = bool(decision.account and decision.account.suspended)
+            is_lms_owned = "jobs" in list_owned_by_lms(self._trust, decision.row)
+            rows.append(replace(row, closed=is_closed, is_lms_owned=is_lms_owned))
+        return rows
+
+    async def _describe_withdrawals(self, page: _Page) -> _Items:
+        changes = []
+        for row in page.deliveries:
+            withdrawals = decide_withdrawals(self._vpd, row, page.known)
+            changes += [change for change in withdrawals if change.before in row.delivery.written]
+        admitted = await admit(self._holds, changes)
+        items: _Items = []
+        for change in admitted.changes:
+            items += _name_person(change.person_id, descriptions.describe_training(change))
+        for change in admitted.waiting:
+            items += _name_person(change.person_id, descriptions.describe_training(change, is_held=True))
+        return items
+
+    async def _describe_training(self, page: _Page, previews: Iterator[CompletionPreview]) -> _Items:
         known = page.known
-        items = [
-            (row.person_id, item)
-            for row in page.deliveries
-            for change in (decide_withdrawals(self._vpd, row, known) if row.delivery.withdrawals else ())
-            if change.before in row.delivery.written
-            for item in descriptions.describe_training(change, is_held=f"{row.person_id}/{row.key}" in held)
-        ]
+        items = await self._describe_withdrawals(page)
         keys = {
             key: page.handovers[key].old_key if key in page.handovers else make_idnumber(self._vpd, key)
             for key, item in page.decisions.items()
@@ -262,3 +286,7 @@ class NightPreview(SyncWorker):
             with suppress(ListingUnsupportedError):
                 return await driver.preview_completions(certifications)
         return [_CERTIFIED] * len(certifications)
+
+
+def _name_person(person_id: str, items: Iterable[descriptions.Item]) -> _Items:
+    return [(person_id, item) for item in items]

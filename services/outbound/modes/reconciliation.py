@@ -3,18 +3,17 @@
 It runs between sync passes, under the LMS lease, so the bridge writes nothing while the LMS is read and compared.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from typing import Final
 
 import msgspec
 import structlog
 
-from services.outbound.holds.trust_holds import TrustHolds
 from services.outbound.matching.stray_accounts import SearchResult
 from services.outbound.model.accounts import AccountRow
-from services.outbound.model.drift import DifferenceCode, Drift, PersonRecords, Run, RunResult
-from services.outbound.model.holds import WAITING_STATES, HoldKind
+from services.outbound.model.drift import Difference, DifferenceCode, Drift, PersonRecords, Run, RunResult
+from services.outbound.model.holds import HeldChange, HoldKind
 from services.outbound.model.keys import make_idnumber
 from services.outbound.rules.drift import ObservedState, decide_drift
 from services.outbound.rules.tracking import track
@@ -90,7 +89,7 @@ class Reconciler(SyncWorker):
             finished_at = None if started else self._work.clock.now()
             await run_store.save_result(connection, self._vpd, run.number, result, finished_at)
         if not started:
-            await TrustHolds(self._work, self._trust).drop_unneeded()
+            await self._context.holds.drop_unneeded()
             log.info("reconciliation finished", vpd=self._vpd, count=states.get("repaired", 0))
 
     async def _repair(self, run: Run, result: RunResult) -> int:
@@ -111,10 +110,10 @@ class Reconciler(SyncWorker):
                 item.drift.describe("held" if item.state == "held" or item.drift.check in first_checks else "new")
                 for item in await difference_store.load_unapproved(connection, self._vpd)
             ]
-        holds = TrustHolds(self._work, self._trust)
-        changes = await holds.admit(HoldKind.REPAIRS, proposed, result.limit)
-        is_held = any(change.state in WAITING_STATES for change in changes)
-        await holds.admit(HoldKind.PURGED_TRAINING)
+        holds = self._context.holds
+        changes = await holds.apply_limits(HoldKind.REPAIRS, proposed, result.limit)
+        is_held = any(map(_puts_site_in_doubt, changes))
+        await holds.apply_limits(HoldKind.PURGED_TRAINING)
         async with self._work.engine.begin() as connection:
             await difference_store.add_checks(connection, self._vpd, first_checks)
         return await Repairer(self._context, run, has_read_jobs=self._reads_jobs).repair(forgets_accounts=not is_held)
@@ -159,7 +158,9 @@ class Reconciler(SyncWorker):
             page = [(row, records[row.person_id]) for row in rows if row.person_id in records]
             drifts = await self._compare_page(page, blank)
             async with self._work.engine.begin() as connection:
-                previous = await difference_store.lock_for_people(connection, self._vpd, people)
+                previous = await difference_store.lock_with_rejections(connection, self._vpd, people)
+                if read.accounts_reason:
+                    drifts += _list_open_renamings(previous.values())
                 current = track(previous, drifts, self._work.clock.now(), active_run)
                 await difference_store.replace_all(connection, self._vpd, previous, current)
             accounts += sum(row.seen is not None for row in rows)
@@ -221,6 +222,18 @@ class Reconciler(SyncWorker):
         async with self._work.reading() as connection:
             newest = await people_store.find_newest_survivor(connection, self._vpd)
         return {lms_id for lms_id in lms_ids if lms_id.isdecimal() and int(lms_id) < newest}
+
+
+def _puts_site_in_doubt(repair: HeldChange) -> bool:
+    """Whether this may be the wrong site, so that its lack of a leaver's account proves nothing."""
+    is_missing_account = repair.subject == DifferenceCode.ACCOUNT_MISSING
+    return repair.state == "held" or (repair.state == "rejected" and is_missing_account)
+
+
+def _list_open_renamings(differences: Iterable[Difference]) -> list[Drift]:
+    """A sync pass finds changed idnumbers even on a site whose accounts cannot be listed."""
+    drifts = [difference.drift for difference in differences if difference.state in ("found", "held")]
+    return [drift for drift in drifts if drift.code is DifferenceCode.IDNUMBER_CHANGED]
 
 
 def _count_training(records: PersonRecords, *, has_own: bool) -> int:

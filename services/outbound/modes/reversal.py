@@ -4,13 +4,14 @@ from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
+from operator import attrgetter
 from time import monotonic
 from typing import Any, Final
 
 import structlog
 
 from services.outbound.model.accounts import NOT_FOUND_CODES, AccountRow
-from services.outbound.model.changes import Change, EarlierValue, ReplacedBy, build_link_change
+from services.outbound.model.changes import Change, EarlierValue, Outcome, ReplacedBy, build_link_change
 from services.outbound.model.copies import record_reversal
 from services.outbound.model.keys import make_idnumber
 from services.outbound.model.matches import StoredMatch
@@ -29,9 +30,9 @@ from services.outbound.store.accounts.account_store import Transition
 from services.outbound.store.go_live import earlier_store, stage_store
 from services.outbound.store.holds import decision_store
 from services.outbound.store.holds.decision_store import AuditedDecision
-from services.outbound.store.to_lms import delivery_store, retry_store
+from services.outbound.store.to_lms import delivery_store, refusal_store
 from services.outbound.sync.context import SyncContext, SyncWorker
-from services.outbound.sync.execute import execute, execute_known
+from services.outbound.sync.execute import admit_and_execute, execute_known
 from services.outbound.sync.linking import has_unconfirmed
 from services.outbound.sync.survey import SiteSurvey
 from services.outbound.sync.takeover import AccountTakeover
@@ -195,22 +196,26 @@ class Reverter(SyncWorker):
     async def _revert_accounts(self, reversals: Sequence[AccountReversal]) -> dict[str, str]:
         """Revert accounts, and return a code for each person whose account is not done and must be tried again."""
         observed = await self._context.read_accounts([item.written.idnumber for item in reversals])
-        current = [(item, merge_observed(item.written, observed.get(item.written.idnumber))) for item in reversals]
-        changes = [change for item, account in current for change in decide_reversal(self._trust, item, account)]
+        current = {}
+        changes = []
+        for reversal in reversals:
+            account = merge_observed(reversal.written, observed.get(reversal.written.idnumber))
+            current[reversal.row.person_id] = account
+            changes += decide_reversal(self._trust, reversal, account)
+        outcomes = await admit_and_execute(self._context, changes)
         unfinished = {}
-        for change, result in zip(changes, await execute(self._context, changes), strict=True):
+        for outcome in outcomes:
             # An import finds the account by its idnumber, which therefore has to stay until the import has run.
-            is_waiting = result.status == "accepted" and change.after.idnumber in observed
-            if code := NOT_IMPORTED_YET if is_waiting else _get_failure(result):
-                unfinished[change.person_id] = code
+            if outcome.result.status == "accepted" and outcome.change.after.idnumber in observed:
+                unfinished[outcome.change.person_id] = NOT_IMPORTED_YET
+        unfinished |= _list_failures(outcomes)
         abilities = await self._context.fetch_abilities()
-        renames = [
-            rename
-            for item, account in current
-            if item.row.person_id not in unfinished and (rename := decide_idnumber_reversal(item, account, abilities))
-        ]
-        results = zip(renames, await execute(self._context, renames), strict=True)
-        unfinished |= {rename.person_id: code for rename, result in results if (code := _get_failure(result))}
+        renames = []
+        for reversal in reversals:
+            rename = decide_idnumber_reversal(reversal, current[reversal.row.person_id], abilities)
+            if rename and rename.person_id not in unfinished:
+                renames.append(rename)
+        unfinished |= _list_failures(await admit_and_execute(self._context, renames))
         self._retry_at |= dict.fromkeys(unfinished, monotonic() + RETRY_SECONDS)
         async with self._work.engine.begin() as connection:
             refused = {person_id: code for person_id, code in unfinished.items() if code != NOT_IMPORTED_YET}
@@ -237,21 +242,29 @@ class Reverter(SyncWorker):
                 for copy in sorted(written - known.own[row.person_id] - inherited)
             ]
         # Newest first, so that each withdrawal brings back the state that its write had replaced.
-        changes.sort(key=lambda change: change.after.completed_on, reverse=True)
-        for change, result in zip(changes, await self._execute(changes), strict=True):
-            if earlier is not None and not result.is_successful:
+        changes.sort(key=attrgetter("after.completed_on"), reverse=True)
+        for outcome in await self._execute(changes):
+            change = outcome.change
+            if earlier is not None and not outcome.result.is_successful:
                 gained[change.person_id, change.key].discard(change.before)
         withdrawn = {key: frozenset(copies) for key, copies in gained.items() if copies}
         updates = {(self._vpd, *key): partial(record_reversal, withdrawn=gone) for key, gone in withdrawn.items()}
         async with self._work.engine.begin() as connection:
             await delivery_store.change_deliveries(connection, updates)
 
-    async def _execute(self, changes: Sequence[Change[Any]]) -> list[OperationResult]:
+    async def _execute(self, changes: Sequence[Change[Any]]) -> list[Outcome[Change[Any]]]:
         """Execute changes that are not retried, and log what the LMS refused. Raises LmsBusyError."""
-        results = await execute_known(self._context, changes)
-        for code, count in sorted(Counter(filter(None, map(_get_failure, results))).items()):
+        outcomes = await execute_known(self._context, changes)
+        codes = Counter(_get_failure(outcome.result) for outcome in outcomes)
+        del codes[""]
+        for code, count in sorted(codes.items()):
             log.warning("LMS refused to revert records", vpd=self._vpd, code=code, count=count)
-        return results
+        return outcomes
+
+
+def _list_failures(outcomes: Sequence[Outcome[Change[Any]]]) -> dict[str, str]:
+    failed = [outcome for outcome in outcomes if _get_failure(outcome.result)]
+    return {outcome.change.person_id: _get_failure(outcome.result) for outcome in failed}
 
 
 def _get_failure(result: OperationResult) -> str:
@@ -283,7 +296,7 @@ async def cancel_impossible_relinks(context: SyncContext, matches: Sequence[Stor
         async with work.unit() as uow:
             await account_store.apply(uow.connection, trust.vpd, Transition.REFUSE, {row.person_id: code})
             if await match_store.cancel_relink(uow.connection, trust.vpd, match, now):
-                retry_store.publish_refusal(uow, trust.vpd, row.person_id, row.revision, code, row.refused)
+                refusal_store.publish_refusal(uow, trust.vpd, row.person_id, row.revision, code, row.refused)
                 decision = AuditedDecision(row.person_id, "cancel", "rule", code, {"lms_id": match.next_lms_id})
                 await decision_store.record_decision(uow.connection, trust.vpd, decision, now)
         cancelled += 1

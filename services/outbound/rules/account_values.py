@@ -14,14 +14,13 @@ from services.outbound.model.changes import AccountChange
 from services.outbound.model.keys import TEMPORARY_NAME_PREFIX, is_retired, is_stand_in_address, make_stand_in_address
 from services.outbound.rules.desired_state import desired_account
 from services.outbound.rules.ownership import Part, keep_lms_values, list_lms_owned
+from services.outbound.rules.updates import NO_NAME, keep_held_account_values
 from shared.codes import AccountCode
 from shared.config import TrustConfig
 from shared.formats.parsing.transliteration import transliterate
 from shared.lms.account_limits import MAX_FIELD_LENGTHS, PROTECTED_USERNAMES, is_email
 from shared.lms.product import Capability
 from shared.lms.writer_port import Account, Candidate
-
-NO_NAME: Final = "-"
 
 _NOT_IN_USERNAME: Final = re.compile(r"[^-._@a-z0-9]")
 _NOT_IN_NAME: Final = re.compile(r"[\x00-\x1f\x7f<>]")
@@ -53,6 +52,7 @@ def build_desired_account(trust: TrustConfig, row: AccountRow, day: date) -> tup
             # A password reset would hand the account to whoever reads that mailbox.
             desired = replace(desired, email=make_stand_in_address(desired.idnumber), has_work_email=False)
     desired = keep_working_login(trust, row, desired, directory_name, is_name_unusable=is_name_unusable)
+    desired = keep_held_account_values(row, desired)
     warnings = _drop_unused(warnings, source, desired)
     warnings += _list_login_warnings(
         trust, row, desired, directory_name, is_address_invalid=AccountCode.A104 in warnings

@@ -21,6 +21,7 @@ from services.outbound.model.accounts import (
     set_values,
 )
 from services.outbound.model.changes import AccountChange, Change, SiteAbilities
+from services.outbound.model.holds import HoldKind
 from services.outbound.model.keys import is_stand_in_address, make_stand_in_address
 from services.outbound.model.matches import StoredMatch
 from services.outbound.rules.account_values import (
@@ -30,6 +31,7 @@ from services.outbound.rules.account_values import (
     list_owned_by_lms,
     uses_shared_address,
 )
+from services.outbound.rules.dependencies import depend_on_leaver, depend_on_updates
 from services.outbound.rules.desired_state import needs_directory_lookup
 from services.outbound.rules.ownership import (
     apply_idnumber_change,
@@ -38,6 +40,7 @@ from services.outbound.rules.ownership import (
     plan_idnumber_change,
 )
 from services.outbound.rules.unique_values import FIELD_BY_REFUSAL, TEMPORARY_VALUE_REFUSED, list_claims
+from services.outbound.rules.updates import list_account_updates
 from shared.codes import AccountCode
 from shared.config import TrustConfig
 from shared.lms.linking_port import AccountLink, IdnumberChange
@@ -63,26 +66,63 @@ class AccountDecision:
         return self.steps[-1].written if self.steps else self.row.seen
 
 
+@dataclass(frozen=True, slots=True)
+class AccountOutcome:
+    """A step of a decision, with the LMS's answer."""
+
+    decision: AccountDecision
+    step: AccountChange
+    result: OperationResult
+
+    @property
+    def row(self) -> AccountRow:
+        """The person and their account before the step."""
+        return self.decision.row
+
+    @property
+    def last_account(self) -> Account:
+        """The account as last written."""
+        return self.row.seen or self.step.written
+
+    @property
+    def is_account_lost(self) -> bool:
+        """Whether the LMS did not find an account that it had."""
+        return self.row.seen is not None and self.result.status == "rejected" and self.result.code in NOT_FOUND_CODES
+
+    @property
+    def may_be_back(self) -> bool:
+        """Whether the account was suspended or missing, and may now accept training."""
+        is_reopened = self.step.operation == "reactivate" and self.result.is_successful
+        return is_reopened or self.row.refused in NOT_FOUND_CODES
+
+
 def decide_account(trust: TrustConfig, row: AccountRow, abilities: SiteAbilities, day: date) -> AccountDecision:
     """Return the changes to a person's account. ``row`` of the result has the idnumber's change applied."""
     idnumber = None
-    if row.seen and abilities.can_link and (change := plan_idnumber_change(trust, row.seen)):
-        idnumber = Change(row.person_id, "set_idnumbers", change, row.seen)
-        row = replace(row, seen=apply_idnumber_change(row.seen, change))
-    desired, warnings = build_desired_account(trust, row, day)
-    steps, current = [], row
-    while step := _choose_step(trust, current, desired):
-        if row.edits:
-            # A rollback would take an administrator's suspension of an employee for the bridge's, and lift it.
-            is_suspended = row.is_found_suspended and (desired.suspended or step.before.suspended)
-            found = replace(set_values(step.before, row.edits.values_in_lms), suspended=is_suspended)
-            step = structs.replace(step, before=found)
-        steps.append(step)
-        if step.purpose == "final":
-            break
-        current = replace(current, seen=step.written, refused="")
+    renumbering = row.seen and plan_idnumber_change(trust, row.seen)
+    if row.seen and renumbering and abilities.can_link:
+        idnumber = Change(row.person_id, "set_idnumbers", renumbering, row.seen)
+        row = replace(row, seen=apply_idnumber_change(row.seen, renumbering))
+    steps = []
+    current = row
+    while True:
         desired, warnings = build_desired_account(trust, current, day)
-    return AccountDecision(row, desired, warnings, steps, idnumber)
+        step = _choose_step(trust, current, desired, day)
+        if step:
+            steps.append(_note_found_values(row, step, desired))
+        if step is None or step.purpose == "final":
+            return AccountDecision(row, desired, warnings, steps, idnumber)
+        current = replace(current, seen=step.written, refused="")
+
+
+def _note_found_values(row: AccountRow, step: AccountChange, desired: Account) -> AccountChange:
+    """Return the step with what it really replaces, if the LMS has been read."""
+    if not row.edits:
+        return step
+    # A rollback would take an administrator's suspension of an employee for the bridge's, and lift it.
+    is_suspended = row.is_found_suspended and (desired.suspended or step.before.suspended)
+    found = replace(set_values(step.before, row.edits.values_in_lms), suspended=is_suspended)
+    return structs.replace(step, before=found)
 
 
 def decide_with_taken_values(
@@ -139,6 +179,7 @@ def record_accepted(
     return replace(
         build_result(trust, row, account, done=is_final and not has_values_to_free),
         suspended_by=row.suspended_by,
+        has_failed_update=False if step.operation in ("ensure_account", "update_account") else None,
         released=False if is_suspension else None,
         look_on=find_next_check_day(trust, row, day) if is_final else None,
         warnings=f"{decision.warnings} {AccountCode.A106 if is_untold else ''}".strip(),
@@ -173,12 +214,12 @@ def find_next_check_day(trust: TrustConfig, row: AccountRow, day: date) -> date 
     """Return the next day on which the account may need to change without any new event."""
     awaits_directory = needs_directory_lookup(row.person, trust.accounts) and not row.directory_name
     awaits_lms = not row.is_leaver(day) and bool(row.taken or is_suspended_by_lms(trust, row))
-    if awaits_directory or awaits_lms or row.is_only_open_account:
+    if awaits_directory or awaits_lms or row.is_only_open_account or row.held_updates:
         return day + timedelta(days=1)
     return None if row.is_leaver(day) else row.closes_on
 
 
-def _choose_step(trust: TrustConfig, row: AccountRow, desired: Account) -> AccountChange | None:
+def _choose_step(trust: TrustConfig, row: AccountRow, desired: Account, day: date) -> AccountChange | None:
     """An account is never created only to be suspended. A suspended one is left as it is, unless it was shared."""
     current, source = row.seen, (row.stream, row.file_no)
     if current is None:
@@ -193,9 +234,11 @@ def _choose_step(trust: TrustConfig, row: AccountRow, desired: Account) -> Accou
         step = AccountChange(row.person_id, "reactivate", reopened, current, source=source, purpose="reopens")
         return step if may_reopen else None
     # If another operation could not find the account, an update leads to a search for it.
-    if desired == current and row.refused not in NOT_FOUND_CODES:
+    if desired == current and row.refused not in NOT_FOUND_CODES and not row.has_failed_update:
         return None
-    return build_update(row, desired, emails=_list_emails(row, desired))
+    updates = list_account_updates(row, desired).values()
+    depends_on = depend_on_updates(HoldKind.ACCOUNT_UPDATES, updates, row.reviewed_until, day)
+    return build_update(row, desired, emails=_list_emails(row, desired), depends_on=depends_on)
 
 
 def _choose_closing_step(
@@ -204,12 +247,11 @@ def _choose_closing_step(
     if row.is_only_open_account or (not current.suspended and "suspended" in list_owned_by_lms(trust, row)):
         return None
     # After a refusal the suspension goes ahead, because it matters more.
-    if (
-        row.has_been_grouped
-        and not row.refused
-        and (final := _build_final_values(trust, row, current, desired)) != current
-    ):
-        return build_update(row, final, purpose="final" if current.suspended else "precedes-suspension")
+    if row.has_been_grouped and not row.refused:
+        final = _build_final_values(trust, row, current, desired)
+        if final != current:
+            purpose = "final" if current.suspended else "precedes-suspension"
+            return build_update(row, final, purpose=purpose, depends_on=(depend_on_leaver(row.person_id),))
     if current.suspended:
         return None
     suspended = replace(current, suspended=True)

@@ -1,58 +1,92 @@
-"""Sorts changes into those that go ahead and those that wait for an operator.
+"""Sorts changes into those that go ahead and those that wait for an operator, and applies decisions to them.
 
 A truncated file or a wrong site would otherwise suspend, withdraw or overwrite a whole trust's records overnight.
 """
 
+from collections import Counter
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
 from datetime import datetime
 from typing import Final
 
-from services.outbound.model.holds import WAITING_STATES, HeldChange, Hold, HoldState, Verdict
+from services.outbound.model.holds import ALL_GROUPS, HeldChange, Hold, HoldState, Limits, Verdict
 from shared.config.accounts import AccountPolicy
 from shared.errors import DecisionError
 
 _STATES_ON_THE_DAY: Final[Mapping[HoldState, HoldState]] = {"scheduled": "approved", "withheld": "held"}
 
 
-def admit(
-    proposed: Iterable[HeldChange], stored: Mapping[str, HeldChange], allowance: int | None, now: datetime
+def apply_decisions(
+    proposed: Iterable[HeldChange], stored: Mapping[str, HeldChange], now: datetime
 ) -> dict[str, HeldChange]:
-    """Return each change with its state, by key. ``proposed`` has every change of one kind that is still needed.
+    """Return each change with its stored state, by key. ``proposed`` has every change of a kind that is needed."""
+    changes = {}
+    for proposal in proposed:
+        change = _carry_over(proposal, stored.get(proposal.key))
+        if change:
+            changes[change.key] = replace(change, since=change.since or now)
+    return changes
 
-    New changes go ahead together if they fit in ``allowance``, and otherwise all wait. Those already waiting count
-    too, so that a mass change cannot trickle through in parts. Without an allowance, new changes stay new.
+
+def apply_limits(changes: Collection[HeldChange], limits: Limits, used: Counter[str]) -> list[HeldChange]:
+    """Return the new changes, each approved or held. ``used`` counts those that have gone ahead today.
+
+    A group goes ahead together or waits together. Those already held count too, so that a mass change cannot trickle
+    through in parts. A group that waits is left out of the total, so that it holds no other group back.
     """
-    changes = {change.key: kept for change in proposed if (kept := _carry_over(change, stored.get(change.key)))}
-    if allowance is not None:
-        undecided = sum(change.state in ("new", *WAITING_STATES) for change in changes.values())
-        state: HoldState = "approved" if undecided <= allowance else "held"
-        changes |= {key: replace(change, state=state) for key, change in changes.items() if change.state == "new"}
-    return {key: change if change.since else replace(change, since=now) for key, change in changes.items()}
+    undecided = [change for change in changes if change.state in ("new", "held")]
+    over_limit = _find_groups_over_limit(undecided, limits, used) - {ALL_GROUPS}
+    others = [change for change in undecided if change.group not in over_limit]
+    over_limit |= _find_groups_over_limit(others, limits, used)
+    sorted_changes = []
+    for change in undecided:
+        if change.state == "held":
+            continue
+        must_wait = change.group in over_limit or ALL_GROUPS in over_limit
+        sorted_changes.append(replace(change, state="held" if must_wait else "approved"))
+    return sorted_changes
 
 
-def choose_changes(hold: Hold, shown: Collection[str], only: Collection[str] = ()) -> list[HeldChange]:
+def count_by_group(changes: Iterable[HeldChange]) -> Counter[str]:
+    """Count changes towards each of their limits."""
+    counts: Counter[str] = Counter()
+    for change in changes:
+        if change.is_counted:
+            counts.update({ALL_GROUPS, change.group})
+    return counts
+
+
+def choose_changes(
+    hold: Hold, shown: Collection[str], verdict: Verdict, only: Collection[str] = ()
+) -> list[HeldChange]:
     """Return the changes that a decision covers: those with a digest in ``shown``. Raises DecisionError.
 
-    ``only`` narrows them to some person IDs or keys.
+    ``only`` narrows them to some person IDs or keys. An approval covers a rejected change only by naming it.
     """
     covered = [change for change in hold.changes if change.digest in shown]
     if not covered:
         raise DecisionError("none of the changes with this checksum is still as it was shown. List them again")
-    if unknown := set(only).difference(*((change.key, change.person_id) for change in covered)):
+    if only:
+        return _choose_named(covered, set(only))
+    undecided = [change for change in covered if change.state != "rejected"]
+    if verdict == "approve" and not undecided:
         raise DecisionError(
-            f"nothing was decided, because no change that was shown still waits for {', '.join(sorted(unknown))}. "
-            "Someone may have decided it meanwhile. Look at the list again, and use its person IDs or keys"
+            "nothing was approved, because all of these changes have been rejected. To reverse a rejection, choose its "
+            "row in the console, or name it with 'esrbridge approvals approve --only'"
         )
-    return [change for change in covered if not only or change.key in only or change.person_id in only]
+    return undecided or covered
 
 
 def apply_verdict(hold: Hold, chosen: Collection[HeldChange], verdict: Verdict) -> list[HeldChange]:
     """Return the changes to store. The rest of a coming day is withheld, or it might fit in that day's limit."""
-    if not hold.day:
-        return [replace(change, state="approved" if verdict == "approve" else "rejected") for change in chosen]
-    approved = {change.key for change in chosen if verdict == "approve"}
-    return [replace(change, state="scheduled" if change.key in approved else "withheld") for change in hold.changes]
+    state: HoldState = "rejected"
+    if verdict == "approve":
+        state = "scheduled" if hold.day else "approved"
+    changes = {change.key: replace(change, state=state) for change in chosen}
+    if hold.day:
+        for change in hold.undecided:
+            changes.setdefault(change.key, replace(change, state="withheld"))
+    return list(changes.values())
 
 
 def compute_suspension_limit(policy: AccountPolicy, accounts: int) -> int:
@@ -60,15 +94,45 @@ def compute_suspension_limit(policy: AccountPolicy, accounts: int) -> int:
     return max(policy.max_suspensions_always, int(accounts * policy.max_suspensions_percent / 100))
 
 
+def _find_groups_over_limit(changes: Iterable[HeldChange], limits: Limits, used: Counter[str]) -> set[str]:
+    counts = count_by_group(changes)
+    return {group for group in counts.keys() & limits.keys() if used[group] + counts[group] > limits[group]}
+
+
+def _choose_named(covered: Collection[HeldChange], names: set[str]) -> list[HeldChange]:
+    """A person ID means the person's undecided changes, if there are any."""
+    unknown = names - {change.key for change in covered} - {change.person_id for change in covered}
+    if unknown:
+        raise DecisionError(
+            f"nothing was decided, because no change that was shown still waits for {', '.join(sorted(unknown))}. "
+            "Someone may have decided it meanwhile. Look at the list again, and use its person IDs or keys"
+        )
+    undecided_people = {change.person_id for change in covered if change.state != "rejected"}
+    chosen = []
+    for change in covered:
+        needs_key = change.state == "rejected" and change.person_id in undecided_people
+        if change.key in names or (change.person_id in names and not needs_key):
+            chosen.append(change)
+    return chosen
+
+
 def _carry_over(change: HeldChange, stored: HeldChange | None) -> HeldChange | None:
     """Apply what is stored about a change. It leaves the hold only by a decision, or when it is no longer due."""
     if change.state == "unsettled":
-        return stored
-    is_same = stored is not None and stored.fingerprint == change.fingerprint
+        return stored and replace(stored, group=change.group)
+    if stored is None or stored.fingerprint != change.fingerprint:
+        return _start_afresh(change, stored)
     if change.state == "upcoming":
-        return stored if stored and is_same and stored.state in _STATES_ON_THE_DAY else None
-    if stored is None:
-        return change
+        return stored if stored.state in (*_STATES_ON_THE_DAY, "rejected") else None
     if stored.state in _STATES_ON_THE_DAY:
-        return replace(change, state=_STATES_ON_THE_DAY[stored.state]) if is_same else change
-    return replace(change, state=stored.state if is_same else "held", since=stored.since)
+        return replace(change, state=_STATES_ON_THE_DAY[stored.state])
+    return replace(change, state=stored.state, since=stored.since)
+
+
+def _start_afresh(change: HeldChange, earlier: HeldChange | None) -> HeldChange | None:
+    """A removal with other details is still the removal that was doubted. In a surge, another value is fresh news."""
+    if change.state == "upcoming":
+        return None
+    if earlier is None or earlier.state in _STATES_ON_THE_DAY or change.group:
+        return change
+    return replace(change, state="held", since=earlier.since)

@@ -288,14 +288,3 @@ def _withholding_code(person: PersonSummary, policy: CompletionPolicy) -> str:
     if person.state == "non_staff":
         return "O101"
     return "O102" if person.state in LEAVER_STATES and policy.leavers == "withhold" else ""
-
-
-def needs_approval(case: CompletionCase, step: NextStep) -> bool:
-    """Whether the step withdraws a completion that the LMS removed, and that has not been admitted.
-
-    A task for ESR's administrator counts as a withdrawal. An operator's own withdrawal, a rollback and the resend of a
-    withdrawal need no approval.
-    """
-    if (step.change != "withdrawal" and not step.tasks) or case.desired.is_active or case.barred or case.is_approved:
-        return False
-    return case.items[-1].is_load and not case.is_rolling_back

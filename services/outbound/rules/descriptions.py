@@ -24,7 +24,7 @@ def describe_account(trust: TrustConfig, decision: AccountDecision, abilities: S
     row, account = decision.row, decision.account
     if (change := decision.idnumber) and change.after.idnumber != change.before.own_idnumber:
         yield "value", "idnumber", change.before.own_idnumber, change.after.idnumber
-    for step in (step for step in decision.steps if row.admission != "held" or step.operation == "suspend"):
+    for step in (step for step in decision.steps if not row.is_held or step.operation == "suspend"):
         after = step.after
         if step.before is None:
             yield "new-account", "", "", f"{after.first_name} {after.last_name}, {after.username}, {after.email}"
@@ -37,7 +37,7 @@ def describe_account(trust: TrustConfig, decision: AccountDecision, abilities: S
             yield from (("email", kind, "", after.email) for kind in step.emails if abilities.can_send)
         else:
             kind = "suspension" if step.operation == "suspend" else "reactivation"
-            yield kind, "", "", ON_HOLD * (row.admission == "held")
+            yield kind, "", "", ON_HOLD * row.is_held
     if account and not account.suspended:
         if decision.desired.suspended:
             yield "left-open", "", "", ""

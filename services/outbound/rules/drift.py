@@ -79,8 +79,8 @@ def decide_drift(
             return changes
     elif current:
         changes += _compare_account(trust, decision, row.seen, current)
-        if observed.jobs is not None and not current.suspended and "jobs" not in list_owned_by_lms(trust, row):
-            changes += _compare_jobs(row.person_id, records.jobs, observed.jobs)
+        if not current.suspended and "jobs" not in list_owned_by_lms(trust, row):
+            changes += _compare_jobs(trust, row, records.jobs, observed.jobs)
     if observed.training is None:
         return changes
     training = (*copies.compare_copies(), *(copies.compare_completions() if observed.has_lms_completions else ()))
@@ -94,7 +94,7 @@ def add_edits(trust: TrustConfig, decision: AccountDecision, current: Candidate)
     """Return the row of an account that is about to be written, with what others have done to it."""
     row = decision.row
     if row.seen and row.seen.suspended and decision.desired.suspended and not current.suspended:
-        return replace(row, admission="held")  # closing it again is a repair
+        return replace(row, is_held=True)  # closing it again is a repair
     edits = _list_edits(trust, row, row.seen, current) if row.seen else ()
     drift = Drift(row.person_id, Code.ACCOUNT_CHANGED, values=edits)
     return replace(row, edits=drift, is_found_suspended=current.suspended)
@@ -119,10 +119,15 @@ def _compare_account(trust: TrustConfig, decision: AccountDecision, last: Accoun
     return []
 
 
+def describe_renaming(person_id: str, last: Account, renamed: Candidate) -> Drift:
+    """Return the difference of an account that was found under another idnumber."""
+    edit = EditedValue("idnumber", renamed.idnumber, last.idnumber)
+    return Drift(person_id, Code.IDNUMBER_CHANGED, lms_id=renamed.lms_id, values=(edit,))
+
+
 def _explain_absence(person_id: str, last: Account, observed: ObservedState, *, is_leaver: bool) -> Iterator[Drift]:
     if observed.renamed is not None:
-        edit = EditedValue("idnumber", observed.renamed.idnumber, last.idnumber)
-        yield Drift(person_id, Code.IDNUMBER_CHANGED, lms_id=observed.renamed.lms_id, values=(edit,))
+        yield describe_renaming(person_id, last, observed.renamed)
     elif observed.is_deleted and not (is_leaver or observed.lookalikes):
         yield Drift(person_id, Code.ACCOUNT_DELETED)
     elif not is_leaver or any(not account.suspended for account in observed.lookalikes):
@@ -140,7 +145,7 @@ def _list_edits(trust: TrustConfig, row: AccountRow, last: Account, current: Can
         values.append(EditedValue("username", current.username, last.username))
     if "names" not in lms_owned:
         values.append(EditedValue("first_name", current.first_name, last.first_name))
-        values.append(EditedValue("last_name", current.last_name, last.last_name.rstrip()))
+        values.append(EditedValue("last_name", current.last_name, last.last_name))
         if last.middle_names and current.middle_names is not None:
             values.append(EditedValue("middle_names", current.middle_names, last.middle_names))
     if "email" not in lms_owned and current.email and _differs(last.email.lower(), current.email.lower()):
@@ -155,8 +160,13 @@ def _list_edits(trust: TrustConfig, row: AccountRow, last: Account, current: Can
 
 
 def _compare_jobs(
-    person_id: str, written: Mapping[str, JobAssignment], observed: Sequence[ExistingJob]
+    trust: TrustConfig, row: AccountRow, written: Mapping[str, JobAssignment], observed: Sequence[ExistingJob] | None
 ) -> Iterator[Drift]:
+    person_id = row.person_id
+    if trust.accounts.jobs and row.person.jobs and not written:
+        yield Drift(person_id, Code.ACCOUNT_PENDING, "job")
+    if observed is None:
+        return
     existing = {item.job.idnumber: item for item in observed}
     prefixes = tuple({key.partition("-")[0] + "-" for key in written})  # none while a change to the jobs is pending
     for key in (key for key in existing.keys() - written if key.startswith(prefixes) and not existing[key].job.end):

@@ -1,97 +1,183 @@
-"""Decides the changes to organisations, positions and job assignments.
+"""Decides the changes to job assignments.
 
 A job's references must exist in the LMS. A job whose manager, organisation or position is missing is sent without it,
 and is sent again once it exists.
 """
 
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
-from dataclasses import asdict, replace
-from datetime import date, timedelta
-from typing import Any, Final
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import asdict, fields, replace
+from datetime import date
+from typing import Final
 
-from services.outbound.model.changes import Change
-from services.outbound.model.jobs import HierarchyRow, JobHolder, JobReferences, JobsResult, JobsRow
-from services.outbound.rules.desired_state import desired_hierarchy_item, desired_jobs, ended_jobs
+from msgspec import structs
+
+from services.outbound.model.changes import Change, Outcome
+from services.outbound.model.drift import EditedValue
+from services.outbound.model.holds import Dependency, HeldChange, HoldKind
+from services.outbound.model.jobs import JobHolder, JobReferences, JobsResult, JobsRow
+from services.outbound.rules.dependencies import depend_on_leaver, depend_on_updates
+from services.outbound.rules.desired_state import desired_jobs, ended_jobs
 from services.outbound.rules.drift import find_job_edits
+from services.outbound.rules.updates import JOB_FIELDS, describe_job_removal, is_on_hold, list_job_updates
 from shared.config import TrustConfig
-from shared.events import Person
 from shared.lms.linking_port import ExistingJob
-from shared.lms.writer_port import HierarchyItem, JobAssignment, OperationResult
+from shared.lms.writer_port import JobAssignment
 
 _ENDED_STATES: Final = ("leaver", "out_of_scope", "unknown")
 _OWN_VALUES: Final = ("full_name", "start", "end")
 
-
-def decide_hierarchy(
-    trust: TrustConfig, rows: Sequence[HierarchyRow], existing: Collection[str]
-) -> list[Change[HierarchyItem]]:
-    """Return the changes to items, parents first. A missing parent is left out, and the child is requeued later."""
-    desired = [
-        (row, item)
-        for row in rows
-        if trust.accounts.hierarchies and (item := desired_hierarchy_item(trust.vpd, row.event))
-    ]
-    known = {*existing, *(f"{item.kind}/{item.idnumber}" for _, item in desired)}
-    waiting = {
-        (item.kind, item.idnumber): Change("", "put_hierarchy", sendable, row.seen, row.event.key)
-        for row, item in desired
-        if (sendable := item if f"organisation/{item.parent}" in known else replace(item, parent="")) != row.seen
-    }
-    ordered: list[Change[HierarchyItem]] = []
-    while waiting:
-        ready = [key for key, change in waiting.items() if (change.after.kind, change.after.parent) not in waiting]
-        # A cycle of parents leaves none ready. Send them all and let the LMS reject it.
-        ordered.extend(waiting.pop(key) for key in ready or list(waiting))
-    return ordered
+JobChange = Change[JobAssignment]
 
 
 def decide_jobs(
-    row: JobsRow, desired: Mapping[str, JobAssignment], references: JobReferences
-) -> list[Change[JobAssignment]]:
-    """Return the changes that give a person their ``desired`` jobs."""
+    row: JobsRow, desired: Mapping[str, JobAssignment], references: JobReferences, today: date
+) -> list[JobChange]:
+    """Return the changes that give a person their ``desired`` jobs, apart from what is on hold."""
     if row.is_lms_owned:
         return []
-    sendable = {key: _without_missing_references(job, references) for key, job in desired.items()}
-    return [_build_put(row, job) for key, job in sendable.items() if row.jobs.get(key) != job] + [
-        Change(row.person_id, "remove_job_assignment", job, row.existing[key].job if key in row.existing else job, key)
-        for key, job in row.jobs.items()
-        if key not in sendable
-    ]
+    suspension = references.held_leavers.get(row.person_id)
+    if suspension:
+        desired = _keep_jobs_open(row, desired, suspension)
+    changes = [_decide_put(row, job, references, today) for job in desired.values()]
+    for key, job in row.jobs.items():
+        if key not in desired:
+            changes.append(_decide_removal(row, job, today, is_replaced=bool(desired)))
+    return [change for change in changes if change]
 
 
-def _build_put(row: JobsRow, job: JobAssignment) -> Change[JobAssignment]:
-    """It repeats the edits whose repair is on hold. An edited reference may have no idnumber to repeat it by."""
-    after, before, overwrites = job, row.jobs.get(job.idnumber), None
-    if before and (existing := row.existing.get(job.idnumber)):
-        held = (value for drift in row.drift if drift.reference == job.idnumber for value in drift.values)
-        edits = find_job_edits(row.person_id, before, existing)
-        kept, overwrites = edits.split([it for it in held if it.name in _OWN_VALUES], asdict(before), asdict(job))
-        after, before = replace(job, **kept), replace(before, **edits.values_in_lms)
-    return Change(row.person_id, "put_job_assignment", after, before, job.idnumber, overwrites=overwrites, unedited=job)
+def _keep_jobs_open(
+    row: JobsRow, desired: Mapping[str, JobAssignment], suspension: HeldChange
+) -> Mapping[str, JobAssignment]:
+    """A leaver's jobs stay as they are. A rejection also takes back an end date that was written ahead of the day."""
+    jobs = dict(desired)
+    if _has_left(row):
+        jobs = {key: _make_verified(job) for key, job in row.jobs.items()}
+    last_day = suspension.fingerprint
+    for key, job in jobs.items():
+        if suspension.state == "rejected" and job.end == last_day:
+            jobs[key] = replace(job, end="")
+    return jobs
+
+
+def _make_verified(job: JobAssignment) -> JobAssignment:
+    return JobAssignment(**{item.name: getattr(job, item.name) for item in fields(JobAssignment)})
+
+
+def _has_left(row: JobsRow) -> bool:
+    return row.person.state in _ENDED_STATES or bool(row.person.same_as)
+
+
+def _decide_put(row: JobsRow, desired: JobAssignment, references: JobReferences, today: date) -> JobChange | None:
+    job = _without_missing_references(desired, references)
+    written = row.jobs.get(job.idnumber)
+    if written is None:
+        return _build_put(row, job, ())
+    leavers = []
+    if _has_left(row) and row.person_id not in references.held_leavers:
+        leavers.append(row.person_id)
+    if written.manager and not job.manager and written.manager not in references.managers:
+        manager_id = written.manager.partition("-")[2]
+        if manager_id in references.held_leavers:
+            job = _keep_value(job, written, "manager")
+        else:
+            leavers.append(manager_id)
+    updates = []
+    for name, update in list_job_updates(row, job, _list_limited_fields(row, written, references)).items():
+        if is_on_hold(update, row.held_updates):
+            job = _keep_value(job, written, name)
+        else:
+            updates.append(update)
+    if job == written:
+        return None
+    on_updates = depend_on_updates(HoldKind.JOB_UPDATES, updates, row.reviewed_until, today)
+    return _build_put(row, job, (*map(depend_on_leaver, leavers), *on_updates))
+
+
+def _list_limited_fields(row: JobsRow, written: JobAssignment, references: JobReferences) -> list[str]:
+    """What follows from someone's leaving is decided with their suspension, and not a second time."""
+    names = list(JOB_FIELDS)
+    if not row.is_suspended_on_leaving:
+        return names
+    if _has_left(row) or row.person_id in references.held_leavers:
+        names.remove("end")
+    if written.manager not in references.managers:
+        names.remove("manager")
+    return names
+
+
+def _keep_value(job: JobAssignment, written: JobAssignment, name: str) -> JobAssignment:
+    if name == "manager":
+        return replace(job, manager=written.manager, manager_job=written.manager_job)
+    return replace(job, **{name: getattr(written, name)})
+
+
+def _decide_removal(row: JobsRow, job: JobAssignment, today: date, *, is_replaced: bool) -> JobChange | None:
+    removal = describe_job_removal(row.person_id, job, is_replaced=is_replaced)
+    depends_on = depend_on_updates(HoldKind.JOB_UPDATES, [removal], row.reviewed_until, today)
+    if _has_left(row):
+        depends_on = (depend_on_leaver(row.person_id),)
+    elif is_on_hold(removal, row.held_updates):
+        return None
+    existing = row.existing.get(job.idnumber)
+    before = existing.job if existing else job
+    return Change(row.person_id, "remove_job_assignment", job, before, job.idnumber, depends_on=depends_on)
+
+
+def _build_put(row: JobsRow, job: JobAssignment, depends_on: tuple[Dependency, ...]) -> JobChange:
+    """It repeats the edits whose repair is on hold, was rejected or was undone."""
+    key = job.idnumber
+    written = row.jobs.get(key)
+    change = Change(row.person_id, "put_job_assignment", job, written, key, unedited=job, depends_on=depends_on)
+    existing = row.existing.get(key)
+    if not (written and existing):
+        return change
+    edits = find_job_edits(row.person_id, written, existing)
+    kept, overwrites = edits.split(_list_repeatable_edits(row, job, existing), asdict(written), asdict(job))
+    found = replace(written, **edits.values_in_lms)
+    return structs.replace(change, after=replace(job, **kept), before=found, overwrites=overwrites)
+
+
+def _list_repeatable_edits(row: JobsRow, job: JobAssignment, existing: ExistingJob) -> list[EditedValue]:
+    """A reference is repeated by its idnumber, so one without would be lost unrecorded."""
+    names = {*_OWN_VALUES, *(name for name in ("organisation", "position") if getattr(existing.job, name))}
+    written = row.jobs[job.idnumber]
+    has_new_manager = (job.manager, job.manager_job) != (written.manager, written.manager_job)
+    if existing.job.manager and existing.job.manager_job and not has_new_manager:
+        names |= {"manager", "manager_job"}
+    edits = []
+    for drift in row.drift:
+        if drift.reference == job.idnumber:
+            edits += [edit for edit in drift.values if edit.name in names]
+    return edits
 
 
 def record_jobs(
     row: JobsRow,
     desired: Mapping[str, JobAssignment],
-    outcomes: Iterable[tuple[Change[JobAssignment], OperationResult]],
+    outcomes: Iterable[Outcome[JobChange]],
     contested: Collection[str],
 ) -> JobsResult:
     """Return a person's jobs after the LMS's answers. ``contested`` jobs wait for another holder to lose them."""
-    jobs, code, moved, is_done = dict(row.jobs), "", [], True
-    for change, result in outcomes:
-        if result.is_successful:
+    jobs = dict(row.jobs)
+    moved = []
+    code = ""
+    is_done = True
+    for outcome in outcomes:
+        change = outcome.change
+        if outcome.result.is_successful:
             moved.append(change.written)
             jobs[change.key] = change.written
             if change.operation == "remove_job_assignment":
                 del jobs[change.key]
-        elif result.status == "rejected":
-            code = result.code or "refused"
+        elif outcome.result.status == "rejected":
+            code = outcome.result.code or "refused"
         else:
             is_done = False
     if row.closed or row.person.state in _ENDED_STATES:
         # The people they managed are requeued, even if no end date had to be written.
         return JobsResult(row.person_id, row.revision, jobs, code, (), is_done, (*row.jobs.values(), *moved))
-    refers_to = (*_dependencies(desired.values()), *(name for name in desired if name in contested))
+    refers_to = _dependencies([*desired.values(), *jobs.values()])
+    refers_to += tuple(name for name in desired if name in contested)
     return JobsResult(row.person_id, row.revision, jobs, code, refers_to, is_done, tuple(moved))
 
 
@@ -141,59 +227,3 @@ def _without_missing_references(job: JobAssignment, references: JobReferences) -
         manager=account,
         manager_job=manager_job,
     )
-
-
-def pair_existing_jobs(
-    person: Person, desired: Mapping[str, JobAssignment], existing: Sequence[ExistingJob], today: str
-) -> dict[str, ExistingJob]:
-    """Return the existing job that each desired one takes over, by the desired idnumber.
-
-    Jobs are paired by number, then by title. After that, the main assignment takes the first job that has not ended,
-    because that is the one which the LMS uses for managers and audiences.
-    """
-    numbers = {
-        key: {key, job.assignment_id, job.assignment_number} - {""}
-        for job in person.jobs
-        for key in desired
-        if key.partition("-")[2] == job.assignment_id
-    }
-    main_key = next(iter(desired), "")
-    rules: tuple[Callable[[str, JobAssignment], bool], ...] = (
-        lambda key, job: job.idnumber == key,
-        lambda key, job: job.idnumber in numbers[key],
-        lambda key, job: _is_current(job, today) and job.full_name.casefold() == desired[key].full_name.casefold(),
-        lambda key, job: _is_current(job, today) and key == main_key,
-    )
-    pairs: dict[str, ExistingJob] = {}
-    for is_same in rules:
-        for key in desired:
-            free = (item for item in existing if item not in pairs.values() and is_same(key, item.job))
-            if key not in pairs and (item := next(free, None)):
-                pairs[key] = item
-    return pairs
-
-
-def _is_current(job: JobAssignment, today: str) -> bool:
-    return not job.end or job.end >= today
-
-
-RECENTLY_ENDED: Final = timedelta(days=90)
-"""A job that ended this recently was probably ended by the merger, so it continues. An older one stays as history."""
-
-
-def decide_carry_over(
-    trust: TrustConfig, person: Person, old_jobs: Sequence[ExistingJob], today: date
-) -> list[Change[Any]]:
-    """Return the changes that give an old trust's jobs the new trust's idnumbers, and end those left over.
-
-    The job sync then updates them. It would not take over a job that has ended, and never ends another's job.
-    """
-    desired = desired_jobs(trust.vpd, person, trust.accounts)
-    pairs = pair_existing_jobs(person, desired, old_jobs, (today - RECENTLY_ENDED).isoformat())
-    changes: list[Change[Any]] = [
-        Change(person.person_id, "adopt_jobs", (item.lms_id, key), item, key, "link") for key, item in pairs.items()
-    ]
-    for item in (item for item in old_jobs if item not in pairs.values() and not item.job.end):
-        ended = replace(item.job, end=max(item.job.start, today.isoformat()), manager="", manager_job="")
-        changes.append(Change(person.person_id, "put_job_assignment", ended, item, ended.idnumber, "link"))
-    return changes

@@ -67,10 +67,9 @@ def keep_lms_values(desired: Account, current: Account, owned: frozenset[Part], 
     )
     if "username" in owned:
         desired = replace(desired, username=current.username)
-    if "names" in owned:  # a trailing space marks an account that has to be sent again
-        last_name = current.last_name.rstrip()
+    if "names" in owned:
         desired = replace(
-            desired, first_name=current.first_name, middle_names=current.middle_names, last_name=last_name
+            desired, first_name=current.first_name, middle_names=current.middle_names, last_name=current.last_name
         )
     if "email" in owned or _is_worse_address(desired, current):
         desired = replace(desired, email=current.email, has_work_email=current.has_work_email)
@@ -83,12 +82,11 @@ def refresh_lms_values(current: Account, observed: Candidate, owned: frozenset[P
     if "username" in owned:
         current = replace(current, username=observed.username)
     if "names" in owned:
-        marker = current.last_name.removeprefix(current.last_name.rstrip())
         current = replace(
             current,
             first_name=observed.first_name,
             middle_names=current.middle_names if observed.middle_names is None else observed.middle_names,
-            last_name=observed.last_name.rstrip() + marker,
+            last_name=observed.last_name.rstrip(),
         )
     is_new_address = observed.email.casefold() not in ("", current.email.casefold())
     if is_new_address and ("email" in owned or is_working_address(observed.email)):

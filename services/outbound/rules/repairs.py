@@ -4,17 +4,17 @@ A lost account, job or copy needs none: it is recorded as lost, and the ordinary
 """
 
 from collections.abc import Mapping
-from dataclasses import replace
 from typing import Any, Final
 
 import msgspec
 
 from services.outbound.model.accounts import list_values, set_values
-from services.outbound.model.changes import Change
+from services.outbound.model.changes import Change, Operation
 from services.outbound.model.copies import make_copy
-from services.outbound.model.drift import DifferenceCode, Drift, join_names
+from services.outbound.model.drift import DifferenceCode, Drift
+from services.outbound.model.holds import Dependency, HoldKind
 from services.outbound.model.keys import make_unlinked_idnumber
-from services.outbound.rules.reversal import decide_reattachment, merge_observed
+from services.outbound.rules.reversal import merge_observed
 from services.outbound.rules.training import build_withdrawal
 from shared.lms.linking_port import AccountLink
 from shared.lms.writer_port import Account, Candidate, Certification, Evidence
@@ -50,23 +50,32 @@ UNDOABLE_CODES: Final = (*EDIT_CODES, DifferenceCode.JOB_CHANGED)
 
 def decide_repair(drift: Drift, written: Account, observed: Candidate | None, name: str = "") -> Change[Any] | None:
     """Return the change that repairs a difference, if it needs one. ``name`` is that of an item of evidence."""
-    person_id, code, vpd = drift.person_id, drift.code, written.idnumber.partition("-")[0]
-    change: Change[Any]
+    person_id, code = drift.person_id, drift.code
     if code in WITHDRAWAL_CODES or (code in COPY_CODES and drift.lms_completed_on and drift.kind != "evidence"):
+        vpd = written.idnumber.partition("-")[0]
         copy = make_copy(drift.kind, drift.reference, drift.lms_completed_on or drift.completed_on)
-        change = build_withdrawal(vpd, person_id, drift.reference, copy)
-    elif code in WRITE_BACK_CODES:
+        return _make_repair(drift, build_withdrawal(vpd, person_id, drift.reference, copy))
+    if code in WRITE_BACK_CODES:
         completion = Certification(written.idnumber, drift.reference, drift.completed_on, drift.expires_on)
-        return Change(person_id, "record_completion", completion, cause="drift")
-    elif code is DifferenceCode.IDNUMBER_CHANGED:
-        change = decide_reattachment(person_id, written, drift.lms_id)
-    elif code in EDIT_CODES:
-        change = _build_edit(
-            drift, merge_observed(written, observed), {item.name: item.written for item in drift.values}, name
-        )
-    else:
-        return None
-    return msgspec.structs.replace(change, cause="drift", overwrites=drift)
+        return _make_repair(drift, Change(person_id, "record_completion", completion))
+    if code is DifferenceCode.IDNUMBER_CHANGED:
+        return decide_idnumber_repair(drift, written)
+    if code in EDIT_CODES:
+        values = {edit.name: edit.written for edit in drift.values}
+        return _make_repair(drift, _build_edit(drift, merge_observed(written, observed), values, name))
+    return None
+
+
+def decide_idnumber_repair(drift: Drift, written: Account) -> Change[AccountLink]:
+    """Return the change that makes an account known by its key again, in the way it was before."""
+    operation: Operation = "adopt" if written.own_idnumber is None else "link_accounts"
+    return _make_repair(drift, Change(drift.person_id, operation, AccountLink(written.idnumber, drift.lms_id)))
+
+
+def _make_repair(drift: Drift, change: Change[Any]) -> Change[Any]:
+    overwrites = None if drift.code in WRITE_BACK_CODES else drift
+    depends_on = (Dependency(HoldKind.REPAIRS, drift.describe()),)
+    return msgspec.structs.replace(change, cause="drift", overwrites=overwrites, depends_on=depends_on)
 
 
 def decide_undo(
@@ -79,8 +88,7 @@ def decide_undo(
     if drift.code is DifferenceCode.ACCOUNT_CHANGED:
         ours = dict(list_values(current).items() & list_values(written).items())
         restorable = (edit for edit in drift.values if edit.name in ours and ours[edit.name] != edit.in_lms)
-        values = tuple(edit._replace(written=ours[edit.name]) for edit in restorable)
-        drift = replace(drift, values=values, reference=join_names(values))
+        drift = drift.narrow([edit._replace(written=ours[edit.name]) for edit in restorable])
     if not drift.values or (current is None and drift.kind == "account"):
         return None
     current = current or written

@@ -181,9 +181,3 @@ def build_overwritten_value(drift: Drift, today: date) -> EarlierValue:
     return EarlierValue(
         drift.person_id, "drift", make_digest(drift.id, drift.fingerprint), drift=drift, overwritten_on=today
     )
-
-
-def decide_reattachment(person_id: str, last: Account, lms_id: str) -> Change[AccountLink]:
-    """Return the change that makes an account known by its key again, in the way it was before."""
-    link = AccountLink(last.idnumber, lms_id)
-    return Change(person_id, "adopt" if last.own_idnumber is None else "link_accounts", link, cause="drift")

@@ -1,11 +1,12 @@
 """Follows each difference from one check to the next."""
 
-from collections.abc import Iterable, Mapping
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
 
-from services.outbound.model.drift import Difference, DifferenceCode, DifferenceState, Drift, Treatment
+from services.outbound.model.drift import Difference, DifferenceCode, DifferenceState, Drift, Treatment, join_names
 
 WATCH_PERIODS: Final[Mapping[Treatment, timedelta]] = {
     "repair-later": timedelta(hours=12),
@@ -14,6 +15,7 @@ WATCH_PERIODS: Final[Mapping[Treatment, timedelta]] = {
 """How long the LMS's feed is given to report what an administrator did, before a difference is acted on."""
 
 _CONTENT_CODES: Final = (DifferenceCode.ACCOUNT_CHANGED, DifferenceCode.JOB_CHANGED, DifferenceCode.JOB_MISSING)
+_PENDING_WRITES: Final = (DifferenceCode.ACCOUNT_PENDING, DifferenceCode.COPY_PENDING)
 _FIRST_STATES: Final[Mapping[Treatment, DifferenceState]] = {
     "repair": "found",
     "ask": "conflict",
@@ -31,31 +33,76 @@ def track(
     A repaired difference is remembered until the next run. If that finds it again, another system is undoing the
     repair. If not, it is forgotten, so a later restore is repaired afresh.
     """
+    by_person = defaultdict(list)
+    for difference in previous.values():
+        by_person[difference.drift.person_id].append(difference)
     current: dict[str, Difference] = {}
-    pending, uncompared = set(), set()
-    # An edit's ID names its fields. What was decided about it outlasts an edit to another field.
-    edits: dict[tuple[str, DifferenceCode], Difference] = {
-        (item.drift.person_id, item.drift.code): item
-        for item in previous.values()
-        if item.drift.code is DifferenceCode.ACCOUNT_CHANGED and item.state in ("found", "held", "returned")
-    }
+    findings = defaultdict(list)
     for change in changes:
-        if change.code.treatment == "pending":
-            pending |= {change.subject} if change.code is not DifferenceCode.ACCOUNT_LOCKED else set()
-            uncompared |= {change.person_id} if change.kind == "account" else set()
-        else:
-            before = previous.get(change.id) or edits.get((change.person_id, change.code))
-            current[change.id] = _advance(before, change, now)
+        findings[change.person_id].append(change)
+        if change.code.treatment != "pending":
+            current |= {item.drift.id: item for item in _follow(change, by_person[change.person_id], previous, now)}
     for key, before in previous.items():
         if key in current:
             continue
-        if before.state == "queued":
-            current[key] = before if before.drift.subject in pending else replace(before, state="repaired")
-        elif before.state == "undoing" or (before.state == "repaired" and before.run == active_run):
-            current[key] = before
-        elif before.drift.person_id in uncompared and before.drift.code in _CONTENT_CODES:
-            current |= {key: before} if before.state in ("held", "returned") else {}
+        kept = _keep_unfound(before, findings[before.drift.person_id], active_run)
+        if kept:
+            current[key] = kept
     return current
+
+
+def _follow(
+    change: Drift, own: Sequence[Difference], previous: Mapping[str, Difference], now: datetime
+) -> Iterator[Difference]:
+    """Rejected edits are a difference apart, so that they outlast news of other fields, and hold no repair back."""
+    for before in own:
+        if not before.is_rejected or (before.drift.code, before.drift.subject) != (change.code, change.subject):
+            continue
+        if replace(before.drift, is_suspended=change.is_suspended) == change:
+            yield replace(before, drift=change)
+            return
+        rejected_edits = [edit for edit in change.values if edit in before.drift.values]
+        if not rejected_edits or change.code not in _CONTENT_CODES:
+            continue
+        yield replace(before, drift=before.drift.narrow(rejected_edits))
+        change = change.narrow([edit for edit in change.values if edit not in rejected_edits])
+        if not change.values:
+            return
+        if change.kind == "job":  # its ID does not name the fields otherwise
+            change = replace(change, source_key=join_names(change.values))
+    earlier = previous.get(change.id) or _find_other_edits(change, own)
+    yield replace(_advance(earlier, change, now), is_rejected=False)
+
+
+def _find_other_edits(change: Drift, own: Sequence[Difference]) -> Difference | None:
+    """An edit's ID names its fields. What was decided about it outlasts an edit to another field."""
+    if change.code not in _CONTENT_CODES:
+        return None
+    for before in own:
+        is_open = before.state in ("found", "held", "returned") and not before.is_rejected
+        if is_open and (before.drift.code, before.drift.subject) == (change.code, change.subject):
+            return before
+    return None
+
+
+def _keep_unfound(before: Difference, findings: Sequence[Drift], active_run: int) -> Difference | None:
+    """Return what remains of a difference that is not among a person's findings."""
+    if before.state == "queued":
+        pending = [change.subject for change in findings if change.code in _PENDING_WRITES]
+        return before if before.drift.subject in pending else replace(before, state="repaired")
+    if before.state == "undoing" or (before.state == "repaired" and before.run == active_run):
+        return before
+    if before.state in ("held", "returned") and any(_hides(change, before.drift) for change in findings):
+        return before
+    return None
+
+
+def _hides(finding: Drift, drift: Drift) -> bool:
+    """Whether a finding has kept the check from looking for another difference."""
+    if finding.code is DifferenceCode.IDNUMBER_CHANGED:
+        return drift.code is not DifferenceCode.ACCOUNT_MISSING
+    is_uncompared = finding.code.treatment == "pending" and finding.kind in ("account", drift.kind)
+    return is_uncompared and drift.code in _CONTENT_CODES
 
 
 def _advance(before: Difference | None, change: Drift, now: datetime) -> Difference:

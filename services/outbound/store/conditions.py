@@ -7,6 +7,7 @@ from typing import Final
 
 from sqlalchemy import TextClause, text
 
+from services.outbound.model.holds import HoldKind
 from services.outbound.model.plans import Stage
 
 FILE_BARRIER: Final = (
@@ -38,6 +39,13 @@ def build_kept_edits(kind: str) -> str:
     """Return an array of the differences of the account ``a`` that a write must leave as they are."""
     return f"""ARRAY(SELECT d.change FROM outbound.differences d WHERE (d.vpd, d.person_id) = (a.vpd, a.person_id)
         AND d.change->>'kind' = '{kind}' AND d.state IN ('held', 'returned'))"""
+
+
+def build_held_updates(kind: HoldKind) -> str:
+    """Return an object with the fingerprints of the updates to the account ``a`` that are on hold, by key."""
+    return f"""COALESCE((SELECT jsonb_object_agg(h.key, h.fingerprint) FROM (SELECT * FROM outbound.held_surges h
+            WHERE (h.vpd, h.person_id) = (a.vpd, a.person_id) OFFSET 0) h
+        WHERE h.kind = '{kind}' AND h.state <> 'approved'), '{{}}')"""
 
 
 def build_trust_condition(stage: Stage, vpd: str, is_planning: str = "CAST(:is_planning AS boolean)") -> str:
@@ -110,7 +118,10 @@ UNWANTED_COPIES: Final = """CASE WHEN d.state = 'withdrawn' OR d.retired = '[]'
 """The copies that row ``d`` has left in the LMS, if it meets ``schema.UNWANTED_IN_LMS``."""
 
 
-IS_WAITING: Final = "state IN ('held', 'rejected')"
+IS_UNDECIDED: Final = "state = 'held'"
+IS_REJECTED_REPAIR: Final = """({row}.state = 'held' AND EXISTS (SELECT FROM outbound.held_changes h
+    WHERE (h.vpd, h.kind, h.key, h.state) = ({row}.vpd, 'repairs', {row}.id, 'rejected')))"""
+"""SQL condition: an operator has rejected the repair of this difference."""
 
 
 def build_retry(table: str, key: str, code: str, where: str, change: str) -> TextClause:

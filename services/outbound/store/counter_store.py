@@ -1,5 +1,6 @@
 """A trust's named counters."""
 
+from collections.abc import Mapping
 from typing import Final
 
 from sqlalchemy import func, select
@@ -23,3 +24,16 @@ async def set_counter(connection: AsyncConnection, vpd: str, name: str, value: i
     row = insert(COUNTERS).values(vpd=vpd, name=name, value=value)
     update = {"value": func.greatest(COUNTERS.c.value, row.excluded.value) if only_up else value}
     await connection.execute(row.on_conflict_do_update(index_elements=["vpd", "name"], set_=update))
+
+
+async def load_family(connection: AsyncConnection, vpd: str, prefix: str) -> dict[str, int]:
+    """Return the counters whose names start with a prefix, by the rest of their names."""
+    query = select(COUNTERS).where(COUNTERS.c.vpd == vpd, func.starts_with(COUNTERS.c.name, prefix))
+    return {row.name.removeprefix(prefix): row.value for row in await connection.execute(query)}
+
+
+async def replace_family(connection: AsyncConnection, vpd: str, prefix: str, values: Mapping[str, int]) -> None:
+    """Make these the only counters whose names start with a prefix."""
+    await connection.execute(COUNTERS.delete().where(COUNTERS.c.vpd == vpd, func.starts_with(COUNTERS.c.name, prefix)))
+    rows = [{"vpd": vpd, "name": prefix + suffix, "value": value} for suffix, value in values.items()]
+    await connection.execute(COUNTERS.insert(), rows)

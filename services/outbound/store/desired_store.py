@@ -240,7 +240,7 @@ FROM {build_unnest("vpd", "person_id", "stream", "person", revision="bigint", fi
 ON CONFLICT (vpd, person_id) DO UPDATE SET revision = GREATEST(held.revision + 1, excluded.revision),
     own_person = CASE WHEN held.own_person IS NOT NULL THEN excluded.person END, file_no = excluded.file_no,
     stream = excluded.stream, person = excluded.person, closes_on = excluded.closes_on, look_on = excluded.look_on,
-    dirty = true, jobs_dirty = true, refused = '', jobs_refused = '',
+    dirty = true, jobs_dirty = true, refused = '', jobs_refused = '', reviewed_until = NULL,
     released = held.released AND (excluded.closes_on = held.closes_on) IS TRUE,
     directory_name = CASE WHEN held.person->>'employee_number' IS DISTINCT FROM excluded.person->>'employee_number'
         THEN '' ELSE held.directory_name END,
@@ -329,6 +329,7 @@ _PAGE_SIZE: Final = 5_000
 _REQUEUE: Final = text(f"""
 UPDATE outbound.accounts a SET closes_on = t.closes_on, look_on = t.closes_on, dirty = true, jobs_dirty = true,
     lms_suspends = t.lms_suspends, refused = '', released = a.released AND t.closes_on IS NOT NULL, directory_name = '',
+    reviewed_until = NULL,
     matched = CASE WHEN a.matched = 'asked' OR a.matched = 'new' AND a.seen IS NULL AND a.not_before IS NULL
         THEN '' ELSE a.matched END
 FROM {build_unnest("person_id", closes_on="date", lms_suspends="boolean")}

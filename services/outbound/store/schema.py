@@ -110,6 +110,8 @@ ACCOUNTS: Final = _define_table(
     Column("inherited", JSONB, comment="whose account it was before a merger, and its training"),
     Column("kept_open_since", Date, comment="its suspension waits for a merger"),
     _defaulted("suspended_by", Text, "", comment="administrator, if the bridge found it so"),
+    Column("reviewed_until", Date, comment="a stage or a link has approved its pending updates"),
+    _flag("has_failed_update", comment="an import refused it"),
     Index("accounts_related", "related", postgresql_using="gin", postgresql_where=text("related <> '{}'")),
     Index("accounts_uncleared", "vpd", "person_id", postgresql_where=text("uncleared <> '{}'")),
     Index("accounts_dirty", "vpd", "file_no", postgresql_where=text("dirty")),
@@ -358,6 +360,16 @@ HELD_CHANGES: Final = _define_table(
     Column("state", Text, nullable=False, comment="held, rejected, approved, scheduled or withheld"),
     Column("since", DateTime(timezone=True)),
 )
+
+HELD_SURGES: Final = _define_table(
+    "held_surges",
+    *_text_keys("kind", "key"),
+    *(_defaulted(name, Text, "") for name in ("person_id", "fingerprint", "subject", "before", "after")),
+    Column("state", Text, nullable=False, comment="held, rejected or approved"),
+    Column("since", DateTime(timezone=True)),
+    Index("held_surges_of_people", "vpd", "person_id"),
+)
+"""The changes of ``SURGE_KINDS``. Release 0.3 fails on a kind in ``held_changes`` that it does not know."""
 
 HOLD_LISTS: Final = _define_table(
     "hold_lists",

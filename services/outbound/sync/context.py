@@ -4,10 +4,13 @@ from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 
-from services.outbound.lms.drivers import Directory, LmsDrivers
+from services.outbound.holds.trust_holds import TrustHolds
+from services.outbound.lms.directory import Directory
+from services.outbound.lms.drivers import LmsDrivers
 from services.outbound.model.accounts import AccountRow
 from services.outbound.model.changes import SiteAbilities
 from services.outbound.model.mergers import NO_MERGER, MergerPartners
+from services.outbound.store.accounts import handover_store
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.lms.linking_port import ExistingJob, SupportsJobAdoption, SupportsLinks, SupportsLoginMessages
@@ -24,6 +27,15 @@ class SyncContext:
     directory: Directory | None = None
     partners: MergerPartners = NO_MERGER
 
+    @property
+    def holds(self) -> TrustHolds:
+        """The trust's holds."""
+        return TrustHolds(self.work, self.trust)
+
+    async def keep_accounts_open(self) -> int:
+        """Put off the suspensions that wait for a merger, and return their number."""
+        return await handover_store.keep_accounts_open(self.work, self.trust, self.partners.new_trusts)
+
     async def fetch_abilities(self) -> SiteAbilities:
         """Return what the site can do. Messages take the same plugin as links."""
         driver: object = self.site.accounts
@@ -36,13 +48,15 @@ class SyncContext:
 
     async def read_accounts(self, keys: Sequence[str]) -> dict[str, Candidate]:
         """Return the accounts with these keys as the LMS holds them now. A driver that cannot read returns none."""
-        found = await self.site.accounts.find_candidates([AccountSearchCriteria(key) for key in keys]) if keys else []
-        return {
-            key: candidate
-            for key, candidates in zip(keys, found, strict=True)
-            for candidate in reversed(candidates)
-            if candidate.idnumber == key
-        }
+        if not keys:
+            return {}
+        found = await self.site.accounts.find_candidates([AccountSearchCriteria(key) for key in keys])
+        accounts: dict[str, Candidate] = {}
+        for key, candidates in zip(keys, found, strict=True):
+            for candidate in candidates:
+                if candidate.idnumber == key:
+                    accounts.setdefault(key, candidate)
+        return accounts
 
     async def read_jobs(self, keys: Sequence[str]) -> dict[str, list[ExistingJob]] | None:
         """Return the jobs of the accounts with these keys, or None if the site cannot list them."""

@@ -3,10 +3,13 @@
 import time
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
+from itertools import starmap
 from typing import Any, Final, get_args
 
+from services.outbound.holds.gate import Admitted, admit
+from services.outbound.lms.drivers import LmsDrivers
 from services.outbound.model.accounts import CANNOT_KEEP_IDNUMBER
-from services.outbound.model.changes import Change, EarlierValue, Operation, ReplacedBy
+from services.outbound.model.changes import Change, ChangeT, EarlierValue, Operation, Outcome, ReplacedBy
 from services.outbound.model.copies import CANNOT_WITHDRAW
 from services.outbound.rules.reversal import list_replaced_values
 from services.outbound.store.go_live import earlier_store
@@ -24,28 +27,33 @@ _TRACED_AS: Final = {
 _JOB_OPERATIONS: Final = ("put_hierarchy", "adopt_jobs", "restore_jobs", "put_job_assignment", "remove_job_assignment")
 
 
-async def execute(context: SyncContext, changes: Sequence[Change[Any]]) -> list[OperationResult]:
-    """Send changes to the LMS in one batch for each operation, and return their results in the order given."""
-    await _keep_replaced_values(context, changes)
-    results: dict[int, OperationResult] = {}
-    for operation in sorted({change.operation for change in changes}, key=get_args(Operation).index):
-        batch = {index: change for index, change in enumerate(changes) if change.operation == operation}
+async def execute(context: SyncContext, admitted: Admitted[ChangeT]) -> list[Outcome[ChangeT]]:
+    """Send changes to the LMS in one batch for each operation, and return their outcomes in the order of execution."""
+    await _keep_replaced_values(context, admitted.changes)
+    batches = defaultdict(list)
+    for change in admitted.changes:
+        batches[change.operation].append(change)
+    outcomes = []
+    for operation in sorted(batches, key=get_args(Operation).index):
+        batch = batches[operation]
         started = time.time_ns()
-        results.update(zip(batch, await _call_driver(context, operation, list(batch.values())), strict=True))
-        traces = (
-            TRACER.for_person(context.trust.vpd, *change.source, change.person_id)
-            for change in batch.values()
-            if change.source[0]
-        )
-        TRACER.record_operation(_TRACED_AS.get(operation, operation), traces, started)
-    return [results[index] for index in range(len(changes))]
+        results = await _call_driver(context, operation, batch)
+        _trace(context.trust.vpd, operation, batch, started)
+        outcomes += list(starmap(Outcome, zip(batch, results, strict=True)))
+    return outcomes
 
 
-async def execute_known(context: SyncContext, changes: Sequence[Change[Any]]) -> list[OperationResult]:
-    """Execute changes that are not recorded one by one. Raises LmsBusyError unless every outcome is known."""
-    results = await execute(context, changes)
-    require_known(results)
-    return results
+async def admit_and_execute(context: SyncContext, changes: Sequence[ChangeT]) -> list[Outcome[ChangeT]]:
+    """Execute the changes that the gate admits. One that waits has no outcome."""
+    admitted = await admit(context.holds, changes)
+    return await execute(context, admitted)
+
+
+async def execute_known(context: SyncContext, changes: Sequence[ChangeT]) -> list[Outcome[ChangeT]]:
+    """Admit and execute changes that are not recorded one by one. Raises LmsBusyError if an outcome is unknown."""
+    outcomes = await admit_and_execute(context, changes)
+    require_known(outcome.result for outcome in outcomes)
+    return outcomes
 
 
 def require_known(results: Iterable[OperationResult]) -> None:
@@ -55,13 +63,14 @@ def require_known(results: Iterable[OperationResult]) -> None:
 
 
 async def _call_driver(context: SyncContext, operation: str, changes: Sequence[Change[Any]]) -> list[OperationResult]:
-    site, values = context.site, [change.after for change in changes]
-    driver: Any = (
-        site.learning if operation in _TRACED_AS else site.jobs if operation in _JOB_OPERATIONS else site.accounts
-    )
+    driver = _choose_driver(context.site, operation)
+    values = [change.after for change in changes]
     options = {}
     if operation == "adopt":
         return [await driver.adopt(item.after.lms_id, item.after.key, instead_of=item.key) for item in changes]
+    if operation == "approve_resets":
+        await driver.approve_resets(values)
+        return [OperationResult("accepted")] * len(changes)
     if operation.startswith("withdraw") and not isinstance(driver, SupportsWithdrawal):
         return [OperationResult("rejected", CANNOT_WITHDRAW)] * len(changes)
     if operation == "link_accounts" and not (await context.fetch_abilities()).can_link:
@@ -74,8 +83,22 @@ async def _call_driver(context: SyncContext, operation: str, changes: Sequence[C
     return results
 
 
+def _choose_driver(site: LmsDrivers, operation: str) -> Any:  # noqa: ANN401 - the operation names its method
+    if operation in _TRACED_AS or operation == "approve_resets":
+        return site.learning
+    if operation in _JOB_OPERATIONS:
+        return site.jobs
+    return site.accounts
+
+
+def _trace(vpd: str, operation: str, changes: Sequence[Change[Any]], started: int) -> None:
+    traces = (TRACER.for_person(vpd, *change.source, change.person_id) for change in changes if change.source[0])
+    TRACER.record_operation(_TRACED_AS.get(operation, operation), traces, started)
+
+
 async def _keep_replaced_values(context: SyncContext, changes: Sequence[Change[Any]]) -> None:
-    today, values = context.work.clock.today(), defaultdict[ReplacedBy, list[EarlierValue]](list)
+    today = context.work.clock.today()
+    values: defaultdict[ReplacedBy, list[EarlierValue]] = defaultdict(list)
     for change in changes:
         for cause, value in list_replaced_values(change, today, is_planning=context.trust.is_planning):
             values[cause].append(value)

@@ -2,30 +2,37 @@
 
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
+from itertools import chain
 
-from services.outbound.model.changes import Change
-from services.outbound.model.jobs import HierarchyRow, JobHolder, JobReferences, JobsRow
+from services.outbound.holds.gate import admit
+from services.outbound.model.changes import Change, Outcome
+from services.outbound.model.jobs import HierarchyRow, JobHolder, JobsRow
 from services.outbound.model.keys import make_idnumber
-from services.outbound.rules.jobs import (
-    decide_hierarchy,
-    decide_jobs,
-    is_released,
-    list_desired_jobs,
-    pair_existing_jobs,
-    record_jobs,
-)
+from services.outbound.rules.hierarchy import decide_hierarchy
+from services.outbound.rules.job_adoption import pair_existing_jobs
+from services.outbound.rules.jobs import JobChange, decide_jobs, is_released, list_desired_jobs, record_jobs
 from services.outbound.rules.uncleared import compare_values, keeps_old_values, list_job_values
 from services.outbound.store.accounts import account_store, job_store
 from services.outbound.store.accounts.account_store import Transition
-from services.outbound.store.to_lms import retry_store
+from services.outbound.store.to_lms import refusal_store
 from services.outbound.store.to_lms.retry_store import RefusalRetrier
 from services.outbound.sync.context import SyncContext, SyncWorker
-from services.outbound.sync.execute import execute, execute_known, require_known
+from services.outbound.sync.execute import admit_and_execute, execute, execute_known, require_known
+from shared.db.unit_of_work import UnitOfWork
 from shared.lms.linking_port import ExistingJob
-from shared.lms.writer_port import JobAssignment, OperationResult, SupportsDeferredResults
+from shared.lms.writer_port import JobAssignment, SupportsDeferredResults
 
 DesiredJobs = Mapping[str, Mapping[str, JobAssignment]]
+
+
+@dataclass(frozen=True, slots=True)
+class JobDecision:
+    """The changes to some people's jobs, and the existing jobs that they take over, by person ID and idnumber."""
+
+    desired: DesiredJobs
+    changes: list[JobChange]
+    adoptable: dict[tuple[str, str], ExistingJob]
 
 
 class JobSync(SyncWorker):
@@ -33,7 +40,7 @@ class JobSync(SyncWorker):
 
     def __init__(self, context: SyncContext) -> None:
         super().__init__(context)
-        self._followers = RefusalRetrier(self._vpd, "jobs", self._site.jobs)
+        self._retrier = RefusalRetrier(self._vpd, "jobs", self._site.jobs)
 
     async def run(self) -> int:
         """Sync a batch of hierarchy items, or of people if no items are pending, and return the count."""
@@ -42,7 +49,7 @@ class JobSync(SyncWorker):
             people = [] if items else await job_store.load_pending_people(connection, self._trust)
         if items:
             await self._sync_items(items)
-        if people:
+        if people and not await self._context.keep_accounts_open():  # leavers may have arrived during this pass
             await self._sync_people(people)
         return len(items) + len(people)
 
@@ -51,113 +58,160 @@ class JobSync(SyncWorker):
         async with self._work.reading() as connection:
             existing = await job_store.find_existing_items(connection, self._vpd, parents)
         changes = decide_hierarchy(self._trust, rows, existing)
-        results = await execute(self._context, changes)
-        outcomes = {
-            (item.after.kind, item.key): (item.after, result) for item, result in zip(changes, results, strict=True)
-        }
+        outcomes = await admit_and_execute(self._context, changes)
+        by_item = {(outcome.change.after.kind, outcome.change.key): outcome for outcome in outcomes}
         updates = []
         async with self._work.unit() as uow:
             for row in rows:
-                item, result = outcomes.get((row.event.kind, row.event.key), (row.seen, OperationResult("applied")))
-                if result.is_successful:
-                    updates.append((row, item if row.event.active else None, ""))
-                elif result.status == "rejected":
-                    subject, code = f"{row.event.kind} {row.event.key}", result.code or "refused"
-                    retry_store.publish_refusal(uow, self._vpd, subject, row.event.revision, code, row.refused)
+                event = row.event
+                outcome = by_item.get((event.kind, event.key))
+                if outcome is None:
+                    updates.append((row, row.seen if event.active else None, ""))
+                elif outcome.result.is_successful:
+                    updates.append((row, outcome.change.after, ""))
+                elif outcome.result.status == "rejected":
+                    subject = f"{event.kind} {event.key}"
+                    code = outcome.result.code or "refused"
+                    refusal_store.publish_refusal(uow, self._vpd, subject, event.revision, code, row.refused)
                     updates.append((row, None, code))
             await job_store.save_item_results(uow.connection, self._vpd, updates)
-        require_known(results)
+        require_known(outcome.result for outcome in outcomes)
 
     async def _sync_people(self, batch: Sequence[JobsRow]) -> None:
         rows = {row.person_id: row for row in batch}
-        desired = {key: list_desired_jobs(self._trust, row) for key, row in rows.items()}
-        async with self._work.reading() as connection:
-            references = await job_store.load_references(connection, self._vpd, desired.values())
-        changes, adoptable = await decide_after_reading(self._context, batch, desired, references)
-        puts = [change for change in changes if change.operation == "put_job_assignment"]
-        claims = {put.key: rows[put.person_id] for put in sorted(puts, key=lambda put: rows[put.person_id].file_no)}
-        # Someone else holds a job in the LMS when ESR has corrected the assignment's person.
-        new = {key: row.person_id for key, row in claims.items() if key not in row.jobs}
-        async with self._work.reading() as connection:
-            others = await job_store.find_other_holders(connection, self._vpd, new) if new else []
-        if releasable := [holder for holder in others if is_released(holder, claims)]:
+        decision = await decide_after_reading(self._context, batch)
+        puts = [change for change in decision.changes if change.operation == "put_job_assignment"]
+        removals = [change for change in decision.changes if change.operation == "remove_job_assignment"]
+        claims = _choose_claimants(puts, rows)
+        others = await self._find_other_holders(claims)
+        releasable = [holder for holder in others if is_released(holder, claims)]
+        if releasable:
             await self._release_jobs(releasable)
             return
         held_keys = {holder.job.idnumber for holder in others}
         contested = held_keys | {put.key for put in puts if claims[put.key].person_id != put.person_id}
         puts = [put for put in puts if claims[put.key].person_id == put.person_id and put.key not in held_keys]
-        # A job that refuses the bridge's idnumber has gone, so the desired one is added.
-        renames = [
-            Change(put.person_id, "adopt_jobs", (job.lms_id, put.key), job, put.key, "link")
-            for put in puts
-            if (job := adoptable.get((put.person_id, put.key)))
-        ]
+        admitted = await admit(self._context.holds, puts + removals)
+        if admitted.waiting:
+            return  # the next pass decides the batch without what is now on hold
+        await self._adopt_jobs(puts, decision)
+        outcomes = await execute(self._context, admitted)
+        await self._record(rows, decision.desired, outcomes, contested)
+        require_known(outcome.result for outcome in outcomes)
+
+    async def _find_other_holders(self, claims: Mapping[str, JobsRow]) -> list[JobHolder]:
+        """Someone else holds a job in the LMS when ESR has corrected the assignment's person."""
+        new = {key: row.person_id for key, row in claims.items() if key not in row.jobs}
+        if not new:
+            return []
+        async with self._work.reading() as connection:
+            return await job_store.find_other_holders(connection, self._vpd, new)
+
+    async def _adopt_jobs(self, puts: Sequence[JobChange], decision: JobDecision) -> None:
+        """A job that refuses the bridge's idnumber has gone, so the desired one is then added."""
+        renames = []
+        for put in puts:
+            job = decision.adoptable.get((put.person_id, put.key))
+            if job:
+                renames.append(Change(put.person_id, "adopt_jobs", (job.lms_id, put.key), job, put.key, "link"))
         await execute_known(self._context, renames)
-        changes = puts + [change for change in changes if change.operation == "remove_job_assignment"]
-        results = await execute(self._context, changes)
-        await self._record(rows, desired, list(zip(changes, results, strict=True)), contested)
-        require_known(results)
 
     async def _release_jobs(self, holders: Sequence[JobHolder]) -> None:
         changes = [
             Change(item.person_id, "remove_job_assignment", item.job, item.job, item.job.idnumber) for item in holders
         ]
-        results, removed = await execute(self._context, changes), defaultdict(list)
-        for change, result in zip(changes, results, strict=True):
-            if result.status != "unknown":
-                removed[change.person_id].append(change.key)
+        outcomes = await admit_and_execute(self._context, changes)
+        removed = defaultdict(list)
+        for outcome in outcomes:
+            if outcome.result.status != "unknown":
+                removed[outcome.change.person_id].append(outcome.change.key)
         async with self._work.engine.begin() as connection:
             await account_store.apply(connection, self._vpd, Transition.LOSE_JOBS, removed)
-        require_known(results)
+        require_known(outcome.result for outcome in outcomes)
 
     async def _record(
         self,
         rows: Mapping[str, JobsRow],
         desired: DesiredJobs,
-        outcomes: Sequence[tuple[Change[JobAssignment], OperationResult]],
+        outcomes: Sequence[Outcome[JobChange]],
         contested: Collection[str],
     ) -> None:
-        day, by_person = self._work.clock.today(), defaultdict(list)
-        for change, result in outcomes:
-            by_person[change.person_id].append((change, result))
-        updates = [record_jobs(row, desired[key], by_person[key], contested) for key, row in rows.items()]
+        by_person = defaultdict(list)
+        for outcome in outcomes:
+            by_person[outcome.change.person_id].append(outcome)
+        results = [record_jobs(row, desired[key], by_person[key], contested) for key, row in rows.items()]
+        resolved_codes = []
         async with self._work.unit() as uow:
-            for item in (item for item in updates if item.refused):
-                subject, earlier = f"jobs of {item.person_id}", rows[item.person_id].refused
-                retry_store.publish_refusal(uow, self._vpd, subject, item.revision, item.refused, earlier)
-            await job_store.save_job_results(uow.connection, self._vpd, updates)
-            resolved = [rows[item.person_id].refused for item in updates if item.moved and not item.refused]
-            await self._followers.retry_resolved(uow.connection, resolved, day)
-            if keeps_old_values(self._site.jobs, "jobs"):
-                # It compares the desired job, because a reference that is only missing for now has not been cleared.
-                values = [
-                    (put.person_id, list_job_values(put.before), list_job_values(desired[put.person_id][put.key]))
-                    for put, result in outcomes
-                    if result.is_successful and put.operation == "put_job_assignment"
-                ]
-                uncleared = compare_values(values, day)
-                await account_store.apply(uow.connection, self._vpd, Transition.NOTE_UNCLEARED, uncleared)
+            for result in results:
+                earlier = rows[result.person_id].refused
+                if result.refused:
+                    subject = f"jobs of {result.person_id}"
+                    refusal_store.publish_refusal(uow, self._vpd, subject, result.revision, result.refused, earlier)
+                elif result.moved:
+                    resolved_codes.append(earlier)
+            await job_store.save_job_results(uow.connection, self._vpd, results)
+            await self._retrier.retry_resolved(uow.connection, resolved_codes, self._work.clock.today())
+            await self._note_uncleared_values(uow, desired, outcomes)
+
+    async def _note_uncleared_values(
+        self, uow: UnitOfWork, desired: DesiredJobs, outcomes: Sequence[Outcome[JobChange]]
+    ) -> None:
+        """A reference that is only missing for now has not been cleared, nor has a value that is on hold."""
+        if not keeps_old_values(self._site.jobs, "jobs"):
+            return
+        values = []
+        for outcome in outcomes:
+            put = outcome.change
+            if outcome.result.is_successful and put.operation == "put_job_assignment":
+                wanted = list_job_values(desired[put.person_id].get(put.key, put.written))
+                after = {name: value or wanted[name] for name, value in list_job_values(put.written).items()}
+                values.append((put.person_id, list_job_values(put.before), after))
+        uncleared = compare_values(values, self._work.clock.today())
+        await account_store.apply(uow.connection, self._vpd, Transition.NOTE_UNCLEARED, uncleared)
 
 
 async def decide_after_reading(
-    context: SyncContext, rows: Sequence[JobsRow], desired: DesiredJobs, references: JobReferences
-) -> tuple[list[Change[JobAssignment]], dict[tuple[str, str], ExistingJob]]:
-    """Return the changes, knowing the jobs that they overwrite, and the jobs to take over by person and idnumber.
+    context: SyncContext, rows: Sequence[JobsRow], *, is_forecast: bool = False
+) -> JobDecision:
+    """Decide these people's jobs, knowing what each change would overwrite.
 
-    Once the bridge has written a job for someone, their other jobs are left alone. An import's jobs may be out of date.
+    Once the bridge has written a job for someone, their other jobs are left alone.
     """
-    driver: object = context.site.jobs
-    changes = {row.person_id: decide_jobs(row, desired[row.person_id], references) for row in rows}
+    trust = context.trust
+    today = context.work.clock.today()
+    desired = {row.person_id: list_desired_jobs(trust, row) for row in rows}
+    async with context.work.reading() as connection:
+        references = await job_store.load_references(connection, trust, rows, desired, today, is_forecast=is_forecast)
+    changes = {row.person_id: decide_jobs(row, desired[row.person_id], references, today) for row in rows}
     sought = {
-        make_idnumber(context.trust.vpd, row.person_id): row
+        make_idnumber(trust.vpd, row.person_id): row
         for row in rows
-        for change in changes[row.person_id]
-        if (row.is_linked and not row.jobs) or (change.before and not isinstance(driver, SupportsDeferredResults))
+        if _needs_read(context, row, changes[row.person_id])
     }
-    adoptable, today = dict[tuple[str, str], ExistingJob](), context.work.clock.today().isoformat()
-    for key, jobs in ((sought and await context.read_jobs(list(sought))) or {}).items():
-        person_id, row = sought[key].person_id, replace(sought[key], existing={it.job.idnumber: it for it in jobs})
-        changes[person_id] = decide_jobs(row, desired[person_id], references)
-        pairs = {} if row.jobs else pair_existing_jobs(row.person, desired[person_id], jobs, today)
-        adoptable |= {(person_id, idnumber): existing for idnumber, existing in pairs.items()}
-    return [change for own in changes.values() for change in own], adoptable
+    listed = await context.read_jobs(list(sought)) if sought else None
+    adoptable: dict[tuple[str, str], ExistingJob] = {}
+    for account, jobs in (listed or {}).items():
+        row = replace(sought[account], existing={existing.job.idnumber: existing for existing in jobs})
+        changes[row.person_id] = decide_jobs(row, desired[row.person_id], references, today)
+        if not row.jobs:
+            pairs = pair_existing_jobs(row.person, desired[row.person_id], jobs, today.isoformat())
+            adoptable |= {(row.person_id, idnumber): existing for idnumber, existing in pairs.items()}
+    return JobDecision(desired, list(chain.from_iterable(changes.values())), adoptable)
+
+
+def _needs_read(context: SyncContext, row: JobsRow, changes: Sequence[JobChange]) -> bool:
+    if changes and row.is_linked and not row.jobs:
+        return True
+    driver: object = context.site.jobs
+    # An import's jobs may be out of date.
+    return any(change.before for change in changes) and not isinstance(driver, SupportsDeferredResults)
+
+
+def _choose_claimants(puts: Sequence[JobChange], rows: Mapping[str, JobsRow]) -> dict[str, JobsRow]:
+    """Return who has the newest claim to each job."""
+    claims: dict[str, JobsRow] = {}
+    for put in puts:
+        row = rows[put.person_id]
+        if row.file_no >= claims.get(put.key, row).file_no:
+            claims[put.key] = row
+    return claims

@@ -11,10 +11,8 @@ from services.outbound.matching.matcher import (
     has_bridge_idnumber,
     match_conflict,
 )
-from services.outbound.matching.stray_accounts import is_similar
 from services.outbound.model.accounts import AccountResult, AccountRow, MatchState
-from services.outbound.model.changes import AccountChange, build_link_change
-from services.outbound.model.drift import DifferenceCode
+from services.outbound.model.changes import build_link_change
 from services.outbound.model.keys import make_idnumber
 from services.outbound.model.matches import (
     CONFLICT_REASONS,
@@ -24,21 +22,18 @@ from services.outbound.model.matches import (
     MatchReason,
     StoredMatch,
 )
-from services.outbound.rules.reversal import decide_reattachment
+from services.outbound.rules.accounts import AccountOutcome
 from services.outbound.store.accounts import account_store, match_store, people_store
 from services.outbound.store.accounts.account_store import Transition
 from services.outbound.store.accounts.people_store import AccountSelection
 from services.outbound.store.holds import decision_store
 from services.outbound.store.holds.decision_store import AuditedDecision
 from services.outbound.sync.context import SyncContext, SyncWorker
-from services.outbound.sync.execute import execute
+from services.outbound.sync.execute import admit_and_execute
 from services.outbound.sync.survey import SiteSurvey, build_criteria, publish_match
 from shared.errors import LmsUnavailableError
 from shared.identity import Evidence, list_to_confirm
-from shared.lms.writer_port import Account, AccountSearchCriteria, Candidate, OperationResult
-
-IDNUMBER_RESTORED = "idnumber-changed"
-"""Marks an account whose idnumber has just been restored, until its step is done."""
+from shared.lms.writer_port import Candidate
 
 _MATCHED_BY_STATE = {"asked": "asked", "returning": "asked", "chosen": "", "linked": "linked", "new": "new"}
 """The value of ``accounts.matched`` for each state of a match. A chosen link stays queued until it is confirmed."""
@@ -102,63 +97,36 @@ class AccountLinker(SyncWorker):
             pass
         return survey.accounts.values()
 
-    async def refer_conflicts(self, refused: Sequence[tuple[AccountRow, Account, OperationResult]]) -> set[str]:
+    async def refer_conflicts(self, refused: Sequence[AccountOutcome]) -> set[str]:
         """Refer user name and e-mail conflicts to an operator, and return the people dealt with.
 
         If an operator has already said that the other account is someone else's, the person gets a generated value.
         """
-        refused = [entry for entry in refused if entry[0].matched != "own"]
-        criteria = [
-            replace(build_criteria(self._vpd, row), username=desired.username, email=desired.email)
-            for row, desired, _ in refused
-        ]
+        refused = [outcome for outcome in refused if outcome.row.matched != MatchState.OWN]
+        people = [outcome.row.person_id for outcome in refused]
+        criteria = []
+        for outcome in refused:
+            desired = outcome.step.written
+            search = build_criteria(self._vpd, outcome.row)
+            criteria.append(replace(search, username=desired.username, email=desired.email))
         candidate_lists = await self._accounts.find_candidates(criteria)
         async with self._work.reading() as connection:
-            stored = await match_store.load_matches(connection, self._vpd, [row.person_id for row, *_ in refused])
+            stored = await match_store.load_matches(connection, self._vpd, people)
         attempts, answered = [], []
-        for (row, _, result), search, matches_found in zip(refused, criteria, candidate_lists, strict=True):
-            match = match_conflict(search, CONFLICT_REASONS[result.code], matches_found)
+        for outcome, search, matches_found in zip(refused, criteria, candidate_lists, strict=True):
+            row = outcome.row
+            match = match_conflict(search, CONFLICT_REASONS[outcome.result.code], matches_found)
             earlier = stored.get(row.person_id)
             if earlier and earlier.rules_out(match.among):
                 answered.append(AccountResult(row.person_id, row.revision, matched=MatchState.OWN, done=False))
                 continue
             # Refer even if no account is found: an LMS may hide who has the e-mail address.
             among = [candidate for candidate in matches_found if candidate.lms_id in match.among]
-            attempts.append(self._explain(row, match, among))
+            attempts.append(self.explain(row, match, among))
         await self.save_matches(attempts)
         async with self._work.engine.begin() as connection:
             await account_store.save_results(connection, self._vpd, answered)
-        return {row.person_id for row, *_ in refused}
-
-    async def recover_missing(self, lost: Sequence[tuple[AccountRow, AccountChange]]) -> list[AccountResult]:
-        """Search for accounts that are no longer found by their idnumber.
-
-        If it was changed, as directory logins can do, it is restored and the step is retried. If the account is
-        missing, it is referred to an operator unless it only needed suspending.
-        """
-        results: list[AccountResult] = []
-        attempts: list[MatchAttempt] = []
-        criteria = [_build_lost_criteria(self._vpd, row, row.seen or step.written) for row, step in lost]
-        candidate_lists = await self._accounts.find_candidates(criteria)
-        for (row, step), candidates in zip(lost, candidate_lists, strict=True):
-            seen = row.seen or step.written
-            # The LMS ID alone is not enough: a restored or rebuilt site may have reassigned it.
-            similar = [candidate for candidate in candidates if is_similar(seen, candidate)]
-            is_first_attempt = row.refused != IDNUMBER_RESTORED  # only once, to avoid an endless loop
-            exists = is_first_attempt and any(candidate.lms_id == seen.lms_id != "" for candidate in similar)
-            reattachment = decide_reattachment(row.person_id, seen, seen.lms_id)
-            if any(drift.code is DifferenceCode.IDNUMBER_CHANGED for drift in row.drift):  # that repair is on hold
-                results.append(AccountResult(row.person_id, row.revision, refused="unknown-account"))
-            elif exists and (await execute(self._context, [reattachment]))[0].is_successful:
-                results.append(AccountResult(row.person_id, row.revision, refused=IDNUMBER_RESTORED, done=False))
-                log.warning("account idnumber was changed in LMS, restored", vpd=self._vpd)
-            elif similar or step.operation != "suspend":
-                match = Match("ask", "account-gone", among=tuple(candidate.lms_id for candidate in similar))
-                attempts.append(self._explain(row, match, similar))
-            else:
-                results.append(AccountResult(row.person_id, row.revision, step.written))
-        await self.save_matches(attempts)
-        return results
+        return set(people)
 
     async def save_matches(self, attempts: Sequence[MatchAttempt]) -> None:
         """Store and publish questions that arose while accounts were being written."""
@@ -175,6 +143,11 @@ class AccountLinker(SyncWorker):
             await match_store.save_matches(uow.connection, self._vpd, questions, self._work.clock.now())
             for question in questions:
                 publish_match(uow, self._vpd, question)
+
+    def explain(self, row: AccountRow, match: Match, candidates: Sequence[Candidate]) -> MatchAttempt:
+        """Return a question with the evidence for each of its accounts."""
+        evidence = explain_candidates(row, candidates, get_link_settings(self._trust.accounts))
+        return MatchAttempt(row.person_id, row.revision, replace(match, evidence=evidence), candidates)
 
     def _to_attempt(self, row: AccountRow, match: Match, survey: SiteSurvey) -> MatchAttempt:
         """Apply a match. Of those who should have no account, only leavers are linked, and nobody is asked about."""
@@ -220,14 +193,16 @@ class AccountLinker(SyncWorker):
 
     async def _store_links(self, links: Sequence[StoredMatch]) -> dict[str, StoredMatch]:
         """Store links in the LMS, and return those that it refused as questions."""
-        vpd, refused = self._vpd, {}
-        results = await execute(self._context, [build_link_change(vpd, link.person_id, link.lms_id) for link in links])
-        for link, result in zip(links, results, strict=True):
-            if result.status == "unknown":
+        by_person = {link.person_id: link for link in links}
+        changes = [build_link_change(self._vpd, link.person_id, link.lms_id) for link in links]
+        refused = {}
+        for outcome in await admit_and_execute(self._context, changes):
+            person_id = outcome.change.person_id
+            if outcome.result.status == "unknown":
                 raise LmsUnavailableError("the LMS did not confirm a link")
-            if not result.is_successful:
-                refused[link.person_id] = _reopen(link, "link-refused")
-                log.warning("LMS refused a link", vpd=vpd, code=result.code)
+            if not outcome.result.is_successful:
+                refused[person_id] = _reopen(by_person[person_id], "link-refused")
+                log.warning("LMS refused a link", vpd=self._vpd, code=outcome.result.code)
         return refused
 
     def _hide_other_trusts(self, match: StoredMatch) -> StoredMatch:
@@ -245,10 +220,6 @@ class AccountLinker(SyncWorker):
             candidates=tuple(account for account in match.candidates if account.lms_id not in hidden),
             evidence={lms_id: evidence for lms_id, evidence in match.evidence.items() if lms_id not in hidden},
         )
-
-    def _explain(self, row: AccountRow, match: Match, candidates: Sequence[Candidate]) -> MatchAttempt:
-        evidence = explain_candidates(row, candidates, get_link_settings(self._trust.accounts))
-        return MatchAttempt(row.person_id, row.revision, replace(match, evidence=evidence), candidates)
 
     async def _save_unless_changed(
         self, rows: Sequence[AccountRow], before: Mapping[str, StoredMatch], after: Mapping[str, StoredMatch]
@@ -284,12 +255,6 @@ class AccountLinker(SyncWorker):
 def has_unconfirmed(match: StoredMatch, lms_id: str, evidence: Evidence) -> bool:
     """Whether the account has a contradiction that was not known when an operator chose it."""
     return not list_to_confirm(evidence) <= list_to_confirm(match.evidence.get(lms_id, Evidence()))
-
-
-def _build_lost_criteria(vpd: str, row: AccountRow, seen: Account) -> AccountSearchCriteria:
-    """Build search criteria from the account as last seen, ignoring later changes in ESR."""
-    criteria = replace(build_criteria(vpd, row), username=seen.username, email=seen.email)
-    return replace(criteria, first_name=seen.first_name, last_name=seen.last_name)
 
 
 def _with_account(row: AccountRow, match: StoredMatch, account: Candidate, survey: SiteSurvey) -> StoredMatch:

@@ -123,7 +123,7 @@ class AccountReader(SyncWorker):
         row, desired = decision.row, decision.desired
         has_work_email = bool(row.person.email) and not row.person.has_home_email
         keeps_values = list_owned_by_lms(self._trust, row) or is_stand_in_address(desired.email) or not has_work_email
-        return bool(keeps_values) and not desired.suspended and desired != row.seen
+        return bool(keeps_values) and not desired.suspended and (desired != row.seen or row.has_failed_update)
 
     def _refresh(self, row: AccountRow, observed: Candidate) -> AccountRow:
         if row.seen is None:

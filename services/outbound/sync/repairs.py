@@ -2,7 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import AsyncIterator, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import Any, Final
 
 from sqlalchemy.ext.asyncio import AsyncConnection
@@ -26,17 +26,37 @@ from services.outbound.store.accounts import account_store, job_store, people_st
 from services.outbound.store.accounts.account_store import Transition
 from services.outbound.store.go_live import earlier_store
 from services.outbound.store.reconciliation import difference_store, observed_store
-from services.outbound.store.to_lms import delivery_store, retry_store
+from services.outbound.store.to_lms import delivery_store, loss_store
 from services.outbound.sync.context import SyncContext, SyncWorker
-from services.outbound.sync.execute import execute, require_known
+from services.outbound.sync.execute import admit_and_execute, require_known
 from services.outbound.sync.linking import AccountLinker
 from services.outbound.sync.reader import search_lost_accounts
-from shared.lms.writer_port import OperationResult
+from shared.lms.writer_port import Account, Candidate, OperationResult
 
 PAGE_SIZE: Final = 500
 _HARMLESS_REFUSALS: Final = (*EXPIRED_CODES, "account-suspended")
 """Refusals of a write-back that leave nothing to fix. It is tried again if the account is reactivated."""
 _APPLIED: Final = OperationResult("applied")
+
+
+@dataclass(frozen=True, slots=True)
+class _Repair:
+    """A difference as it will be, and as it was found. Without a change, the sync passes write what is missing."""
+
+    difference: Difference
+    change: Change[Any] | None
+    found: Drift
+
+
+@dataclass(slots=True)
+class _Subject:
+    """A person's account as written and as observed, and the names of their evidence by key."""
+
+    written: Account
+    observed: Candidate | None
+    evidence_names: dict[str, str]
+    current: Account | None = None
+    """The account after the undos that have been decided so far."""
 
 
 class Repairer(SyncWorker):
@@ -53,10 +73,8 @@ class Repairer(SyncWorker):
 
         With ``forgets_accounts``, record that suspended accounts have gone, so that a rehire creates a new one.
         """
-        async for page in self._load(DifferenceCode.ACCOUNT_UNNEEDED) if forgets_accounts else self._load():
-            async with self._work.engine.begin() as connection:
-                await retry_store.forget_accounts(connection, self._vpd, [item.drift.person_id for item in page])
-                await difference_store.delete(connection, self._vpd, page)
+        if forgets_accounts:
+            await self._forget_unneeded_accounts()
         started = 0
         async for page in self._load(DifferenceCode.ACCOUNT_MISSING, DifferenceCode.ACCOUNT_DELETED):
             doubtful = [item for item in page if item.drift.lms_id or item.drift.code is DifferenceCode.ACCOUNT_DELETED]
@@ -67,9 +85,15 @@ class Repairer(SyncWorker):
                 started += await self._repair_page(page)
         return started
 
+    async def _forget_unneeded_accounts(self) -> None:
+        async for page in self._load(DifferenceCode.ACCOUNT_UNNEEDED):
+            async with self._work.engine.begin() as connection:
+                await loss_store.forget_accounts(connection, self._vpd, [item.drift.person_id for item in page])
+                await difference_store.delete(connection, self._vpd, page)
+
     async def _load(self, *codes: DifferenceCode) -> AsyncIterator[list[Difference]]:
         after = None
-        while codes:
+        while True:
             async with self._work.reading() as connection:
                 page = await difference_store.load_repairs(connection, self._vpd, self._run, codes, after, PAGE_SIZE)
             if not page:
@@ -94,52 +118,70 @@ class Repairer(SyncWorker):
             await difference_store.delete(connection, self._vpd, page)
 
     async def _repair_page(self, page: Sequence[Difference]) -> int:
-        decided = await self._decide(page)
-        changes = {_get_target(item): change for item, change, _ in decided if change}
-        results = dict(zip(changes, await execute(self._context, list(changes.values())), strict=True))
-        outcomes = [(item, results[_get_target(item)] if change else _APPLIED) for item, change, _ in decided]
-        known = [(item, result) for item, result in outcomes if result.status != "unknown"]
-        done = [item for item, result in known if result.is_successful]
+        repairs = await self._decide(page)
+        results = await self._execute(repairs)
+        answered, done = [], []
+        for repair in repairs:
+            result = results.get(_get_target(repair.difference))
+            if result is None or result.status == "unknown":
+                continue
+            answered.append(self._apply_result(repair.difference, result))
+            if result.is_successful:
+                done.append(repair)
+        repaired = [repair.difference for repair in done if repair.difference.state != "undoing"]
         async with self._work.engine.begin() as connection:
-            await self._queue_writes(connection, [item for item in done if item.state != "undoing"])
-            await difference_store.save(connection, self._vpd, [self._apply_result(*pair) for pair in known])
-            undone = [item.drift for item in done if item.state == "undoing"]
-            await difference_store.accept(connection, self._vpd, [(it.person_id, it.id, it.facts) for it in undone])
-            whole = (old for item, _, old in decided if item.drift in undone and old.id == item.drift.id)
-            values = [build_overwritten_value(drift, self._work.clock.today()) for drift in whole]
-            await earlier_store.delete_overwritten(connection, self._vpd, values)
-        require_known(result for _, result in outcomes)
+            await self._queue_writes(connection, repaired)
+            await difference_store.save(connection, self._vpd, answered)
+            await self._record_undos(connection, [repair for repair in done if repair.difference.state == "undoing"])
+        require_known(results.values())
         return len(done)
 
-    async def _decide(self, page: Sequence[Difference]) -> list[tuple[Difference, Change[Any] | None, Drift]]:
-        """Return each difference as it will be, its change, and as it was. Undoing builds on a person's other undos.
+    async def _execute(self, repairs: Sequence[_Repair]) -> dict[str, OperationResult]:
+        """Return the results by target. A repair that the gate holds back has none."""
+        changes = {_get_target(repair.difference): repair.change for repair in repairs if repair.change}
+        targets = {id(change): target for target, change in changes.items()}
+        results = {_get_target(repair.difference): _APPLIED for repair in repairs if not repair.change}
+        for outcome in await admit_and_execute(self._context, list(changes.values())):
+            results[targets[id(outcome.change)]] = outcome.result
+        return results
 
-        An account that is being created again gets its copies then. The rest waits for the next round.
-        """
-        people = sorted({item.drift.person_id for item in page})
+    async def _record_undos(self, connection: AsyncConnection, undos: Sequence[_Repair]) -> None:
+        """Accept the differences that they leave, and forget the values that are back in full."""
+        drifts = [undo.difference.drift for undo in undos]
+        await difference_store.accept(connection, self._vpd, [(it.person_id, it.id, it.facts) for it in drifts])
+        whole = [undo.found for undo in undos if undo.found.id == undo.difference.drift.id]
+        values = [build_overwritten_value(drift, self._work.clock.today()) for drift in whole]
+        await earlier_store.delete_overwritten(connection, self._vpd, values)
+
+    async def _decide(self, page: Sequence[Difference]) -> list[_Repair]:
+        repairs = []
         async with self._work.engine.begin() as connection:
-            rows = await people_store.load_accounts(connection, self._vpd, people)
-            accounts = {row.person_id: row.seen for row in rows}
-            observed = await observed_store.load_observed_accounts(connection, self._vpd, people)
-            owners = {item.drift.person_id for item in page if item.drift.kind == "evidence" and item.drift.values}
-            deliveries = await delivery_store.load_written_deliveries(connection, self._vpd, owners)
-            names = {(row.person_id, row.key): row.content["competence_name"] for row in deliveries}
-            decided: list[tuple[Difference, Change[Any] | None, Drift]] = []
-            current = {key: merge_observed(it, observed[key]) for key, it in accounts.items() if it and key in observed}
-            for item in page:
-                drift, key = item.drift, item.drift.person_id
-                account, name = accounts.get(key), names.get((key, drift.source_key), "")
-                if item.state != "undoing":
-                    if account or drift.code in COPY_CODES:
-                        change = decide_repair(drift, account, observed.get(key), name) if account else None
-                        decided.append((item, change, drift))
-                    continue
-                if undo := account and decide_undo(drift, account, current.get(key), name):
-                    decided.append((replace(item, drift=undo[0]), undo[1], drift))
-                    current |= {key: undo[1].after} if drift.code is DifferenceCode.ACCOUNT_CHANGED else {}
-                if not undo or undo[0].id != drift.id:
-                    await difference_store.delete(connection, self._vpd, [item])
-        return decided
+            subjects = await self._load_subjects(connection, [difference.drift for difference in page])
+            for difference in page:
+                subject = subjects.get(difference.drift.person_id)
+                if difference.state == "undoing":
+                    repair = _decide_undo(difference, subject)
+                    if repair is None or repair.difference.drift.id != difference.drift.id:
+                        await difference_store.delete(connection, self._vpd, [difference])
+                else:
+                    repair = _decide_repair(difference, subject)
+                if repair:
+                    repairs.append(repair)
+        return repairs
+
+    async def _load_subjects(self, connection: AsyncConnection, drifts: Sequence[Drift]) -> dict[str, _Subject]:
+        people = sorted({drift.person_id for drift in drifts})
+        observed = await observed_store.load_observed_accounts(connection, self._vpd, people)
+        owners = {drift.person_id for drift in drifts if drift.kind == "evidence" and drift.values}
+        names: defaultdict[str, dict[str, str]] = defaultdict(dict)
+        for delivery in await delivery_store.load_written_deliveries(connection, self._vpd, owners):
+            names[delivery.person_id][delivery.key] = delivery.content["competence_name"]
+        rows = await people_store.load_accounts(connection, self._vpd, people)
+        return {
+            row.person_id: _Subject(row.seen, observed.get(row.person_id), names[row.person_id])
+            for row in rows
+            if row.seen
+        }
 
     async def _queue_writes(self, connection: AsyncConnection, done: Sequence[Difference]) -> None:
         """Record what the LMS lacks, so that the sync passes write it."""
@@ -150,12 +192,13 @@ class Repairer(SyncWorker):
             if drift.code in JOB_CODES:
                 jobs[drift.person_id].append(drift.reference)
         if people[DifferenceCode.ACCOUNT_MISSING]:
-            await retry_store.forget_accounts(connection, vpd, people[DifferenceCode.ACCOUNT_MISSING])
+            await loss_store.forget_accounts(connection, vpd, people[DifferenceCode.ACCOUNT_MISSING])
         renamed = people[DifferenceCode.IDNUMBER_CHANGED]
         await account_store.apply(connection, vpd, Transition.FOUND, renamed, is_reattached=True)
-        if reopened := renamed + people[DifferenceCode.REHIRE_SUSPENDED]:
+        reopened = renamed + people[DifferenceCode.REHIRE_SUSPENDED]
+        if reopened:
             await delivery_store.requeue_for_accounts(connection, vpd, reopened)
-        await retry_store.requeue_copies(connection, vpd, [drift for drift in drifts if drift.code in COPY_CODES])
+        await loss_store.requeue_copies(connection, vpd, [drift for drift in drifts if drift.code in COPY_CODES])
         day = self._work.clock.today()
         edited = [build_overwritten_value(it, day) for it in drifts if it.values and it.code not in EDIT_CODES]
         await earlier_store.record(connection, vpd, "repair", edited)
@@ -182,6 +225,31 @@ class Repairer(SyncWorker):
         is_harmless = difference.drift.code in WRITE_BACK_CODES and result.code in _HARMLESS_REFUSALS
         code = result.code or "refused"
         return replace(difference, state="ignored" if is_harmless else "refused", run=self._run, refusal=code)
+
+
+def _decide_repair(difference: Difference, subject: _Subject | None) -> _Repair | None:
+    """An account that is being created again gets its copies then. The rest waits for the next round."""
+    drift = difference.drift
+    if subject is None:
+        return _Repair(difference, None, drift) if drift.code in COPY_CODES else None
+    name = subject.evidence_names.get(drift.source_key, "")
+    return _Repair(difference, decide_repair(drift, subject.written, subject.observed, name), drift)
+
+
+def _decide_undo(difference: Difference, subject: _Subject | None) -> _Repair | None:
+    """An undo builds on the person's other undos."""
+    if subject is None:
+        return None
+    drift = difference.drift
+    if subject.observed and subject.current is None:
+        subject.current = merge_observed(subject.written, subject.observed)
+    undo = decide_undo(drift, subject.written, subject.current, subject.evidence_names.get(drift.source_key, ""))
+    if undo is None:
+        return None
+    remaining, change = undo
+    if drift.code is DifferenceCode.ACCOUNT_CHANGED:
+        subject.current = change.after
+    return _Repair(replace(difference, drift=remaining), change, drift)
 
 
 def _get_target(item: Difference) -> str:

@@ -21,16 +21,16 @@ from services.outbound.model.mergers import Transfer
 from services.outbound.rules.account_values import build_linked_account
 from services.outbound.rules.accounts import decide_takeover
 from services.outbound.rules.desired_state import desired_jobs
-from services.outbound.rules.jobs import decide_carry_over
+from services.outbound.rules.job_adoption import decide_carry_over
 from services.outbound.rules.ownership import list_lms_owned
 from services.outbound.store.accounts import handover_store, match_store
 from services.outbound.store.go_live import earlier_store
 from services.outbound.store.holds import decision_store
 from services.outbound.store.holds.decision_store import AuditedDecision
 from services.outbound.store.locks import SYNC_LOCK
-from services.outbound.store.to_lms import retry_store
+from services.outbound.store.to_lms import loss_store
 from services.outbound.sync.context import SyncWorker
-from services.outbound.sync.execute import execute, execute_known
+from services.outbound.sync.execute import admit_and_execute, execute_known
 from shared.common.json_types import Json
 from shared.db import locks
 from shared.db.unit_of_work import UnitOfWork
@@ -44,14 +44,14 @@ LOCK_POLL_SECONDS: Final = 0.05
 _NO_ACCOUNT: Final = OperationResult("rejected", "unknown-account")
 _BELONGS_TO_ANOTHER: Final = OperationResult("rejected", "belongs-to-another")
 
-Outcome = Account | OperationResult
+TakeoverOutcome = Account | OperationResult
 """An account's new state, or the failure that prevented it."""
 
 
 class AccountTakeover(SyncWorker):
     """Takes over one trust's linked accounts, including those of old trusts that have agreed to it."""
 
-    async def take_over(self, rows: Sequence[AccountRow]) -> dict[str, Outcome]:
+    async def take_over(self, rows: Sequence[AccountRow]) -> dict[str, TakeoverOutcome]:
         """Return each person's account once the bridge can address it. A refused one goes back to its old trust."""
         async with self._work.reading() as connection:
             matches = await match_store.load_matches(connection, self._vpd, [row.person_id for row in rows])
@@ -68,37 +68,44 @@ class AccountTakeover(SyncWorker):
         outcomes |= refusals
         return {row.person_id: outcomes.get(row.person_id, _NO_ACCOUNT) for row in rows}
 
-    def _has_our_jobs(self, outcome: Outcome | None) -> bool:
+    def _has_our_jobs(self, outcome: TakeoverOutcome | None) -> bool:
         return isinstance(outcome, Account) and "jobs" not in list_lms_owned(self._trust, outcome, is_linked=True)
 
-    async def _link(self, rows: Sequence[AccountRow], candidates: Mapping[str, Candidate]) -> dict[str, Outcome]:
+    async def _link(
+        self, rows: Sequence[AccountRow], candidates: Mapping[str, Candidate]
+    ) -> dict[str, TakeoverOutcome]:
         # Matching has stored the links already, but the site may have been restored since.
         wanted = [build_link_change(self._vpd, row.person_id, candidates[row.person_id].lms_id) for row in rows]
-        results = await execute(self._context, wanted)
+        links = await admit_and_execute(self._context, wanted)
         current = await self._context.read_accounts([link.after.key for link in wanted])
-        outcomes: dict[str, Outcome] = {}
+        outcomes: dict[str, TakeoverOutcome] = {}
         day = self._work.clock.today()
-        for row, link, result in zip(rows, wanted, results, strict=True):
-            if not result.is_successful:
-                outcomes[row.person_id] = result
-            elif link.after.key in current:
-                outcomes[row.person_id] = build_linked_account(self._trust, row, current[link.after.key], day)
+        for row, link in zip(rows, links, strict=True):
+            account = current.get(link.change.after.key)
+            if not link.result.is_successful:
+                outcomes[row.person_id] = link.result
+            elif account:
+                outcomes[row.person_id] = build_linked_account(self._trust, row, account, day)
         await self._record_originals({key: item for key, item in outcomes.items() if isinstance(item, Account)})
         return outcomes
 
-    async def _adopt(self, rows: Sequence[AccountRow], candidates: Mapping[str, Candidate]) -> dict[str, Outcome]:
+    async def _adopt(
+        self, rows: Sequence[AccountRow], candidates: Mapping[str, Candidate]
+    ) -> dict[str, TakeoverOutcome]:
         day = self._work.clock.today()
         originals = {
             row.person_id: build_linked_account(self._trust, row, candidates[row.person_id], day) for row in rows
         }
-        changes = [
-            change for key, account in originals.items() if (change := decide_takeover(self._trust, key, account))
-        ]
+        takeovers = [decide_takeover(self._trust, person_id, account) for person_id, account in originals.items()]
+        changes = [change for change in takeovers if change]
         await self._record_originals({change.person_id: originals[change.person_id] for change in changes})
-        outcomes: dict[str, Outcome] = dict.fromkeys(originals, CANNOT_KEEP_IDNUMBER)
-        for change, result in zip(changes, await execute(self._context, changes), strict=True):
-            adopted = replace(originals[change.person_id], own_idnumber=None)
-            outcomes[change.person_id] = adopted if result.is_successful else result
+        outcomes: dict[str, TakeoverOutcome] = dict.fromkeys(originals, CANNOT_KEEP_IDNUMBER)
+        for outcome in await admit_and_execute(self._context, changes):
+            person_id = outcome.change.person_id
+            if outcome.result.is_successful:
+                outcomes[person_id] = replace(originals[person_id], own_idnumber=None)
+            else:
+                outcomes[person_id] = outcome.result
         return outcomes
 
     async def _record_originals(self, accounts: Mapping[str, Account]) -> None:
@@ -174,7 +181,7 @@ class AccountTakeover(SyncWorker):
             links = [build_link_change(item.old_vpd, item.old_person_id, item.lms_id) for item in transfers]
             await execute_known(self._context, links)
         async with self._work.engine.begin() as connection:
-            await retry_store.requeue_skipped(connection, self._vpd, [transfer.person_id for transfer in transfers])
+            await loss_store.requeue_skipped(connection, self._vpd, [transfer.person_id for transfer in transfers])
         async with self._work.unit() as uow:
             await handover_store.give_back(uow.connection, self._vpd, transfers)
             await self._audit(uow, transfers, "give back")

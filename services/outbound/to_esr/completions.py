@@ -21,7 +21,7 @@ from services.outbound.model.completions import BUILT_IN_INTERFACE
 from services.outbound.model.esr_interface import describe_interface
 from services.outbound.model.holds import HoldKind
 from services.outbound.store import counter_store
-from services.outbound.store.holds import decision_store
+from services.outbound.store.holds import decision_store, surge_store
 from services.outbound.store.holds.decision_store import AuditedDecision
 from services.outbound.store.locks import WRITE_LOCK, trust_lock
 from services.outbound.store.to_esr import completion_store, outfile_store
@@ -112,13 +112,14 @@ class CompletionFileService:
                 return 0
             has_work = await self._prepare(self._trusts[vpd])
             while True:
+                if has_work:
+                    await self._apply_limits(self._trusts[vpd])
                 async with self._work.unit() as uow:
                     if once_on and await counter_store.get_counter(uow.connection, vpd, "cut_off") >= once_on:
                         return written
                     await self.numbers.catch_up(uow.connection, vpd)
                     left_over = False
                     if has_work:
-                        await self._apply_policy_change(uow, vpd)
                         file = await builder.build_next(uow, self._work.clock.now(), once_on)
                         await completion_store.close_finished_rollback(uow.connection, vpd)
                         written, left_over = written + file.written, file.left_over
@@ -153,8 +154,17 @@ class CompletionFileService:
         async with self._work.engine.begin() as connection:
             await completion_store.fix_go_live_day(connection, trust, today)
             await completion_store.requeue_no_longer_outdated(connection, trust, today)
-        await TrustHolds(self._work, trust).admit(HoldKind.ESR_WITHDRAWALS)
+        async with self._work.unit() as uow:
+            await self._apply_policy_change(uow, trust.vpd)
+        if not trust.is_planning:
+            async with self._work.engine.begin() as connection:
+                await surge_store.approve_first_load(connection, trust.vpd, today)
         return True
+
+    async def _apply_limits(self, trust: TrustConfig) -> None:
+        holds = TrustHolds(self._work, trust)
+        await holds.apply_limits(HoldKind.ESR_WITHDRAWALS)
+        await holds.apply_limits(HoldKind.ESR_COMPLETIONS)
 
     async def _apply_policy_change(self, uow: UnitOfWork, vpd: str) -> None:
         """Requeue policy-dependent completions if the trust's policy has changed."""

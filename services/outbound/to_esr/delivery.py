@@ -15,7 +15,7 @@ import structlog
 from services.outbound.store.locks import trust_lock
 from services.outbound.store.to_esr import completion_store, outfile_store
 from services.outbound.store.to_esr.outfile_store import OutFile, SentRecord
-from services.outbound.to_esr.file_builder import WITHHELD_STATES, parse_cause, publish_withheld
+from services.outbound.to_esr.withheld import WITHHELD_STATES, parse_cause, publish_withheld
 from shared import events
 from shared.common.atomic_files import write_atomically
 from shared.config import TrustConfig

@@ -7,11 +7,12 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import UTC, date, datetime, timedelta
-from typing import Any, Final
+from typing import Final
 
 import msgspec
 
-from services.outbound.model.completions import CompletionCase, NextStep
+from services.outbound.holds.gate import Admitted, admit_to_esr
+from services.outbound.model.completions import CompletionCase, EsrChange, NextStep
 from services.outbound.model.esr_interface import describe_interface
 from services.outbound.model.esr_records import (
     FREE_TEXT_COLUMNS,
@@ -19,12 +20,13 @@ from services.outbound.model.esr_records import (
     make_reference,
     person_columns,
 )
-from services.outbound.rules.completions import decide_case, is_awaiting_confirmation, needs_approval
+from services.outbound.rules.completions import decide_case, is_awaiting_confirmation
+from services.outbound.rules.dependencies import park_if_held
 from services.outbound.store import counter_store
 from services.outbound.store.counter_store import FILES_READ_COUNTER
 from services.outbound.store.to_esr import completion_store, outfile_store
 from services.outbound.store.to_esr.outfile_store import NewRecord, OutFile
-from shared import events
+from services.outbound.to_esr.withheld import publish_if_withheld, publish_superseded
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWork
 from shared.esr.contract import prove_file
@@ -32,18 +34,18 @@ from shared.esr.profile import Kind, Profile
 from shared.esr.translation.outgoing import OutgoingLine, spell_record
 from shared.esr.translation.vocabulary import COMPLETION, WITHDRAWAL
 from shared.esr.writer import write_file
-from shared.events import Cause, Change, Person
+from shared.events import Change, Person
 from shared.events.files_read import are_files_read
-from shared.events.terms import NO_CAUSE
 
 PAGE_SIZE: Final = 1_000
-HELD_CODE: Final = "O105"
-
-WITHHELD_STATES: Final = ("withheld", "held_by_esr", "unsendable")
-"""States that are published as withheld when a completion enters them."""
 
 
-_Decided = tuple[CompletionCase, NextStep, NewRecord | None]
+@dataclass(slots=True)
+class _Page:
+    """The decided completions of a page, and the records that they add to the file."""
+
+    decided: list[EsrChange] = field(default_factory=list)
+    records: list[NewRecord] = field(default_factory=list)
 
 
 @dataclass(slots=True)
@@ -107,65 +109,80 @@ class CompletionFileBuilder:
             if not keys:
                 return
             cases = await completion_store.load_cases(uow.connection, self._trust, now.date(), keys, self.esr)
+            changes = [self._decide(case, now.date()) for case in cases]
+            if not may_resend:  # a confirmation may be in an unread file
+                changes = [change for change in changes if not _is_resend_for_silence(change)]
+            admitted = admit_to_esr(changes)
             first = draft.written + 1
-            decided = self._decide_all(uow, cases, draft, now, may_resend=may_resend)
-            await completion_store.save_decisions(
-                uow.connection, self._vpd, [(case, step) for case, step, _ in decided]
-            )
-            records = [record for _, _, record in decided if record is not None]
-            await outfile_store.add_records(uow.connection, file, first, records, now)
-            if not self.esr.tracks_references:
-                finished = [(case.person_id, case.key) for case, step, _ in decided if _concerns_others(case, step)]
-                draft.left_over |= bool(await completion_store.requeue_others(uow.connection, self._vpd, finished))
-            if self._trust.is_planning:
-                await self._track_stage(uow, decided)
+            page = self._add_records(admitted, draft, now.date())
+            # One that is not on hold has arrived since the limits were applied, so it waits for the next file.
+            page.decided += filter(None, map(park_if_held, admitted.waiting))
+            await completion_store.save_decisions(uow.connection, self._vpd, page.decided)
+            await outfile_store.add_records(uow.connection, file, first, page.records, now)
+            await self._follow_decisions(uow, page.decided, draft)
             after = keys[-1]
         draft.left_over = True
 
-    async def _track_stage(self, uow: UnitOfWork, decided: Sequence[_Decided]) -> None:
+    async def _follow_decisions(self, uow: UnitOfWork, decided: Sequence[EsrChange], draft: FileDraft) -> None:
+        for change in decided:
+            publish_if_withheld(uow, self._vpd, change.case, change.step)
+            publish_superseded(uow, self._vpd, change.case, change.step)
+        if not self.esr.tracks_references:
+            finished = [change.key for change in decided if _concerns_others(change.case, change.step)]
+            draft.left_over |= bool(await completion_store.requeue_others(uow.connection, self._vpd, finished))
+        if self._trust.is_planning:
+            await self._track_stage(uow, decided)
+
+    async def _track_stage(self, uow: UnitOfWork, decided: Sequence[EsrChange]) -> None:
         """Record what the completions stage has added to ESR, and what its rollback has removed again."""
-        added = [(case.person_id, case.key) for case, step, _ in decided if step.change == "new"]
+        added = [change.key for change in decided if change.step.change == "new"]
         await completion_store.record_sent(uow.connection, self._vpd, added)
-        removed = [
-            (case.person_id, case.key)
-            for case, step, _ in decided
-            if case.is_rolling_back and not (step.change or step.waits_for)
-        ]
+        at_rest = [change for change in decided if not (change.step.change or change.step.waits_for)]
+        removed = [change.key for change in at_rest if change.case.is_rolling_back]
         await completion_store.finish_rollback_of(uow.connection, self._vpd, removed)
 
     def preview(self, case: CompletionCase, today: date) -> NextStep:
-        """Return the step that a file would take for a completion, if it had room and were admitted."""
-        next_step = self._decide(case, today)
-        if next_step.change:
-            _, next_step = self._add_record(case, next_step, next_step.change, FileDraft(), today)
-        return next_step
+        """Return the step that a file would take for a completion, once its stage is approved."""
+        if case.doubt and case.hold_fingerprint != case.fingerprint:
+            case = replace(case, hold_state="held", hold_fingerprint=case.fingerprint)
+        change = self._decide(case, today)
+        parked = park_if_held(change)
+        if parked and case.desired.is_active:
+            return parked.step
+        if not change.step.change:
+            return change.step
+        record = self._build_record(change, change.step.change, FileDraft())
+        line = self._spell(case, record, 1)
+        return _mark_unsendable(change.step, line, today) if line.faults else change.step
 
-    def _decide(self, case: CompletionCase, today: date) -> NextStep:
-        return decide_case(case, self._trust.completions, today, self.esr)
+    def _decide(self, case: CompletionCase, today: date) -> EsrChange:
+        step = decide_case(case, self._trust.completions, today, self.esr)
+        if case.barred and step.state == "withdrawn":
+            step = replace(step, code="O203")
+        return EsrChange(case, step)
 
-    def _decide_all(
-        self, uow: UnitOfWork, cases: Sequence[CompletionCase], draft: FileDraft, now: datetime, *, may_resend: bool
-    ) -> list[_Decided]:
-        decided: list[_Decided] = []
-        for case in cases:
-            next_step = self._decide(case, now.date())
-            record = None
-            if next_step.change and not may_resend and is_awaiting_confirmation(case.desired, case.items):
-                continue  # its confirmation may be in an unread file, so it waits for the next file
-            if needs_approval(case, next_step):
-                if case.code != HELD_CODE:
-                    continue  # it arrived after the admission, so it waits for the next file
-                next_step = NextStep("waiting", code=HELD_CODE, waits_for="approval", amendments=next_step.amendments)
-            if next_step.change:
-                if not self._has_room(case, next_step, draft):
-                    continue
-                record, next_step = self._add_record(case, next_step, next_step.change, draft, now.date())
-            if case.barred and next_step.state == "withdrawn":
-                next_step = replace(next_step, code="O203")
-            _publish_if_withheld(uow, self._vpd, case, next_step)
-            _publish_superseded(uow, self._vpd, case, next_step)
-            decided.append((case, next_step, record))
-        return decided
+    def _add_records(self, admitted: Admitted[EsrChange], draft: FileDraft, today: date) -> _Page:
+        """Add the records that fit. This is the only way into a file."""
+        page = _Page()
+        for change in admitted.changes:
+            case, step = change.case, change.step
+            if not step.change:
+                page.decided.append(change)
+                continue
+            if not self._has_room(case, step, draft):
+                continue
+            record = self._build_record(change, step.change, draft)
+            line = self._spell(case, record, draft.written + 1)
+            if line.faults:
+                page.decided.append(EsrChange(case, _mark_unsendable(step, line, today)))
+                continue
+            draft.written += 1
+            draft.reference += not step.reference
+            draft.per_achievement[case.person_id, step.content.competence_id] += 1
+            draft.packed.append(msgspec.msgpack.encode((line.layout, line.columns)))
+            page.records.append(record)
+            page.decided.append(change)
+        return page
 
     def _has_room(self, case: CompletionCase, next_step: NextStep, draft: FileDraft) -> bool:
         """Return whether the file has room for another record for this person and competence."""
@@ -176,32 +193,13 @@ class CompletionFileBuilder:
         draft.left_over |= is_full
         return not is_full
 
-    def _add_record(
-        self, case: CompletionCase, next_step: NextStep, change: Change, draft: FileDraft, today: date
-    ) -> tuple[NewRecord | None, NextStep]:
-        """Build a step's record and reference, or mark the completion unsendable if the record is invalid."""
-        reference = next_step.reference or make_reference(self._vpd, draft.reference + 1)
-        named, revision = (person_columns(case.person), case.person.revision) if case.person else ({}, 0)
-        replaces, content = next_step.replaces, next_step.content
-        record = NewRecord(
-            case.person_id, case.key, reference, change, replaces, content, named, revision, next_step.context
-        )
-        line = self._spell(case, record, draft.written + 1)
-        if line.faults:
-            return None, NextStep(
-                "unsendable",
-                code=line.faults[0].code,
-                waits_for="operator",
-                look_on=today + timedelta(days=1),  # recheck daily, as profile fixes publish no event
-                fault_column=line.faults[0].column or "",
-                tasks=next_step.tasks,
-                amendments=next_step.amendments,
-            )
-        draft.written += 1
-        draft.reference += not next_step.reference
-        draft.per_achievement[case.person_id, content.competence_id] += 1
-        draft.packed.append(msgspec.msgpack.encode((line.layout, line.columns)))
-        return record, next_step
+    def _build_record(self, change: EsrChange, kind: Change, draft: FileDraft) -> NewRecord:
+        case, step = change.case, change.step
+        reference = step.reference or make_reference(self._vpd, draft.reference + 1)
+        named, revision = {}, 0
+        if case.person:
+            named, revision = person_columns(case.person), case.person.revision
+        return NewRecord(*change.key, reference, kind, step.replaces, step.content, named, revision, step.context)
 
     def _spell(self, case: CompletionCase, record: NewRecord, position: int) -> OutgoingLine:
         person = case.person or Person(person_id=case.person_id, state="unknown")
@@ -222,6 +220,22 @@ class CompletionFileBuilder:
         return line
 
 
+def _is_resend_for_silence(change: EsrChange) -> bool:
+    return bool(change.step.change) and is_awaiting_confirmation(change.case.desired, change.case.items)
+
+
+def _mark_unsendable(step: NextStep, line: OutgoingLine, today: date) -> NextStep:
+    return NextStep(
+        "unsendable",
+        code=line.faults[0].code,
+        waits_for="operator",
+        look_on=today + timedelta(days=1),  # recheck daily, as profile fixes publish no event
+        fault_column=line.faults[0].column or "",
+        tasks=step.tasks,
+        amendments=step.amendments,
+    )
+
+
 def _concerns_others(case: CompletionCase, step: NextStep) -> bool:
     """Whether ESR's records have changed, which may overwrite or make room for another completion of the competence."""
     is_answered = case.waits_for in ("answer", "operator", "administrator") and step.waits_for != case.waits_for
@@ -240,44 +254,3 @@ def next_window_end(last: datetime | None, now: datetime) -> datetime:
     """
     local = now.replace(tzinfo=None, microsecond=0)
     return local if last is None or local > last else last + timedelta(seconds=1)
-
-
-def _publish_superseded(uow: UnitOfWork, vpd: str, case: CompletionCase, next_step: NextStep) -> None:
-    """Publish a task when it opens, because ESR's next full file may already show that it was done."""
-    listed = [task.reference for task in next_step.tasks if task not in case.known.tasks]
-    amended = next_step.amendments.keys() - case.known.amendments.keys()
-    for reference in sorted({*listed, *amended, *next_step.overwritten}):
-        event = events.RecordSuperseded(vpd=vpd, cause=NO_CAUSE, person_id=case.person_id, reference=reference)
-        uow.emit(event, reference)
-
-
-def _publish_if_withheld(uow: UnitOfWork, vpd: str, case: CompletionCase, next_step: NextStep) -> None:
-    """Publish that a completion is withheld, once for each reason."""
-    if next_step.state not in WITHHELD_STATES or (next_step.state, next_step.code) == (case.state, case.code):
-        return
-    revision = case.person.revision if case.person else 0
-    cause = parse_cause(case.event_data)
-    publish_withheld(uow, vpd, case.person_id, case.key, case.revision, next_step.code, cause, revision)
-    if next_step.state == "unsendable":
-        failed = events.DeliveryFailed(vpd=vpd, cause=cause, subject=case.key, code=next_step.code)
-        uow.emit(failed, case.key, case.revision)
-
-
-def publish_withheld(
-    uow: UnitOfWork,
-    vpd: str,
-    person_id: str,
-    key: str,
-    revision: int,
-    code: str,
-    cause: Cause,
-    person_revision: int = 0,
-) -> None:
-    """Publish that a completion is withheld, and why. ``cause`` is the completion's own cause."""
-    event = events.CompletionWithheld(vpd=vpd, cause=cause, person_id=person_id, key=key, revision=revision, code=code)
-    uow.emit(event, person_id, key, revision, code, person_revision)
-
-
-def parse_cause(event_data: Mapping[str, Any]) -> Cause:
-    """Return the cause of a stored event."""
-    return Cause(**cause) if (cause := event_data.get("cause")) else NO_CAUSE

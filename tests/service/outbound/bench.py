@@ -19,7 +19,8 @@ from sandbox.lms.site import SandboxLms
 from services.outbound.decisions.matches import MatchDecision, decide_matches
 from services.outbound.handlers import OutboundHandlers
 from services.outbound.holds.trust_holds import TrustHolds
-from services.outbound.lms.drivers import Directory, LmsDrivers
+from services.outbound.lms.directory import Directory
+from services.outbound.lms.drivers import LmsDrivers
 from services.outbound.modes.all_trusts import SyncScheduler
 from services.outbound.modes.night import TrustSync
 from shared import events

@@ -20,6 +20,9 @@ class Transition(Enum):
     """A change to an account's row ``a``, and the condition for it. ``t.value`` is the JSON given for the person."""
 
     REQUEUE = ("dirty = true", "true")
+    REQUEUE_JOBS = ("jobs_dirty = true", "NOT a.jobs_dirty AND a.jobs_refused = ''")
+    TAKE_OVER = ("reviewed_until = CAST(:day AS date) + 1", "true")
+    """Giving a linked account ESR's values is part of the link, and is undone with it."""
     RELEASE_SUSPENSION = ("released = true, dirty = true", "a.closes_on <= :day")
     START_SUSPENSION = ("closed_on = :day", "true")
     """It is stored before the call, whose reply may be lost."""
@@ -33,8 +36,8 @@ class Transition(Enum):
     REFUSE_LATER = (
         """refused = :code, seen = CASE WHEN CAST(seen->>'suspended' AS boolean)
     THEN jsonb_set(seen, '{suspended}', 'false') WHEN CAST(:exists AS boolean)
-    THEN jsonb_set(seen, '{last_name}', to_jsonb(seen->>'last_name' || ' '))
-        || COALESCE(CASE WHEN :code IN ('username-taken', 'email-taken') THEN seen->'previous' END, '{}') END,
+    THEN seen || COALESCE(CASE WHEN :code IN ('username-taken', 'email-taken') THEN seen->'previous' END, '{}') END,
+    has_failed_update = has_failed_update OR :exists AND (seen->>'suspended' = 'false') IS TRUE,
     look_on = CASE WHEN CAST(seen->>'suspended' AS boolean) THEN CAST(:tomorrow AS date) ELSE look_on END,
     dirty = dirty OR matched = 'own' AND :code IN ('username-taken', 'email-taken'),
     released = released OR COALESCE(CAST(seen->>'suspended' AS boolean), false)""",
@@ -42,9 +45,8 @@ class Transition(Enum):
     )
     """Reverts the accepted state after a deferred refusal.
 
-    A failed creation means no account. A failed suspension means it is active, and is retried the next day. After a
-    failed update, a trailing space that no real row has makes it differ, so it is sent again next time. If its new user
-    name or e-mail address was taken, it still has the previous ones.
+    A failed creation means no account. A failed suspension means it is active, and is retried the next day. A failed
+    update is sent again next time. If its new user name or e-mail address was taken, it still has the previous ones.
     """
     MATCH = ("matched = t.value #>> '{}', dirty = t.value <> '\"asked\"'", "true")
     REMATCH = ("matched = :matched, dirty = dirty OR :matched <> 'asked', refused = ''", "true")
@@ -221,6 +223,7 @@ UPDATE outbound.accounts a SET seen = COALESCE(CAST(t.seen AS jsonb) || CASE
     warnings = CASE WHEN NOT a.dirty AND strpos(a.warnings, 'A106') > 0 AND strpos(t.warnings, 'A106') = 0
         THEN trim(t.warnings || ' A106') ELSE COALESCE(t.warnings, a.warnings) END,
     taken = COALESCE(CAST(t.taken AS jsonb), a.taken),
+    has_failed_update = COALESCE(t.has_failed_update, a.has_failed_update),
     lms_suspends = COALESCE(t.lms_suspends, a.lms_suspends),
     login_messages = trim(a.login_messages || ' ' || t.login_messages),
     not_before = t.not_before, directory_name = COALESCE(t.directory_name, a.directory_name),
@@ -232,9 +235,10 @@ FROM unnest(CAST(:person_id AS text[]), CAST(:revision AS bigint[]), CAST(:seen 
     CAST(:done AS boolean[]), CAST(:closed_on AS date[]), CAST(:matched AS text[]),
     CAST(:not_before AS timestamptz[]), CAST(:look_on AS date[]), CAST(:directory_name AS text[]),
     CAST(:released AS boolean[]), CAST(:warnings AS text[]), CAST(:taken AS text[]),
-    CAST(:lms_suspends AS boolean[]), CAST(:login_messages AS text[]), CAST(:suspended_by AS text[]))
+    CAST(:lms_suspends AS boolean[]), CAST(:login_messages AS text[]), CAST(:suspended_by AS text[]),
+    CAST(:has_failed_update AS boolean[]))
     AS t(person_id, revision, seen, refused, done, closed_on, matched, not_before, look_on, directory_name, released,
-        warnings, taken, lms_suspends, login_messages, suspended_by)
+        warnings, taken, lms_suspends, login_messages, suspended_by, has_failed_update)
 WHERE a.vpd = :vpd AND a.person_id = t.person_id
 """)
 """``previous`` keeps a changed user name and e-mail address, for an import that later rejects the change.

@@ -1,7 +1,8 @@
 """Queries for hierarchy items and job assignments that differ from their desired state."""
 
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
+from datetime import date
 from typing import Any, Final
 
 import msgspec
@@ -9,6 +10,7 @@ from sqlalchemy import Row, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.drift import Drift
+from services.outbound.model.holds import HoldKind
 from services.outbound.model.jobs import (
     HierarchyRow,
     JobHolder,
@@ -25,10 +27,12 @@ from services.outbound.store.accounts.account_store import Transition
 from services.outbound.store.conditions import (
     ACCOUNT_BARRIER,
     FILE_BARRIER,
+    build_held_updates,
     build_kept_edits,
     build_trust_condition,
     build_write_condition,
 )
+from services.outbound.store.holds import suspension_store
 from shared.config import TrustConfig
 from shared.db.bulk import build_unnest, execute_bulk, to_json
 from shared.events import HierarchyChanged, Person
@@ -50,23 +54,54 @@ async def find_existing_items(
 
 
 async def load_references(
-    connection: AsyncConnection, vpd: str, jobs: Iterable[Mapping[str, JobAssignment]], *, is_forecast: bool = False
+    connection: AsyncConnection,
+    trust: TrustConfig,
+    rows: Sequence[JobsRow],
+    desired: Mapping[str, Mapping[str, JobAssignment]],
+    today: date,
+    *,
+    is_forecast: bool = False,
 ) -> JobReferences:
-    """Return what these jobs can refer to now or, with ``is_forecast``, once the pending changes have been made.
+    """Return what these people's jobs can refer to now or, with ``is_forecast``, once pending changes have been made.
 
     Leavers cannot be managers, although their jobs stay in the LMS.
     """
-    all_jobs = [job for own in jobs for job in own.values()]
-    names = {
-        f"{kind}/{key}" for job in all_jobs for kind in ("organisation", "position") if (key := getattr(job, kind))
-    }
-    people = sorted({job.manager.removeprefix(f"{vpd}-") for job in all_jobs if job.manager})
-    params, managers = {"vpd": vpd, "people": people, "is_forecast": is_forecast}, {}
-    for row in await connection.execute(_MANAGERS, params) if people else ():
-        desired = (make_idnumber(vpd, key) for key in row.assignments)
-        held = tuple(key for key in desired if key in row.jobs or row.is_forecast)
-        managers[make_idnumber(vpd, row.person_id)] = ManagerJobs(make_idnumber(vpd, row.holder_id), held)
-    return JobReferences(await find_existing_items(connection, vpd, names, is_forecast=is_forecast), managers)
+    vpd = trust.vpd
+    jobs: list[JobAssignment] = []
+    for row in rows:
+        jobs += [*row.jobs.values(), *desired[row.person_id].values()]
+    names = {f"organisation/{job.organisation}" for job in jobs if job.organisation}
+    names |= {f"position/{job.position}" for job in jobs if job.position}
+    items = await find_existing_items(connection, vpd, names, is_forecast=is_forecast)
+    manager_ids = {job.manager.removeprefix(f"{vpd}-") for job in jobs if job.manager}
+    managers = await _load_managers(connection, vpd, manager_ids, is_forecast=is_forecast)
+    people = manager_ids | {row.person_id for row in rows}
+    if is_forecast:
+        trust = trust.model_copy(update={"mode": "live"})
+    suspensions = await suspension_store.load_unreleased(connection, trust, today, people)
+    held_leavers = {person_id: change for person_id, change in suspensions.items() if change.state != "new"}
+    return JobReferences(items, managers, held_leavers)
+
+
+async def _load_managers(
+    connection: AsyncConnection, vpd: str, people: Collection[str], *, is_forecast: bool
+) -> dict[str, ManagerJobs]:
+    if not people:
+        return {}
+    managers = {}
+    for row in await connection.execute(_MANAGERS, {"vpd": vpd, "people": sorted(people), "is_forecast": is_forecast}):
+        desired = [make_idnumber(vpd, key) for key in row.assignments]
+        written = tuple(key for key in desired if key in row.jobs or row.is_forecast)
+        managers[make_idnumber(vpd, row.person_id)] = ManagerJobs(make_idnumber(vpd, row.holder_id), written)
+    return managers
+
+
+async def requeue_with_teams(connection: AsyncConnection, vpd: str, people: Sequence[str]) -> None:
+    """Decide these people's jobs again, and those of the people whom they manage."""
+    await account_store.apply(connection, vpd, Transition.REQUEUE_JOBS, people)
+    names = [f"manager/{make_idnumber(vpd, person_id)}" for person_id in people]
+    names += await connection.scalars(_JOB_NAMES, {"vpd": vpd, "people": people})
+    await account_store.requeue_dependents(connection, vpd, names)
 
 
 async def save_item_results(
@@ -110,22 +145,27 @@ def _to_hierarchy_row(row: Row[Any]) -> HierarchyRow:
 
 def _to_jobs_row(trust: TrustConfig, row: Row[Any]) -> JobsRow:
     account, is_linked = msgspec.convert(row.seen, Account | None), row.matched == "linked"
+    lms_owned = list_lms_owned(trust, account, is_linked=is_linked)
     return JobsRow(
-        row.person_id,
-        row.revision,
-        row.file_no,
-        msgspec.convert(row.person, Person),
-        account is not None and account.suspended,
-        {
-            key: msgspec.convert(job, UnverifiedJob if "is_unverified" in job else JobAssignment)
-            for key, job in row.jobs.items()
-        },
-        row.jobs_refused,
-        is_linked,
-        "jobs" in list_lms_owned(trust, account, is_linked=is_linked),
-        row.has_been_grouped,
-        msgspec.convert(row.drift, list[Drift]),
+        person_id=row.person_id,
+        revision=row.revision,
+        file_no=row.file_no,
+        person=msgspec.convert(row.person, Person),
+        closed=account is not None and account.suspended,
+        jobs={key: _to_job(job) for key, job in row.jobs.items()},
+        refused=row.jobs_refused,
+        is_linked=is_linked,
+        is_lms_owned="jobs" in lms_owned,
+        has_been_grouped=row.has_been_grouped,
+        drift=msgspec.convert(row.drift, list[Drift]),
+        held_updates=row.held_updates,
+        reviewed_until=row.reviewed_until,
+        is_suspended_on_leaving=trust.accounts.suspend_on_termination and "suspended" not in lms_owned,
     )
+
+
+def _to_job(stored: Mapping[str, Any]) -> JobAssignment:
+    return msgspec.convert(stored, UnverifiedJob if "is_unverified" in stored else JobAssignment)
 
 
 async def find_other_holders(connection: AsyncConnection, vpd: str, jobs: Mapping[str, str]) -> list[JobHolder]:
@@ -180,7 +220,8 @@ _REQUEUE_ORPHANS: Final = text(f"{_REQUEUE_BY_PARENT} AND h.seen->>'parent' <> '
 
 _SELECT_PEOPLE: Final = (
     "SELECT a.person_id, a.revision, a.file_no, a.person, a.seen, a.matched, a.jobs, a.jobs_refused, "
-    f"a.own_person IS NOT NULL AS has_been_grouped, {build_kept_edits('job')} AS drift "
+    f"a.own_person IS NOT NULL AS has_been_grouped, {build_kept_edits('job')} AS drift, "
+    f"{build_held_updates(HoldKind.JOB_UPDATES)} AS held_updates, a.reviewed_until "
     "FROM outbound.accounts a WHERE a.vpd = :vpd"
 )
 
@@ -192,6 +233,11 @@ _PEOPLE: Final = text(
 _BY_PERSON: Final = text(f"{_SELECT_PEOPLE} AND a.person_id = ANY(CAST(:people AS text[])) ORDER BY a.person_id")
 
 _ALL_ITEMS: Final = text("SELECT said, seen, refused FROM outbound.hierarchy WHERE vpd = :vpd ORDER BY kind, key")
+
+_JOB_NAMES: Final = text(
+    "SELECT jsonb_object_keys(jobs) FROM outbound.accounts "
+    "WHERE vpd = :vpd AND person_id = ANY(CAST(:people AS text[]))"
+)
 
 _OTHER_MANAGER_NAMES: Final = text(
     "SELECT 'manager/' || unnest(related) FROM outbound.accounts "

@@ -15,6 +15,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.accounts import AccountRow
 from services.outbound.model.drift import PersonRecords
+from services.outbound.model.holds import HoldKind
 from services.outbound.model.matches import MatchSubject, StoredMatch
 from services.outbound.store.accounts import match_store
 from services.outbound.store.accounts.account_store import HAS_SHARED_ADDRESS
@@ -27,6 +28,7 @@ from services.outbound.store.conditions import (
     IS_DUE,
     IS_LIVE,
     UNWANTED_COPIES,
+    build_held_updates,
     build_kept_edits,
     build_stage_condition,
     build_trust_condition,
@@ -148,9 +150,10 @@ SELECT CAST(to_json(r) AS text) FROM (
         {HAS_SHARED_ADDRESS} AS has_shared_address,
         COALESCE((SELECT m.holder FROM outbound.accounts m
             WHERE (m.vpd, m.person_id) = (a.vpd, a.person->>'manager_person_id')), '') AS manager_account,
-        CASE WHEN {AWAITS_ADMISSION} THEN COALESCE((SELECT 'held' FROM outbound.held_changes h
-            WHERE (h.vpd, h.kind, h.key) = (a.vpd, 'suspensions', a.person_id) AND h.state IN ('held', 'rejected')),
-            'new') ELSE '' END AS admission,
+        {AWAITS_ADMISSION} IS TRUE AND EXISTS (SELECT FROM outbound.held_changes h
+            WHERE (h.vpd, h.kind, h.key) = (a.vpd, 'suspensions', a.person_id) AND h.state IN ('held', 'rejected'))
+            AS is_held,
+        {build_held_updates(HoldKind.ACCOUNT_UPDATES)} AS held_updates, reviewed_until, has_failed_update,
         {build_kept_edits("account")} AS drift
     FROM (SELECT * FROM outbound.accounts a WHERE a.vpd = :vpd AND {condition} ORDER BY a.person_id {limit}) a) r
 """)

@@ -1,28 +1,35 @@
 """Stores held changes, the lists that were shown, and the day's count towards each limit."""
 
+from collections import Counter
 from collections.abc import Collection, Sequence
 from datetime import date, datetime
 from operator import attrgetter
 from typing import Final
 
-from sqlalchemy import ColumnElement, select, text
+from sqlalchemy import ColumnElement, Table, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.model.holds import HeldChange, Hold, HoldKind
+from services.outbound.model.holds import SURGE_KINDS, HeldChange, Hold, HoldKind
 from services.outbound.store import counter_store
-from services.outbound.store.conditions import IS_WAITING
-from services.outbound.store.schema import GUARDS, HELD_CHANGES, HOLD_LISTS
+from services.outbound.store.conditions import IS_UNDECIDED
+from services.outbound.store.schema import GUARDS, HELD_CHANGES, HELD_SURGES, HOLD_LISTS
 from shared.db.bulk import build_bulk_insert, execute_bulk
 from shared.db.conditions import one_of
 from shared.db.locks import lock_for_transaction, make_outbound_key
 
 _COLUMNS: Final = ("key", "person_id", "fingerprint", "subject", "before", "after", "state", "since")
+_DAY_SUFFIX: Final = "_day"
 
 
-async def lock_changes(connection: AsyncConnection, vpd: str, kind: HoldKind) -> dict[str, HeldChange]:
-    """Serialise the work on one kind until the transaction ends, and return its stored changes by key."""
+async def lock_changes(
+    connection: AsyncConnection, vpd: str, kind: HoldKind, people: Collection[str] | None = None
+) -> dict[str, HeldChange]:
+    """Serialise the work on one kind until the transaction ends, and return its changes, or some people's, by key."""
     await lock_for_transaction(connection, make_outbound_key(f"hold {kind}", vpd))
-    query = select(*(HELD_CHANGES.c[name] for name in _COLUMNS)).where(_is_of_kind(vpd, kind))
+    columns = _get_table(kind).c
+    query = select(*(columns[name] for name in _COLUMNS)).where(_is_of_kind(vpd, kind))
+    if people is not None:
+        query = query.where(one_of(columns.person_id, people))
     return {row.key: HeldChange(*row) for row in await connection.execute(query)}
 
 
@@ -30,33 +37,40 @@ async def save_changes(
     connection: AsyncConnection, vpd: str, kind: HoldKind, changes: Sequence[HeldChange], gone: Collection[str] = ()
 ) -> None:
     """Store changes, and delete those with a key in ``gone``."""
+    table = _get_table(kind)
     if gone:
-        await connection.execute(HELD_CHANGES.delete().where(_is_of_kind(vpd, kind), one_of(HELD_CHANGES.c.key, gone)))
-    await execute_bulk(connection, _UPSERT, _COLUMNS, [*map(attrgetter(*_COLUMNS), changes)], vpd=vpd, kind=kind.value)
+        await connection.execute(table.delete().where(_is_of_kind(vpd, kind), one_of(table.c.key, gone)))
+    rows = list(map(attrgetter(*_COLUMNS), changes))
+    await execute_bulk(connection, _UPSERTS[table], _COLUMNS, rows, vpd=vpd, kind=kind.value)
 
 
 async def list_kinds(connection: AsyncConnection, vpd: str) -> list[HoldKind]:
     """Return the kinds of which a trust has any stored change."""
-    query = select(HELD_CHANGES.c.kind).distinct().where(HELD_CHANGES.c.vpd == vpd)
-    return sorted(map(HoldKind, await connection.scalars(query)))
+    return sorted(map(HoldKind, await connection.scalars(_KINDS, {"vpd": vpd})))
 
 
-async def list_waiting_keys(connection: AsyncConnection, vpd: str) -> set[str]:
-    """Return the keys of the suspensions and withdrawals that are on hold."""
-    held, kinds = HELD_CHANGES.c, (HoldKind.SUSPENSIONS, HoldKind.LMS_WITHDRAWALS, HoldKind.ESR_WITHDRAWALS)
-    query = select(held.key).where(held.vpd == vpd, held.kind.in_(kinds), text(IS_WAITING))
+async def list_waiting_keys(connection: AsyncConnection, vpd: str, kind: HoldKind) -> set[str]:
+    """Return the keys of the changes that need a decision."""
+    query = select(_get_table(kind).c.key).where(_is_of_kind(vpd, kind), text(IS_UNDECIDED))
     return set(await connection.scalars(query))
 
 
-async def count_admitted(connection: AsyncConnection, vpd: str, kind: HoldKind, day: date, more: int = 0) -> int:
-    """Return how many changes have gone ahead without approval on a day, after adding ``more``."""
-    name = kind.replace("-", "_")
-    is_same_day = await counter_store.get_counter(connection, vpd, f"{name}_day") == day.toordinal()
-    count = more + (await counter_store.get_counter(connection, vpd, name) if is_same_day else 0)
-    if more:
-        await counter_store.set_counter(connection, vpd, f"{name}_day", day.toordinal())
-        await counter_store.set_counter(connection, vpd, name, count)
-    return count
+async def count_admitted(connection: AsyncConnection, vpd: str, kind: HoldKind, day: date) -> Counter[str]:
+    """Return how many changes of each group have gone ahead without approval on a day."""
+    counters = await counter_store.load_family(connection, vpd, _name_counters(kind))
+    if counters.pop(_DAY_SUFFIX, 0) != day.toordinal():
+        return Counter()
+    return Counter({suffix.removeprefix(" "): count for suffix, count in counters.items()})
+
+
+async def add_admitted(connection: AsyncConnection, vpd: str, kind: HoldKind, day: date, more: Counter[str]) -> None:
+    """Add to a day's counts. The caller must hold the kind's lock."""
+    if not more:
+        return
+    counts = more + await count_admitted(connection, vpd, kind, day)
+    counters = {f" {group}".rstrip(): count for group, count in counts.items()}
+    counters[_DAY_SUFFIX] = day.toordinal()
+    await counter_store.replace_family(connection, vpd, _name_counters(kind), counters)
 
 
 async def save_list(connection: AsyncConnection, vpd: str, hold: Hold, *, is_shown: bool) -> None:
@@ -99,11 +113,28 @@ async def close_guard_days(connection: AsyncConnection, vpd: str, now: datetime)
     await connection.execute(query.values(released_at=now))
 
 
+def _get_table(kind: HoldKind) -> Table:
+    return HELD_SURGES if kind in SURGE_KINDS else HELD_CHANGES
+
+
 def _is_of_kind(vpd: str, kind: HoldKind) -> ColumnElement[bool]:
-    return (HELD_CHANGES.c.vpd == vpd) & (HELD_CHANGES.c.kind == kind.value)
+    columns = _get_table(kind).c
+    return (columns.vpd == vpd) & (columns.kind == kind.value)
 
 
-_UPSERT: Final = build_bulk_insert(HELD_CHANGES, _COLUMNS, scalars=("vpd", "kind"), on_conflict="update", sort=True)
+def _name_counters(kind: HoldKind) -> str:
+    return kind.replace("-", "_")
+
+
+_UPSERTS: Final = {
+    table: build_bulk_insert(table, _COLUMNS, scalars=("vpd", "kind"), on_conflict="update", sort=True)
+    for table in (HELD_CHANGES, HELD_SURGES)
+}
+
+_KINDS: Final = text("""
+SELECT kind FROM outbound.held_changes WHERE vpd = :vpd UNION SELECT kind FROM outbound.held_surges WHERE vpd = :vpd
+""")
+
 _SAVE_LIST: Final = text("""
 INSERT INTO outbound.hold_lists AS held (vpd, hold, checksum, digests, created_at, shown_at)
 VALUES (:vpd, :hold, :checksum, :digests, clock_timestamp(), CASE WHEN :is_shown THEN clock_timestamp() END)

@@ -1,6 +1,6 @@
 """Finds the suspensions that are due, and forecasts the coming ones from the leaving dates already known."""
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from datetime import date, timedelta
 from itertools import groupby
 from math import ceil
@@ -16,15 +16,19 @@ from services.outbound.store.schema import HAS_LEAVING_DATE
 from shared.config import TrustConfig
 from shared.db.bulk import to_columns
 
+NOTICE_DAYS: Final = 14
+"""Operators are notified this long before a day whose suspensions would be held."""
+
 
 class SuspensionDay(NamedTuple):
-    """The number of suspensions on a coming day, and of those that are not approved in advance."""
+    """The number of suspensions on a coming day, and of those without a decision. Neither has the rejected ones."""
 
     vpd: str
     day: date
     suspensions: int
     unapproved: int
     has_withheld: bool
+    has_rejected: bool
 
     def is_held(self, limit: int) -> bool:
         """Whether some of them will be held on a day with this limit."""
@@ -37,13 +41,48 @@ async def load_due(connection: AsyncConnection, trust: TrustConfig, day: date) -
     return [_to_change(row, row.proposed) for row in await connection.execute(_DUE, params)]
 
 
+async def load_unreleased(
+    connection: AsyncConnection, trust: TrustConfig, today: date, people: Collection[str]
+) -> dict[str, HeldChange]:
+    """Return these people's suspensions that are new, held or rejected, by person ID.
+
+    One in its grace period counts as held if it will be held on its day, because the person has left already.
+    """
+    if not people:
+        return {}
+    params = {"vpd": trust.vpd, "day": today, "is_planning": trust.is_planning, "people": sorted(people)}
+    rows = (await connection.execute(_UNRELEASED, params)).all()
+    changes = {row.person_id: _to_change(row, row.proposed) for row in rows if row.proposed != "upcoming"}
+    in_grace = [row for row in rows if row.proposed == "upcoming"]
+    if in_grace:
+        coming = await find_days_to_be_held(connection, [trust], today, trust.accounts.suspend_after_days + 1)
+        held_days = {day.day for day in coming}
+        changes |= {row.person_id: _to_change(row, "held") for row in in_grace if row.day in held_days}
+    return changes
+
+
+async def list_staying(connection: AsyncConnection, vpd: str, people: Sequence[str]) -> list[str]:
+    """Return those of these people who should have an open account."""
+    if not people:
+        return []
+    return list(await connection.scalars(_STAYING, {"vpd": vpd, "people": people}))
+
+
+async def list_days_with_holds(connection: AsyncConnection, trust: TrustConfig, today: date) -> list[date]:
+    """Return the next days that need a decision, and any day with a rejection."""
+    days = await find_days_to_be_held(connection, [trust], today)
+    days += [day for day in await count_upcoming(connection, [trust], today, date.max) if day.has_rejected]
+    return sorted({day.day for day in days})
+
+
 async def load_upcoming(
     connection: AsyncConnection, trust: TrustConfig, today: date, first: date, last: date
 ) -> dict[date, list[HeldChange]]:
-    """Return the suspensions of some days. Each is ``scheduled``, or else ``held``."""
+    """Return the suspensions of some days. Each is ``scheduled``, ``rejected`` or else ``held``."""
     days: dict[date, list[HeldChange]] = {}
     for row in await connection.execute(_PEOPLE, _build_params([trust], today, last) | {"first": first}):
-        days.setdefault(row.day, []).append(_to_change(row, "scheduled" if row.is_approved else "held"))
+        state: HoldState = row.decision if row.decision in ("scheduled", "rejected") else "held"
+        days.setdefault(row.day, []).append(_to_change(row, state))
     return days
 
 
@@ -83,11 +122,11 @@ def forecast_limits(
 
 
 async def find_days_to_be_held(
-    connection: AsyncConnection, trusts: Sequence[TrustConfig], today: date
+    connection: AsyncConnection, trusts: Sequence[TrustConfig], today: date, days_ahead: int = NOTICE_DAYS
 ) -> list[SuspensionDay]:
     """Return the next days whose unapproved suspensions are over the limit."""
     by_vpd, held = {trust.vpd: trust for trust in trusts}, []
-    counts = await count_upcoming(connection, trusts, today, today + timedelta(days=NOTICE_DAYS))
+    counts = await count_upcoming(connection, trusts, today, today + timedelta(days=days_ahead))
     for vpd, group in groupby(counts, key=lambda day: day.vpd):
         days, policy = list(group), by_vpd[vpd].accounts
         most = max(day.unapproved for day in days)
@@ -119,6 +158,26 @@ WHERE a.vpd = :vpd AND NOT CAST(a.seen->>'suspended' AS boolean) AND a.person_id
     UNION SELECT key FROM outbound.held_changes WHERE vpd = :vpd AND kind = 'suspensions'))
 ORDER BY a.person_id
 """)
+_DECISION: Final = f"CASE WHEN h.fingerprint = {_FINGERPRINT} THEN h.state ELSE '' END"
+
+_UNRELEASED: Final = text(f"""
+SELECT * FROM (
+    SELECT a.person_id, a.person->>'state' AS state, a.closes_on AS day, {_FINGERPRINT} AS fingerprint, CASE
+        WHEN {_DECISION} IN ('held', 'rejected') THEN h.state
+        WHEN {AWAITS_ADMISSION} AND {ACCOUNT_BARRIER} AND {build_stage_condition("accounts", "a")} THEN 'new'
+        WHEN {AWAITS_ADMISSION} THEN 'held'
+        WHEN a.closes_on > :day AND {_DECISION} <> 'scheduled' THEN 'upcoming' END AS proposed
+    FROM outbound.accounts a {_STORED}
+    WHERE a.vpd = :vpd AND a.person_id = ANY(CAST(:people AS text[]))
+        AND NOT CAST(a.seen->>'suspended' AS boolean) AND NOT a.released AND NOT a.lms_suspends
+) leavers WHERE proposed IS NOT NULL
+""")
+
+_STAYING: Final = text("""
+SELECT person_id FROM outbound.accounts WHERE vpd = :vpd AND person_id = ANY(CAST(:people AS text[]))
+    AND person->>'state' IN ('applicant', 'employee', 'non_staff') AND COALESCE(person->>'same_as', '') = ''
+""")
+
 _SUSPENSION_DAY: Final = f"""CASE WHEN a.person->>'state' = 'leaver' THEN a.closes_on
     WHEN a.person->>'state' IN ('employee', 'non_staff') THEN GREATEST(
         CAST(NULLIF(a.person->'leaving'->>'leaver_from', '') AS date),
@@ -126,22 +185,21 @@ _SUSPENSION_DAY: Final = f"""CASE WHEN a.person->>'state' = 'leaver' THEN a.clos
 """What ``suspension_date`` will return once the person is a leaver. GREATEST skips nulls."""
 _UPCOMING: Final = f"""
 SELECT a.vpd, a.person_id, a.person->>'state' AS state, {_SUSPENSION_DAY} AS day, {_FINGERPRINT} AS fingerprint,
-    ((h.state, h.fingerprint) = ('scheduled', {_FINGERPRINT})) IS TRUE AS is_approved,
-    ((h.state, h.fingerprint) = ('withheld', {_FINGERPRINT})) IS TRUE AS is_withheld
+    {_DECISION} AS decision
 FROM unnest(CAST(:vpds AS text[]), CAST(:grace AS integer[])) AS t(vpd, grace)
 JOIN outbound.accounts a ON a.vpd = t.vpd {_STORED}
 WHERE {HAS_LEAVING_DATE} AND NOT a.lms_suspends AND COALESCE(a.person->>'same_as', '') = ''
     AND {_SUSPENSION_DAY} BETWEEN :first AND :last
 """
 _PEOPLE: Final = text(f"{_UPCOMING} ORDER BY a.person_id")
-_DAYS: Final = text(
-    f"SELECT vpd, day, count(*), count(*) FILTER (WHERE NOT is_approved), bool_or(is_withheld) "
-    f"FROM ({_UPCOMING}) u GROUP BY 1, 2 ORDER BY 1, 2"
-)
+_DAYS: Final = text(f"""
+SELECT vpd, day, count(*) FILTER (WHERE decision <> 'rejected'),
+    count(*) FILTER (WHERE decision NOT IN ('scheduled', 'rejected')),
+    bool_or(decision = 'withheld'), bool_or(decision = 'rejected')
+FROM ({_UPCOMING}) u GROUP BY 1, 2 ORDER BY 1, 2
+""")
+
 _ACTIVE: Final = text("""
 SELECT count(*) FROM (SELECT FROM outbound.accounts
     WHERE vpd = :vpd AND (NOT CAST(seen->>'suspended' AS boolean) OR closed_on = :closed_on) LIMIT :limit) active
 """)
-
-NOTICE_DAYS: Final = 14
-"""Operators are notified this long before a day whose suspensions would be held."""

@@ -13,7 +13,7 @@ from services.outbound.store.conditions import FILE_BARRIER, NEEDS_APPROVAL
 from services.outbound.store.schema import WITHDRAWAL_HELD
 from services.outbound.store.to_esr.completion_store import IS_SENDABLE
 from shared.config import TrustConfig
-from shared.db.bulk import execute_bulk
+from shared.db.bulk import build_unnest, execute_bulk
 
 WithdrawalMark = Literal["approved", "held", "rejected"]
 
@@ -21,6 +21,13 @@ WithdrawalMark = Literal["approved", "held", "rejected"]
 async def load_lms_withdrawals(connection: AsyncConnection, vpd: str) -> list[HeldChange]:
     """Return the withdrawals of what ESR removed. A correction is not among them, as it replaces what it withdraws."""
     return [_to_change(*row) for row in await connection.execute(_FROM_LMS, {"vpd": vpd})]
+
+
+async def find_unreleased(connection: AsyncConnection, vpd: str, changes: Sequence[HeldChange]) -> dict[str, HoldState]:
+    """Return the state of those of these withdrawals from the LMS that have not been admitted, by key."""
+    keys = [(change.person_id, change.own_key) for change in changes]
+    rows = await execute_bulk(connection, _UNRELEASED, ("person_id", "key"), keys, vpd=vpd)
+    return {f"{row.person_id}/{row.key}": row.state for row in rows}
 
 
 async def load_esr_withdrawals(
@@ -56,6 +63,13 @@ SELECT {_VALUES},
     CASE WHEN state = 'held' THEN state WHEN {FILE_BARRIER.format(row="d")} THEN 'new' ELSE 'unsettled' END
 FROM outbound.deliveries d WHERE vpd = :vpd AND (state = 'held' OR {NEEDS_APPROVAL}) ORDER BY 1, 2
 """)
+_UNRELEASED: Final = text(f"""
+SELECT t.person_id, t.key, CASE WHEN {NEEDS_APPROVAL} THEN 'new' ELSE 'held' END AS state
+FROM {build_unnest("person_id", "key")} CROSS JOIN LATERAL (
+    SELECT * FROM outbound.deliveries WHERE (vpd, person_id, key) = (:vpd, t.person_id, t.key) OFFSET 0) d
+WHERE d.state = 'held' OR {NEEDS_APPROVAL}
+""")
+
 _FROM_ESR: Final = text(f"""
 SELECT {_VALUES}, CASE WHEN {WITHDRAWAL_HELD} THEN 'held' WHEN {IS_SENDABLE} THEN 'new' ELSE 'unsettled' END
 FROM outbound.completions c WHERE vpd = :vpd AND withdrawn AND NOT barred AND (look_on <= :day OR {WITHDRAWAL_HELD})

@@ -1,6 +1,8 @@
 """Stores the differences that checks have found, and their progress."""
 
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
+from datetime import datetime
 from operator import attrgetter
 from typing import Any, Final
 
@@ -9,7 +11,10 @@ from sqlalchemy import Row, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.drift import PURGE_CODES, Difference, DifferenceCode, Drift
+from services.outbound.model.holds import HoldKind
 from services.outbound.store import counter_store
+from services.outbound.store.conditions import IS_REJECTED_REPAIR
+from services.outbound.store.holds import hold_store
 from services.outbound.store.schema import ACCEPTED_DIFFERENCES, COUNTERS, DIFFERENCES
 from shared.db.bulk import build_bulk_insert, execute_bulk, to_json
 
@@ -19,29 +24,55 @@ async def lock_for_people(connection: AsyncConnection, vpd: str, people: Sequenc
     return {row.id: _to_difference(row) for row in await connection.execute(_LOCK, {"vpd": vpd, "people": people})}
 
 
+async def lock_with_rejections(connection: AsyncConnection, vpd: str, people: Sequence[str]) -> dict[str, Difference]:
+    """Lock the hold of repairs too, and mark the differences whose repair has been rejected."""
+    repairs = await hold_store.lock_changes(connection, vpd, HoldKind.REPAIRS, people)
+    differences = await lock_for_people(connection, vpd, people)
+    for key in differences.keys() & repairs.keys():
+        difference, repair = differences[key], repairs[key]
+        if (difference.state, repair.state, repair.fingerprint) == ("held", "rejected", difference.drift.fingerprint):
+            differences[key] = replace(difference, is_rejected=True)
+    return differences
+
+
 async def replace_all(
     connection: AsyncConnection, vpd: str, previous: Mapping[str, Difference], current: Mapping[str, Difference]
 ) -> None:
     """Replace ``previous`` with ``current``, writing only what has changed."""
-    await save(connection, vpd, [difference for key, difference in current.items() if previous.get(key) != difference])
-    if renamed := [key for key, item in current.items() if key not in previous and item.state == "returned"]:
+    changed = [difference for key, difference in current.items() if previous.get(key) != difference]
+    await save(connection, vpd, changed)
+    rejected = [difference.drift.describe("rejected") for difference in changed if difference.is_rejected]
+    await hold_store.save_changes(connection, vpd, HoldKind.REPAIRS, rejected)
+    renamed = [key for key, item in current.items() if key not in previous and item.state == "returned"]
+    if renamed:
         await connection.execute(_KEEP_ACCEPTED, {"vpd": vpd, "ids": renamed})
     await delete(connection, vpd, [difference for key, difference in previous.items() if key not in current])
 
 
 async def save(connection: AsyncConnection, vpd: str, differences: Sequence[Difference]) -> None:
     """Insert or update differences."""
-    rows = [
-        (drift.person_id, drift.id, drift.code.value, to_json(drift), drift.facts, *_get_progress(item))
-        for item in differences
-        for drift in (item.drift,)
-    ]
+    rows = []
+    for item in differences:
+        drift = item.drift
+        rows.append((drift.person_id, drift.id, drift.code.value, to_json(drift), drift.facts, *_get_progress(item)))
     await execute_bulk(connection, _UPSERT, _COLUMNS, rows, vpd=vpd)
+
+
+async def add_found(connection: AsyncConnection, vpd: str, drifts: Sequence[Drift], now: datetime) -> None:
+    """Store differences that a sync pass has come across. One that is known already keeps its approval."""
+    stored = await lock_for_people(connection, vpd, [drift.person_id for drift in drifts])
+    known = [difference.drift for difference in stored.values() if difference.state == "found"]
+    await save(connection, vpd, [Difference(drift, "found", now) for drift in drifts if drift not in known])
 
 
 async def delete(connection: AsyncConnection, vpd: str, differences: Sequence[Difference]) -> None:
     """Delete differences."""
-    keys = [(item.drift.person_id, item.drift.id) for item in differences]
+    await delete_drifts(connection, vpd, [difference.drift for difference in differences])
+
+
+async def delete_drifts(connection: AsyncConnection, vpd: str, drifts: Sequence[Drift]) -> None:
+    """Delete the differences that have these IDs."""
+    keys = [(drift.person_id, drift.id) for drift in drifts]
     await execute_bulk(connection, _DELETE, ("people", "ids"), keys, vpd=vpd)
 
 
@@ -143,10 +174,12 @@ _REPAIRS: Final = text(f"""
 ORDER BY person_id, id LIMIT :limit
 """)
 
-_COUNT: Final = text(
-    "SELECT state, code, count(*) AS number FROM outbound.differences "
-    "WHERE vpd = :vpd AND (state NOT IN ('queued', 'repaired') OR run = :run) GROUP BY 1, 2 ORDER BY 2"
-)
+_COUNT: Final = text(f"""
+SELECT CASE WHEN {IS_REJECTED_REPAIR.format(row="d")} THEN 'rejected' ELSE state END AS state, code, count(*) AS number
+FROM outbound.differences d WHERE vpd = :vpd AND (state NOT IN ('queued', 'repaired') OR run = :run)
+GROUP BY 1, 2 ORDER BY 2
+""")
+
 _CHECKED: Final = "checked "
 _UNAPPROVED: Final = text(f"{_SELECT} WHERE vpd = :vpd AND state IN ('found', 'held') AND NOT is_approved ORDER BY id")
 _PURGED: Final = text(f"""

@@ -64,6 +64,7 @@ def _describe_part(checked: int | None, reason: str) -> Json:
 _STATE_WORDS: Final = {
     "found": "to repair",
     "held": "waiting for approval",
+    "rejected": "left as rejected",
     "queued": "queued for repair",
     "watched": "to check again",
 }

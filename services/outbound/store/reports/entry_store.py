@@ -18,7 +18,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.outbound.model.copies import Delivery
 from services.outbound.model.drift import DifferenceCode
 from services.outbound.store.accounts.handover_store import IS_HANDED_OVER
-from services.outbound.store.conditions import IS_LIVE, UNWANTED_COPIES
+from services.outbound.store.conditions import IS_LIVE, IS_REJECTED_REPAIR, UNWANTED_COPIES
 from services.outbound.store.holds import decision_store
 from services.outbound.store.holds.decision_store import AuditedDecision
 from services.outbound.store.reconciliation import difference_store, run_store
@@ -108,7 +108,7 @@ def can_repair(row: EntryRow) -> bool:
     """Whether an operator can have the bridge repair an entry."""
     if row.source == "check":
         is_by_hand = row.code in (DifferenceCode.ACCOUNT_LEFT_OVER, DifferenceCode.JOB_LEFT_OVER)
-        return row.state in ("conflict", "returned", "refused") and not is_by_hand
+        return row.view != "repairs" and not is_by_hand
     return bool(row.code == DifferenceCode.COPY_KEPT)
 
 
@@ -184,7 +184,8 @@ FROM outbound.suspected_echoes s CROSS JOIN LATERAL (
 """
 
 _ENTRIES: Final = f"""WITH entries AS (
-    SELECT e.*, CASE WHEN e.state NOT IN ('conflict', 'returned', 'refused') THEN 'repairs'
+    SELECT e.*, CASE WHEN {IS_REJECTED_REPAIR.format(row="e")} THEN 'accepted'
+        WHEN e.state NOT IN ('conflict', 'returned', 'refused') THEN 'repairs'
         WHEN x.id IS NULL THEN 'attention' ELSE 'accepted' END AS view
     FROM ({_FROM_CHECKS} UNION ALL {_FROM_DELIVERIES} UNION ALL {_FROM_COMPETENCY} UNION ALL {_FROM_UPGRADE}) e
     LEFT JOIN outbound.accepted_differences x ON (x.vpd, x.id, x.facts) = (e.vpd, e.id, e.facts)

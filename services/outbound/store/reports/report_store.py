@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.store.conditions import ACCOUNT_BARRIER, IS_WAITING, build_stage_condition
+from services.outbound.store.conditions import ACCOUNT_BARRIER, IS_UNDECIDED, build_stage_condition
 from services.outbound.store.holds import suspension_store
 from services.outbound.store.reconciliation.reconciliation_report import RECONCILIATION_ISSUES
 from services.outbound.store.schema import (
@@ -130,11 +130,13 @@ SELECT 'completions', state, count(*) FROM outbound.completions WHERE vpd = :vpd
 """A merged record's pending training is left out, because the holder's record delivers it."""
 
 
-HAS_QUESTIONS: Final = any_of(has_rows("outbound.matches", IS_QUESTION), has_rows("outbound.held_changes", IS_WAITING))
+HAS_QUESTIONS: Final = any_of(
+    has_rows("outbound.matches", IS_QUESTION), has_rows("outbound.held_changes", IS_UNDECIDED)
+)
 
 _DECISIONS: Final = text(f"""
 SELECT (SELECT count(*) FROM outbound.matches WHERE vpd = :vpd AND {IS_QUESTION}) AS matches,
-    (SELECT count(*) FROM outbound.held_changes WHERE vpd = :vpd AND kind = 'suspensions' AND {IS_WAITING})
+    (SELECT count(*) FROM outbound.held_changes WHERE vpd = :vpd AND kind = 'suspensions' AND {IS_UNDECIDED})
         AS suspensions
 """)
 
@@ -208,9 +210,12 @@ SELECT vpd, '{IssueKind.MATCHES}', '', count(*) FROM outbound.matches
 WHERE vpd = ANY(CAST(:vpds AS text[])) AND {IS_QUESTION} GROUP BY 1
 UNION ALL
 SELECT vpd, replace(kind, 'erasures', '{IssueKind.ERASURES_HELD}'), '', count(*) FROM outbound.held_changes h
-WHERE vpd = ANY(CAST(:vpds AS text[])) AND {IS_WAITING} AND kind NOT IN ('purged-training', 'resets')
+WHERE vpd = ANY(CAST(:vpds AS text[])) AND {IS_UNDECIDED} AND kind NOT IN ('purged-training', 'resets')
     AND (kind <> 'esr-withdrawals' OR EXISTS (SELECT FROM outbound.completions c WHERE {WITHDRAWAL_HELD}
         AND (c.vpd, c.person_id, c.person_id || '/' || c.key) = (h.vpd, h.person_id, h.key))) GROUP BY 1, 2
+UNION ALL
+SELECT vpd, kind, '', count(*) FROM outbound.held_surges
+WHERE vpd = ANY(CAST(:vpds AS text[])) AND {IS_UNDECIDED} GROUP BY 1, 2
 UNION ALL {RECONCILIATION_ISSUES}
 """)
 """A hold's kind is that of its issue. Purged training is among the differences, and resets are the site's problems."""
@@ -246,7 +251,7 @@ _SHOWN: Final = f"""
 SELECT person_id, person->>'state' AS state, seen->>'idnumber' AS idnumber, seen IS NOT NULL AS made,
     CAST(seen->>'suspended' AS boolean) AS suspended, seen->>'account_type' AS account_type, refused,
     dirty OR EXISTS (SELECT FROM outbound.held_changes h
-        WHERE (h.vpd, h.kind, h.key) = (a.vpd, 'suspensions', a.person_id) AND {IS_WAITING}) AS waiting,
+        WHERE (h.vpd, h.kind, h.key) = (a.vpd, 'suspensions', a.person_id) AND {IS_UNDECIDED}) AS waiting,
     matched, CASE WHEN seen IS NOT NULL OR COALESCE(person->>'same_as', '') = '' THEN closes_on END AS closes_on,
     jobs_refused, (SELECT array_agg(key) FROM jsonb_object_keys(jobs) AS key) AS jobs,
     string_to_array(warnings, ' ') AS warnings, uncleared,

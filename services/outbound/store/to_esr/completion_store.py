@@ -17,10 +17,10 @@ from services.outbound.model.completions import (
     CompletionCase,
     CompletionKey,
     DesiredCompletion,
+    EsrChange,
     EsrInterface,
     EsrKnowledge,
     EsrTask,
-    NextStep,
 )
 from services.outbound.model.esr_holdings import Amendments, SentCompletion
 from services.outbound.model.esr_records import CompletionContent, ItemContext, parse_content
@@ -54,7 +54,7 @@ def _build_version_condition(other: str) -> str:
 
 IS_OUTDATED_HISTORY: Final = f"""(c.content->>'achieved_on' < :history_before AND (
     EXISTS (SELECT FROM outbound.completions n WHERE (n.vpd, n.person_id) = (c.vpd, c.person_id)
-        AND NOT (n.withdrawn OR n.barred) AND n.given_up IS DISTINCT FROM n.revision
+        AND NOT (n.withdrawn OR n.barred) AND n.given_up IS DISTINCT FROM n.revision AND n.code <> 'O110'
         AND (n.content->>'competence_id' = c.content->>'competence_id' OR {_build_version_condition("n")})
         AND n.content->>'achieved_on' <= :today
         AND (n.content->>'achieved_on', n.key) > (c.content->>'achieved_on', c.key) OFFSET 0)
@@ -146,6 +146,8 @@ def _row_to_case(row: Row[Any]) -> CompletionCase:
         is_rolling_back=row.is_rolling_back,
         fault_column=row.fault_column,
         waits_for=row.waits_for,
+        hold_state=row.hold_state or "",
+        hold_fingerprint=row.hold_fingerprint or "",
     )
 
 
@@ -169,12 +171,11 @@ def row_to_item(row: Mapping[str, Any]) -> CompletionItem:
     )
 
 
-async def save_decisions(
-    connection: AsyncConnection, vpd: str, decided: Sequence[tuple[CompletionCase, NextStep]]
-) -> None:
+async def save_decisions(connection: AsyncConnection, vpd: str, decided: Sequence[EsrChange]) -> None:
     """Store completions' new states and next decision dates. The caller must hold their locks."""
     rows = []
-    for case, step in decided:
+    for change in decided:
+        case, step = change.case, change.step
         state, waits_for = ("written", "answer") if step.change else (step.state, step.waits_for)
         worklist = (to_json(step.tasks), to_json(step.amendments))
         rows.append((case.person_id, case.key, state, step.code, waits_for, step.fault_column, *worklist, step.look_on))
@@ -286,6 +287,7 @@ _CASES: Final = text(f"""
 SELECT c.person_id, c.key, c.revision, c.content, c.withdrawn, c.barred, c.given_up, c.asked, c.state, c.code,
     c.fault_column, c.approved_revision, COALESCE(a.own_person, a.person) AS person, c.waits_for,
     CAST(c.tasks AS text), CAST(c.amendments AS text),
+    held.state AS hold_state, held.fingerprint AS hold_fingerprint,
     {IS_ROLLING_BACK} AS is_rolling_back,
     {IS_OUTDATED_HISTORY} AS is_outdated_history,
     EXISTS (SELECT FROM outbound.mirrors m WHERE (m.vpd, m.person_id, m.competence_id, m.completed_on) =
@@ -303,6 +305,8 @@ SELECT c.person_id, c.key, c.revision, c.content, c.withdrawn, c.barred, c.given
 FROM {_KEYS} CROSS JOIN LATERAL (SELECT * FROM outbound.completions o
     WHERE (o.vpd, o.person_id, o.key) = (:vpd, t.person_id, t.key) OFFSET 0) c
 LEFT JOIN outbound.accounts a ON (a.vpd, a.person_id) = (c.vpd, c.person_id)
+LEFT JOIN LATERAL (SELECT state, fingerprint FROM outbound.held_surges h
+    WHERE (h.vpd, h.kind, h.key) = (c.vpd, 'esr-completions', c.person_id || '/' || c.key) LIMIT 1) held ON true
 ORDER BY c.person_id, c.key
 """)
 

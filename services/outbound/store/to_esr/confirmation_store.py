@@ -29,7 +29,8 @@ async def upsert_completions(
         if not is_withdrawn:
             contents[key] = to_json(event), event.revision
         file_no = event.cause.file_no if event.cause.stream == "lms" else 0
-        approved_revision = event.revision if event.approved else -1
+        is_approved = event.approved and not getattr(event, "doubt", "")
+        approved_revision = event.revision if is_approved else -1
         rows[key] = (event.revision, approved_revision, file_no, is_withdrawn, *contents.get(key, ("{}", 0)))
     names = (*_KEY, "revision", "approved_revision", "file_no", "withdrawn", "content", "content_revision")
     await execute_in_key_order(connection, _UPSERT_COMPLETIONS, names, rows)

@@ -26,7 +26,6 @@ from services.outbound.store.conditions import (
     IS_AWAITING_HISTORY,
     IS_DUE,
     IS_READ,
-    NEEDS_APPROVAL,
     build_trust_condition,
     build_write_condition,
 )
@@ -140,7 +139,7 @@ async def load_pending_deliveries(connection: AsyncConnection, trust: TrustConfi
     params = {"vpd": trust.vpd, "day": now.date().isoformat(), "now": now, "rows": trust.lms.learning_rows}
     params["is_planning"] = trust.is_planning
     return [
-        DeliveryRow(row.person_id, row.key, row.content, parse_delivery(row), row.waits, row.is_read, row.is_merged)
+        DeliveryRow(row.person_id, row.key, row.content, parse_delivery(row), row.is_read, row.is_merged)
         for row in await connection.execute(_PENDING, params)
     ]
 
@@ -262,7 +261,7 @@ WHERE (d.vpd, d.person_id, d.key) = (t.vpd, t.person_id, t.key)
 
 _PENDING: Final = text(
     f"SELECT d.person_id, d.key, d.content, {STATE_COLUMNS.format(row='d')}, "
-    f"{NEEDS_APPROVAL} AS waits, o.is_read, o.is_merged "
+    "o.is_read, o.is_merged "
     "FROM outbound.deliveries d CROSS JOIN LATERAL ("
     f"SELECT {IS_READ} AS is_read, COALESCE(o.person->>'same_as', '') <> '' AS is_merged FROM outbound.accounts o "
     f"WHERE (o.vpd, o.person_id) = (d.vpd, d.person_id) AND {HAS_ACCOUNT.format(row='o')} "

@@ -95,7 +95,7 @@ async def test_release_survives_a_concurrent_hold(bench: BenchFactory) -> None:
         await outbound.sync_people(*make_people(12, "leaver", 2, termination_date="2026-03-02"))
         await outbound.decide_hold("suspensions", "approve", 12, "agreed with workforce")
         for _ in range(2):
-            await outbound.holds.admit(HoldKind.SUSPENSIONS)
+            await outbound.holds.apply_limits(HoldKind.SUSPENSIONS)
             outbound.advance_clock(days=1)
         async with outbound.work.engine.connect() as connection:
             [guard_day] = await view_store.list_guard_days(connection, VPD)

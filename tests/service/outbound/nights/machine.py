@@ -14,14 +14,14 @@ import pytest
 from hypothesis import HealthCheck, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, rule, run_state_machine_as_test
+from tests.unit.services.outbound.nights.bridge import KINDS, LIMIT, Bridge, achieve
+from tests.unit.services.outbound.nights.world import OWN, VALUES, Employee, Esr, Lms, OutageError, list_expected
 
 from services.outbound.rules.repairs import UNDOABLE_CODES
 from shared import events
 from shared.errors import DecisionError
 from shared.events import Job, Person, TrainingCopy
 from shared.events.terms import NO_CAUSE
-from tests.unit.services.outbound.nights.bridge import KINDS, LIMIT, Bridge, achieve
-from tests.unit.services.outbound.nights.world import OWN, VALUES, Employee, Esr, Lms, OutageError, list_expected
 
 NIGHTS = int(os.environ.get("ESRBRIDGE_TEST_NIGHTS", "0"))
 COUNTS = Counter()

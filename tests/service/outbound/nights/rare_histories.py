@@ -1,7 +1,6 @@
 """Histories that random ones seldom reach."""
 
 import pytest
-
 from tests.unit.services.outbound.nights.test_nights import Nights
 
 RARE_HISTORIES = {

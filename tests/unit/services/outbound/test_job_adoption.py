@@ -2,7 +2,7 @@
 
 import pytest
 
-from services.outbound.rules.jobs import pair_existing_jobs
+from services.outbound.rules.job_adoption import pair_existing_jobs
 from shared.events import Job, Person
 from shared.lms.linking_port import ExistingJob
 from shared.lms.writer_port import JobAssignment

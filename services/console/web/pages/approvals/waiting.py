@@ -25,6 +25,7 @@ class Waiting:
     """What waits. The parts of the services in ``unavailable`` are missing."""
 
     holds: Sequence[approvals.HoldDetails]
+    settled: Sequence[approvals.HoldDetails]
     stages: Sequence[approvals.Hold]
     plan: plan.PlanStatus | None
     questions: Sequence[Question]
@@ -59,7 +60,8 @@ async def collect_waiting(context: PageRequest) -> Waiting:
         "competency": (mapped, required, recalled),
     }
     return Waiting(
-        holds=[hold for hold in holds if hold and hold.count],
+        holds=[hold for hold in holds if hold and hold.count and not hold.is_settled],
+        settled=[hold for hold in holds if hold and hold.is_settled],
         stages=stages,
         plan=status,
         questions=questions or [],

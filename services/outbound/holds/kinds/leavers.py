@@ -1,0 +1,69 @@
+"""The holds for people who have left."""
+
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Final
+
+from services.outbound.holds.kinds.base import HoldSource
+from services.outbound.model.holds import ALL_GROUPS, SUSPENDED, HeldChange, HoldState, Limits, Verdict
+from services.outbound.rules.admission import compute_suspension_limit
+from services.outbound.store.accounts import account_store, job_store
+from services.outbound.store.accounts.account_store import Transition
+from services.outbound.store.holds import hold_store, suspension_store
+from shared import events
+from shared.events.terms import NO_CAUSE
+
+_ALL_PERCENT: Final = 100
+
+
+class Suspensions(HoldSource):
+    """Suspensions of leavers. A sync pass parks the held ones itself, until the next day."""
+
+    async def propose(self, stored: Mapping[str, HeldChange]) -> Iterable[HeldChange]:
+        return await suspension_store.load_due(self.connection, self.trust, self.today)
+
+    async def find_unreleased(self, changes: Sequence[HeldChange]) -> Mapping[str, HoldState]:
+        people = {change.person_id for change in changes}
+        unreleased = await suspension_store.load_unreleased(self.connection, self.trust, self.today, people)
+        states = {person_id: change.state for person_id, change in unreleased.items()}
+        closing = [change.person_id for change in changes if change.after == SUSPENDED]
+        for person_id in await suspension_store.list_staying(self.connection, self.vpd, closing):
+            states[person_id] = "held"  # ESR has taken the termination back since the change was decided
+        return states
+
+    async def compute_limits(self, wanted: Mapping[str, int]) -> Limits:
+        if self.trust.accounts.max_suspensions_percent >= _ALL_PERCENT:
+            return {}  # an account that is suspended twice in a day counts twice
+        accounts = await suspension_store.count_active(self.connection, self.vpd, closed_on=self.today)
+        return {ALL_GROUPS: compute_suspension_limit(self.trust.accounts, accounts)}
+
+    async def release(self, changes: Sequence[HeldChange]) -> None:
+        people = [change.person_id for change in changes]
+        await account_store.apply(self.connection, self.vpd, Transition.RELEASE_SUSPENSION, people, day=self.today)
+
+    async def forget(self, changes: Sequence[HeldChange]) -> None:
+        await self._requeue_jobs(changes)
+
+    async def announce(self, waiting: int) -> None:
+        accounts = await suspension_store.count_active(self.connection, self.vpd)
+        if await hold_store.record_guard_day(self.connection, self.vpd, self.now, waiting, accounts):
+            event = events.SuspensionsHeld(vpd=self.vpd, cause=NO_CAUSE, suspensions=waiting, accounts=accounts)
+            self.uow.emit(event, self.kind.value, self.today.isoformat())
+
+    async def follow_decision(self, verdict: Verdict, changes: Sequence[HeldChange]) -> None:
+        await self._requeue_jobs(changes)
+        if any(change.state == "approved" for change in changes):
+            await hold_store.close_guard_days(self.connection, self.vpd, self.now)
+
+    async def _requeue_jobs(self, changes: Sequence[HeldChange]) -> None:
+        if self.trust.syncs_jobs:
+            await job_store.requeue_with_teams(self.connection, self.vpd, [change.person_id for change in changes])
+
+
+class Erasures(HoldSource):
+    """People past a retention period, as the console's retention step last proposed them."""
+
+    async def propose(self, stored: Mapping[str, HeldChange]) -> Iterable[HeldChange]:
+        retention = self.trust.retention
+        if retention.leavers_days or retention.withdrawn_applicants_days:
+            return stored.values()
+        return ()

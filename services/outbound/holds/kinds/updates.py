@@ -1,0 +1,77 @@
+"""The holds for mass updates. Each field of an account or job is a change of its own."""
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
+from typing import Any, Final
+
+from services.outbound.holds.kinds.base import HoldSource
+from services.outbound.model.changes import Change, SiteAbilities
+from services.outbound.model.holds import ALL_GROUPS, HeldChange, Limits, Verdict
+from services.outbound.rules.accounts import decide_account
+from services.outbound.rules.jobs import decide_jobs, list_desired_jobs
+from services.outbound.rules.updates import compute_update_limit
+from services.outbound.store.accounts import account_store, job_store, people_store
+from services.outbound.store.accounts.account_store import Transition
+from services.outbound.store.holds import suspension_store, update_store
+
+PAGE_SIZE: Final = 1_000
+
+
+class Updates(HoldSource):
+    """Decides everyone who is pending, so that a limit applies to the whole night before its first batch."""
+
+    async def propose(self, stored: Mapping[str, HeldChange]) -> Iterable[HeldChange]:
+        held_people = {change.person_id for change in stored.values()}
+        people = await update_store.list_people(self.connection, self.trust, self.kind, held_people, self.today)
+        unsettled_people = held_people.difference(people)
+        unsettled = [change for change in stored.values() if change.person_id in unsettled_people]
+        proposed = [replace(change, state="unsettled", group=change.subject) for change in unsettled]
+        for first in range(0, len(people), PAGE_SIZE):
+            for step in await self._decide_without_holds(people[first : first + PAGE_SIZE]):
+                proposed += [item.change for item in step.depends_on if item.kind is self.kind]
+        return proposed
+
+    async def compute_limits(self, wanted: Mapping[str, int]) -> Limits:
+        accounts = await suspension_store.count_active(self.connection, self.vpd)
+        groups = wanted.keys() - {ALL_GROUPS}
+        return {group: compute_update_limit(self.trust.surges, group, accounts) for group in groups}
+
+    async def _decide_without_holds(self, people: Sequence[str]) -> Sequence[Change[Any]]:
+        raise NotImplementedError
+
+
+class AccountUpdates(Updates):
+    """Updates of names, addresses, logins and profile fields."""
+
+    async def follow_decision(self, verdict: Verdict, changes: Sequence[HeldChange]) -> None:
+        if verdict == "approve":
+            people = [change.person_id for change in changes]
+            await account_store.apply(self.connection, self.vpd, Transition.REQUEUE, people)
+
+    async def _decide_without_holds(self, people: Sequence[str]) -> Sequence[Change[Any]]:
+        steps: list[Change[Any]] = []
+        for row in await people_store.load_accounts(self.connection, self.vpd, people):
+            unheld = replace(row, held_updates={}, reviewed_until=None)
+            steps += decide_account(self.trust, unheld, SiteAbilities(), self.today).steps
+        return steps
+
+
+class JobUpdates(Updates):
+    """Updates and removals of job assignments."""
+
+    async def release(self, changes: Sequence[HeldChange]) -> None:
+        await super().release(changes)
+        people = [change.person_id for change in changes]
+        await account_store.apply(self.connection, self.vpd, Transition.REQUEUE_JOBS, people)
+
+    async def _decide_without_holds(self, people: Sequence[str]) -> Sequence[Change[Any]]:
+        if not self.trust.syncs_jobs:
+            return []
+        rows = await job_store.load_people(self.connection, self.trust, people)
+        desired = {row.person_id: list_desired_jobs(self.trust, row) for row in rows}
+        references = await job_store.load_references(self.connection, self.trust, rows, desired, self.today)
+        changes: list[Change[Any]] = []
+        for row in rows:
+            unheld = replace(row, held_updates={}, reviewed_until=None)
+            changes += decide_jobs(unheld, desired[row.person_id], references, self.today)
+        return changes

@@ -1,0 +1,127 @@
+"""One hold within one transaction: brings it up to date, applies its limits and stores the result."""
+
+from collections.abc import Iterable, Mapping
+from datetime import datetime
+from operator import attrgetter
+from typing import Final, Self
+
+from services.outbound.holds.kinds.base import HoldSource
+from services.outbound.holds.kinds.leavers import Erasures, Suspensions
+from services.outbound.holds.kinds.repairs import PurgedTraining, Repairs
+from services.outbound.holds.kinds.training import EsrCompletions, EsrWithdrawals, LmsWithdrawals
+from services.outbound.holds.kinds.updates import AccountUpdates, JobUpdates
+from services.outbound.model.holds import ALL_GROUPS, WAITING_STATES, HeldChange, Hold, HoldKind, HoldState, Limits
+from services.outbound.rules.admission import apply_decisions, apply_limits, count_by_group
+from services.outbound.store.holds import hold_store
+from shared.config import TrustConfig
+from shared.db.unit_of_work import UnitOfWork
+
+SOURCES: Final[Mapping[HoldKind, type[HoldSource]]] = {
+    HoldKind.SUSPENSIONS: Suspensions,
+    HoldKind.ACCOUNT_UPDATES: AccountUpdates,
+    HoldKind.JOB_UPDATES: JobUpdates,
+    HoldKind.ESR_COMPLETIONS: EsrCompletions,
+    HoldKind.LMS_WITHDRAWALS: LmsWithdrawals,
+    HoldKind.ESR_WITHDRAWALS: EsrWithdrawals,
+    HoldKind.REPAIRS: Repairs,
+    HoldKind.PURGED_TRAINING: PurgedTraining,
+    HoldKind.RESETS: HoldSource,
+    HoldKind.ERASURES: Erasures,
+}
+
+
+class OpenHold:
+    """The changes of one kind that are still needed, each with its state, by key."""
+
+    def __init__(self, source: HoldSource, stored: Mapping[str, HeldChange]) -> None:
+        self.source = source
+        self.changes: dict[str, HeldChange] = {}
+        self._stored = stored
+        self._proposed_states: dict[str, HoldState] = {}
+        self._within_limits: list[HeldChange] = []
+
+    @classmethod
+    async def load(
+        cls,
+        uow: UnitOfWork,
+        trust: TrustConfig,
+        kind: HoldKind,
+        now: datetime,
+        proposed: Iterable[HeldChange] | None = None,
+    ) -> Self:
+        """Lock a hold until the transaction ends. By default, its kind finds the changes."""
+        stored = await hold_store.lock_changes(uow.connection, trust.vpd, kind)
+        hold = cls(SOURCES[kind](kind, uow, trust, now), stored)
+        if proposed is None:
+            proposed = await hold.source.propose(stored)
+        hold.add(proposed)
+        return hold
+
+    def add(self, proposed: Iterable[HeldChange]) -> None:
+        """Add changes, with what has been decided about them."""
+        proposed = list(proposed)
+        self._proposed_states |= {change.key: change.state for change in proposed}
+        self.changes |= apply_decisions(proposed, self._stored, self.source.now)
+
+    def list_changes(self, *states: HoldState) -> list[HeldChange]:
+        """Return the changes in these states that are due, in order of key."""
+        due = [change for change in self.changes.values() if self._proposed_states[change.key] != "upcoming"]
+        return sorted((change for change in due if change.state in states), key=attrgetter("key"))
+
+    async def apply_limits(self, limit: int | None = None) -> None:
+        """Approve or hold the new changes. By default, the kind sets the limits."""
+        if not self.list_changes("new"):
+            return
+        source = self.source
+        used = await hold_store.count_admitted(source.connection, source.vpd, source.kind, source.today)
+        limits: Limits
+        if limit is None:
+            limits = await source.compute_limits(used + count_by_group(self.list_changes("new", "held")))
+        else:
+            limits = {ALL_GROUPS: limit}
+        for change in apply_limits(self.changes.values(), limits, used):
+            self.changes[change.key] = change
+            if change.state == "approved":
+                self._within_limits.append(change)
+
+    async def save(self) -> None:
+        """Release or park the changes, and store the hold."""
+        source = self.source
+        counts = count_by_group(self._within_limits)
+        await hold_store.add_admitted(source.connection, source.vpd, source.kind, source.today, counts)
+        await self._release_and_park()
+        kept = {key: change for key, change in self.changes.items() if self._is_kept(change)}
+        updated = [change for key, change in kept.items() if change != self._stored.get(key)]
+        gone = self._stored.keys() - kept.keys()
+        await hold_store.save_changes(source.connection, source.vpd, source.kind, updated, gone)
+        if gone:
+            await source.forget([self._stored[key] for key in gone])
+        if updated or gone:
+            hold = Hold(source.kind, self.list_changes(*WAITING_STATES))
+            await hold_store.save_list(source.connection, source.vpd, hold, is_shown=False)
+
+    async def announce(self) -> None:
+        """Report the changes that need a decision."""
+        undecided = self.list_changes("held")
+        if undecided:
+            await self.source.announce(len(undecided))
+
+    async def _release_and_park(self) -> None:
+        released, parked = [], []
+        for key, change in self.changes.items():
+            proposed_state = self._proposed_states[key]
+            if proposed_state not in ("new", "held"):
+                continue
+            is_parked = proposed_state == "held" and key in self._stored
+            if change.state == "approved":
+                released.append(change)
+            elif change.state in WAITING_STATES and not is_parked:
+                parked.append(change)
+        if released:
+            await self.source.release(released)
+        if parked:
+            await self.source.park(parked)
+
+    def _is_kept(self, change: HeldChange) -> bool:
+        """What the limit has let through is the kind's to store."""
+        return change.state in WAITING_STATES or (change.key in self._stored and change.state != "new")

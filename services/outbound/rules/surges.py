@@ -1,0 +1,92 @@
+"""Judges the completions for ESR against the usual rate of their course, and of the whole trust."""
+
+from collections import Counter
+from collections.abc import Collection, Mapping
+from datetime import date, timedelta
+from typing import Final
+
+from services.outbound.model.completions import CompletionCase, CompletionHistory
+from services.outbound.model.holds import ALL_GROUPS, HeldChange, HoldState, Limits
+from shared.config.surges import SurgePolicy
+
+HISTORY_PERIOD: Final = timedelta(days=365)
+INDUCTION_PERIOD: Final = timedelta(days=60)
+"""Starters do all their courses at once. That is neither a surge nor part of the usual rate."""
+_IGNORED_PEAKS: Final = 4
+"""A few exceptional days, such as an earlier accident, must not raise the limit."""
+_LEARNING_PERIOD: Final = timedelta(days=30)
+_ASSUMED_DAILY_SHARE: Final = 0.01
+"""The share of the staff who complete a new course on a busy day, until its own rate is known."""
+_TRUST_MULTIPLE: Final = 2
+"""The minimum and the assumed rate of all courses together, as a multiple of one course's."""
+_MAX_BACKLOG_DAYS: Final = 31
+
+
+def describe_completion(case: CompletionCase, today: date) -> HeldChange:
+    """Return a completion for ESR as an operator sees it. One with a doubt waits whatever the limit."""
+    content = case.desired.content
+    course = case.event_data["certification"]
+    doubt = case.doubt
+    state: HoldState = "held" if doubt else "new"
+    after = f"{_format_dates(content.achieved_on, content.expires_on)}, from {course}"
+    if doubt:
+        after += f" ({doubt})"
+    before = "not sent"
+    if case.items and case.items[-1].is_load:
+        sent = case.items[-1].content
+        before = _format_dates(sent.achieved_on, sent.expires_on)
+    return HeldChange(
+        key=f"{case.person_id}/{case.key}",
+        person_id=case.person_id,
+        fingerprint=case.fingerprint,
+        subject=content.competence_name,
+        before=before,
+        after=after,
+        state=state,
+        group=course,
+        is_counted=not doubt and not _is_induction(case, today),
+        revision=case.revision,
+    )
+
+
+def compute_completion_limits(
+    policy: SurgePolicy, courses: Collection[str], history: CompletionHistory, today: date
+) -> Limits:
+    """Return how many completions may be sent today without approval, for each of these courses and in all."""
+    assumed = history.staff * _ASSUMED_DAILY_SHARE
+    factor = policy.max_completions_factor + _count_backlog_days(history, today)
+    limits = {}
+    for course in courses:
+        usual = _find_busy_day(history.by_course.get(course, {}), assumed, today)
+        limits[course] = max(policy.max_completions_always, int(usual * factor))
+    totals: Counter[date] = Counter()
+    for days in history.by_course.values():
+        totals.update(days)
+    usual = _find_busy_day(totals, assumed * _TRUST_MULTIPLE, today)
+    limits[ALL_GROUPS] = max(policy.max_completions_always * _TRUST_MULTIPLE, int(usual * factor))
+    return limits
+
+
+def _find_busy_day(days: Mapping[date, int], assumed: float, today: date) -> float:
+    ordinary_days = sorted(days.values(), reverse=True)[_IGNORED_PEAKS:]
+    busiest = max(ordinary_days, default=0)
+    if min(days, default=today) > today - _LEARNING_PERIOD:
+        return max(busiest, assumed)
+    return busiest
+
+
+def _count_backlog_days(history: CompletionHistory, today: date) -> int:
+    """After an outage, or with a weekly upload, several days' completions arrive together."""
+    if history.last_sent_on is None:
+        return 0
+    return min((today - history.last_sent_on).days - 1, _MAX_BACKLOG_DAYS)
+
+
+def _is_induction(case: CompletionCase, today: date) -> bool:
+    if case.person is None or case.items:
+        return False
+    return case.person.state == "applicant" or case.person.hire_date >= (today - INDUCTION_PERIOD).isoformat()
+
+
+def _format_dates(achieved_on: str, expires_on: str) -> str:
+    return f"{achieved_on} to {expires_on}" if expires_on else achieved_on
