@@ -516,7 +516,7 @@ COMMANDS: Final = (
     Command(
         "accounts refuse",
         REFUSE_SUSPENSIONS,
-        """Reject the suspensions on hold. They stay on hold until the cause is fixed.
+        """Reject the suspensions on hold. The accounts and their jobs stay open.
 
         They can still be released later.
         """,

@@ -326,7 +326,7 @@ COMMANDS: Final = (
     Command(
         "reconciliation reject",
         REJECT_REPAIRS,
-        "Reject the repairs on hold. They stay on hold until they are approved or no longer needed.",
+        "Reject the repairs on hold. The LMS stays as it is.",
         (_EXPECTED,),
         text="Rejected {rejected:repair}.",
         hidden=True,

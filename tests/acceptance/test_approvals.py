@@ -57,11 +57,11 @@ def test_rejected_suspensions_stay_held_when_a_correction_brings_them_within_the
     trust.esr.rehire(corrected)
     trust.run_nights(2)
 
-    assert (list_suspended(trust, people), trust.report["exit"]) == ([], 1)
+    assert (list_suspended(trust, people), trust.report["exit"]) == ([], 0)
     hold = show(trust, "suspensions")
     assert [(change["person_id"], change["state"]) for change in hold["changes"]] == [(p, "rejected") for p in others]
 
-    decide(trust, "approve", hold)
+    decide(trust, "approve", hold, "--only", ",".join(others))
     assert (list_suspended(trust, people), list_holds(trust)) == (others, {})
 
 
@@ -78,12 +78,12 @@ def test_rejected_repairs_stay_held_when_an_edit_is_taken_back(trust):
     trust.lms.edit_account(account(first), last_name=name)
     trust.run_nights(2)
 
-    assert (list_edited(trust, people), trust.report["exit"]) == (others, 1)
+    assert (list_edited(trust, people), trust.report["exit"]) == (others, 0)
     assert "Edited" not in str(show(trust, "repairs"))
     hold = show(trust, "repairs", "--reveal")
     assert ["Edited" in change["before"] for change in hold["changes"]] == [True] * 5
 
-    decide(trust, "approve", hold)
+    decide(trust, "approve", hold, "--only", ",".join(others))
     assert list_edited(trust, people) == []
 
 

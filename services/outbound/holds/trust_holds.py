@@ -100,6 +100,8 @@ class TrustHolds:
         async with self._work.unit() as uow:
             hold = await self._load(uow, hold_id, includes_new=bool(expected) and hold_id == HoldKind.SUSPENSIONS)
             shown = await self._load_shown(uow, hold, checksum, expected)
+            if expected and not hold.undecided:  # the count can only mean them, as released commands have promised
+                only = [change.key for change in hold.changes]
             chosen = choose_changes(hold, shown, verdict, only)
             decided = apply_verdict(hold, chosen, verdict)
             kind = HoldKind.SUSPENSIONS if hold.day else hold.kind

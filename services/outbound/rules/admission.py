@@ -61,7 +61,7 @@ def choose_changes(
 ) -> list[HeldChange]:
     """Return the changes that a decision covers: those with a digest in ``shown``. Raises DecisionError.
 
-    ``only`` narrows them to some person IDs or keys. An approval covers a rejected change only by naming it.
+    ``only`` narrows them to some person IDs, keys or groups. An approval covers a rejected change only by naming it.
     """
     covered = [change for change in hold.changes if change.digest in shown]
     if not covered:
@@ -100,18 +100,21 @@ def _find_groups_over_limit(changes: Iterable[HeldChange], limits: Limits, used:
 
 
 def _choose_named(covered: Collection[HeldChange], names: set[str]) -> list[HeldChange]:
-    """A person ID means the person's undecided changes, if there are any."""
-    unknown = names - {change.key for change in covered} - {change.person_id for change in covered}
+    """A person ID means the person's undecided changes, if there are any. A group means only undecided ones."""
+    groups = names - {change.key for change in covered} - {change.person_id for change in covered}
+    undecided = [change for change in covered if change.state != "rejected"]
+    unknown = groups - {change.group for change in undecided if change.group}
     if unknown:
         raise DecisionError(
             f"nothing was decided, because no change that was shown still waits for {', '.join(sorted(unknown))}. "
             "Someone may have decided it meanwhile. Look at the list again, and use its person IDs or keys"
         )
-    undecided_people = {change.person_id for change in covered if change.state != "rejected"}
+    undecided_people = {change.person_id for change in undecided}
+    keys = names | {change.key for change in undecided if change.group in groups}
     chosen = []
     for change in covered:
         needs_key = change.state == "rejected" and change.person_id in undecided_people
-        if change.key in names or (change.person_id in names and not needs_key):
+        if change.key in keys or (change.person_id in names and not needs_key):
             chosen.append(change)
     return chosen
 

@@ -42,6 +42,7 @@ class Outbound:
 
     def __init__(self, context: Context, make_drivers, site) -> None:
         self.context, self.clock, self.site, self._make_drivers = context, context.clock, site, make_drivers
+        self.work = context.work
         self.trust = context.config.trusts[0]
         self.component = main.build(context, make_drivers)
         self.client = ServiceClient(lambda _: connect_in_process(self.component, context.reader, [self.trust]), "test")

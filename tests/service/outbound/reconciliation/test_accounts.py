@@ -5,6 +5,7 @@ from datetime import date
 import pytest
 
 from sandbox.lms.operations import Suspend
+from services.outbound.model.changes import Outcome
 from services.outbound.sync.execute import execute
 from shared import events
 from shared.contracts import accounts as accounts_contract
@@ -147,7 +148,8 @@ async def test_rehire_whose_deleted_account_a_restore_brought_back_is_listed(sta
 
 async def test_rehire_whose_suspension_was_not_confirmed_is_listed(start, monkeypatch) -> None:
     async def lose_replies(context, changes):
-        return [OperationResult("unknown", "outcome-unknown") for _ in await execute(context, changes)]
+        unknown = OperationResult("unknown", "outcome-unknown")
+        return [Outcome(outcome.change, unknown) for outcome in await execute(context, changes)]
 
     outbound = await start()
     await outbound.receive(outbound.person())
@@ -198,7 +200,7 @@ async def test_new_empty_lms_is_filled_after_one_approval(start) -> None:
             await outbound.call(operation, expected=15)
     assert (await outbound.call(contract.GET_RECONCILIATION)).rejection is None
     await outbound.call(contract.REJECT_REPAIRS, expected=16)
-    assert (await outbound.next_night()).held == 16
+    assert "0 repaired; 16 left as rejected" in (await outbound.next_night()).summary
     assert (await outbound.call(contract.GET_RECONCILIATION)).rejection.who == "a.nother"
     run = await outbound.finish((await outbound.call(contract.APPROVE_REPAIRS, expected=16)).run)
     assert (run.repaired, run.held) == (16, 0)

@@ -147,6 +147,12 @@ def test_approval_covers_a_rejected_change_only_by_name():
         choose_changes(Hold(HoldKind.REPAIRS, [first]), shown, "approve")
 
 
+def test_decision_can_be_narrowed_to_the_undecided_changes_of_a_group():
+    changes = make_group("fire", "a") + make_group("fire", "b", state="rejected") + make_group("resus", "c")
+    shown = {change.digest for change in changes}
+    assert choose_changes(Hold(HoldKind.ESR_COMPLETIONS, changes), shown, "approve", ["fire"]) == changes[:1]
+
+
 def test_rejection_in_advance_outlasts_the_approval_of_the_rest():
     day = Hold(HoldKind.UPCOMING_SUSPENSIONS, [*make_changes("a", "rejected"), *SHOWN[1:]], TOMORROW.date())
     decided = apply_verdict(day, [SHOWN[1]], "approve")

@@ -64,3 +64,28 @@ def test_held_repair_is_not_watched_again_when_its_details_change():
     back = Drift("1", DifferenceCode.COMPLETION_BACK, "certification", "FIRE", "2026-01-05")
     suspended = replace(back, is_suspended=True)
     assert follow("held", [suspended], back) == [(suspended, "held", False)]
+
+
+def follow_rejected(before, *found):
+    current = track({before.id: Difference(before, "held", NOW, is_rejected=True)}, found, NOW, 2)
+    return [(item.drift, "rejected" if item.is_rejected else item.state) for item in current.values()]
+
+
+def test_rejected_edit_is_kept_apart_from_other_fields():
+    other = make_edit(email="edited@trust.example")
+    both = make_edit(last_name="Edited", email="edited@trust.example")
+    assert follow_rejected(EDIT, both) == [(EDIT, "rejected"), (other, "found")]
+    assert follow_rejected(both, EDIT) == [(EDIT, "rejected")]
+
+
+def test_rejection_ends_when_the_value_is_edited_again():
+    again = make_edit(last_name="Again")
+    assert follow_rejected(EDIT, again) == [(again, "held")]
+
+
+def test_rejection_outlasts_a_suspension_and_a_changed_idnumber():
+    missing = Drift("1", DifferenceCode.COPY_MISSING, "certification", "FIRE", "2026-01-05")
+    suspended = replace(missing, is_suspended=True)
+    renamed = Drift("1", DifferenceCode.IDNUMBER_CHANGED)
+    assert follow_rejected(missing, suspended) == [(suspended, "rejected")]
+    assert follow_rejected(missing, renamed) == [(renamed, "found"), (missing, "rejected")]
