@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from shared.config import TrustConfig
+from shared.config.mappings import MappingCode
 from shared.esr.profile import list_profiles
 from shared.lms.product import Capability, Driver
 from shared.lms.registry import list_drivers
@@ -60,7 +61,15 @@ SUBJECTS_DIFFER: Final = UpgradeNote(
     concerns=lambda trust: trust.mappings,
     counts="mappings",
 )
-"""Its count needs more than SQL."""
+LEVELS_DIFFER: Final = UpgradeNote(
+    "levels-differ",
+    "a mapping joins different levels or topics. It stays active, and will need attention",
+    "Correct it, or give it 'confirmed: true' after the upgrade. A new one needs that key, or --confirm.",
+    counts="mappings",
+    revision=PROFILES_REVISION,
+)
+MAPPING_CODES: Final = {SUBJECTS_DIFFER: MappingCode.MW10, LEVELS_DIFFER: MappingCode.MW11}
+"""The notes that count findings of the mapping checks, which needs more than SQL."""
 
 FROM_FIRST_RELEASE: Final = UpgradeNote(
     "skips-a-release",
@@ -142,6 +151,7 @@ TRUST_NOTES: Final = (
         counts="accounts",
     ),
     SUBJECTS_DIFFER,
+    LEVELS_DIFFER,
     UpgradeNote(
         "certification-missing",
         "a mapping to an ID number that the LMS lacks will need attention",

@@ -2,7 +2,7 @@
 
 import asyncio
 import os
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -17,8 +17,9 @@ from esrbridge.local.postgres import postgres
 from esrbridge.settings import upgrade_notes as notes
 from esrbridge.settings.passwords import ADMINISTRATORS_URL, administrators_url
 from esrbridge.settings.upgrade_notes import UpgradeNote
-from services.competency.attention import count_differing_subjects
-from services.competency.mappings.name_matching import describe_subject_mismatch
+from services.competency.mappings.active import load_active
+from services.competency.mappings.validation import MappingFinding, check_names
+from services.competency.translation.catalogue import Catalogue
 from shared.common.transient_errors import get_error_code
 from shared.config import TrustConfig
 from shared.config.loading import LoadedSettings
@@ -87,11 +88,14 @@ def _list_notes(trust: TrustConfig, revision: str) -> list[UpgradeNote]:
 def _select_notes(trust: TrustConfig, state: StoredState) -> Iterator[UpgradeChange]:
     for note in _list_notes(trust, state.revision):
         count = state.counts.get((trust.vpd, note.code))
-        if note is notes.SUBJECTS_DIFFER and count is None:  # the settings' own names often show it
-            mismatches = (describe_subject_mismatch(row.competence, row.certification, "") for row in trust.mappings)
-            count = sum(map(bool, mismatches))
+        if note in notes.MAPPING_CODES and count is None:  # the settings' own names often show it
+            count = _count_findings(note, check_names(Catalogue({}, trust.mappings), ()))
         if count != 0:
             yield UpgradeChange(trust.vpd, note, count if note.counts else None, count is not None or not note.rows)
+
+
+def _count_findings(note: UpgradeNote, findings: Iterable[MappingFinding]) -> int:
+    return sum(finding.needs_confirmation and finding.code == notes.MAPPING_CODES[note] for finding in findings)
 
 
 def _describe_unread(problem: str) -> UpgradeNote:
@@ -138,8 +142,9 @@ async def _count_affected(
     for trust in trusts:
         for note in _list_notes(trust, revision):
             try:
-                if note is notes.SUBJECTS_DIFFER:
-                    counts[trust.vpd, note.code] = (await count_differing_subjects(connection, [trust.vpd]))[trust.vpd]
+                if note in notes.MAPPING_CODES:
+                    for active in await load_active(connection, [trust.vpd]):
+                        counts[trust.vpd, note.code] = _count_findings(note, active.list_unconfirmed())
                 elif note.rows:
                     query = text(f"SELECT count(*) FROM {note.rows}")  # noqa: S608 - made of constants
                     counts[trust.vpd, note.code] = await connection.scalar(query, {"vpd": trust.vpd})

@@ -123,3 +123,8 @@ def _add_draft(router: APIRouter, commands: MappingCommands) -> None:
     async def undo_version(vpd: Vpd, body: mappings.UndoMappingsRequest) -> mappings.UndoneVersion:
         """Revert to the previous version."""
         return await commands.undo(vpd, body.who, body.why, body.checksum, confirmed=body.confirmed)
+
+    @handle(router, mappings.ANSWER_QUESTION)
+    async def answer_question(vpd: Vpd, body: mappings.AnswerRequest) -> mappings.AnsweredQuestion:
+        """Say whether a replaced mapping ended or was wrong. The second opens a recall, which waits for approval."""
+        return await commands.answer(vpd, body.number, body.answer, body.who, body.why)

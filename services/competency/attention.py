@@ -1,6 +1,5 @@
 """Reports mappings that block training records, and training that is missing from ESR or the LMS."""
 
-from collections import Counter
 from collections.abc import Sequence
 from datetime import datetime
 from typing import Final
@@ -8,10 +7,12 @@ from typing import Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.competency.mappings.name_matching import describe_subject_mismatch
+from services.competency.mappings.active import count_settings_faults, load_active
+from services.competency.mappings.questions import UNANSWERED
 from services.competency.renewal.renewal_warnings import MAX_WRITE_ATTEMPTS, NOT_SHOWN_WARNING
 from services.competency.versioning.store import BRIDGE_YAML
 from shared.config import TrustConfig
+from shared.config.mappings import mappings_from_config
 from shared.contracts.issues import Issue, IssueKind
 
 
@@ -25,28 +26,15 @@ async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig]
     }
     rows = await connection.execute(_ISSUES, parameters)
     issues = [Issue(row.vpd, IssueKind(row.what), row.number, since=row.since, latest=row.since) for row in rows]
-    if configured := [trust.vpd for trust in trusts if trust.mappings]:
-        counts = await count_differing_subjects(connection, configured)
-        issues += [Issue(vpd, IssueKind.SUBJECTS_DIFFER, number) for vpd, number in counts.items()]
+    by_vpd = {trust.vpd: trust for trust in trusts}
+    for active in await load_active(connection, list(by_vpd)):
+        configured = mappings_from_config(by_vpd[active.vpd])
+        counts = {
+            IssueKind.SUBJECTS_DIFFER: len(active.list_unconfirmed()),
+            IssueKind.MAPPINGS_INVALID: await count_settings_faults(connection, active, configured),
+        }
+        issues += [Issue(active.vpd, kind, number) for kind, number in counts.items() if number]
     return issues
-
-
-async def count_differing_subjects(connection: AsyncConnection, vpds: Sequence[str]) -> Counter[str]:
-    """Count each trust's active mappings from ``bridge.yaml`` that join different subjects."""
-    rows = await connection.execute(_CONFIGURED_NAMES, {"vpd": vpds})
-    return Counter(row.vpd for row in rows if describe_subject_mismatch(row.competence, row.idnumber, row.name))
-
-
-# The mappings of bridge.yaml become active without a draft, so nobody has been asked to confirm their subjects.
-_CONFIGURED_NAMES: Final = text(f"""
-SELECT s.vpd, COALESCE(f.data ->> 'competence_name', m ->> 'competence', '') AS competence,
-    m ->> 'certification' AS idnumber,
-    COALESCE((SELECT c ->> 'name' FROM competency.listings l, jsonb_array_elements(l.certifications) c
-        WHERE l.vpd = s.vpd AND c -> 'idnumber' = m -> 'certification' LIMIT 1), '') AS name
-FROM competency.mapping_state s CROSS JOIN jsonb_array_elements(s.configured -> 'mappings') m
-LEFT JOIN competency.facts f ON (f.vpd, f.entity, f.key) = (s.vpd, 'competence', m ->> 'competence_id')
-WHERE s.vpd = ANY(CAST(:vpd AS text[])) AND s.version = {BRIDGE_YAML}
-""")  # noqa: S608 - made of constants
 
 
 # A trust that only syncs people needs no mappings, so report missing ones only once training has arrived.
@@ -58,6 +46,9 @@ UNION ALL
 SELECT r.vpd, '{IssueKind.RECALL_WAITING}', count(*), min(r.at)
 FROM competency.recalls r WHERE r.vpd = ANY(CAST(:vpd AS text[])) AND (SELECT true FROM competency.recalled_records e
     WHERE (e.vpd, e.state, e.number) = (r.vpd, 'waiting', r.number) LIMIT 1) GROUP BY r.vpd
+UNION ALL
+SELECT v.vpd, '{IssueKind.MAPPING_REPLACED}', count(*), max(v.at) FROM competency.mapping_versions v
+WHERE v.vpd = ANY(CAST(:vpd AS text[])) AND v.state = '{UNANSWERED}' GROUP BY v.vpd
 UNION ALL
 SELECT v.vpd, '{IssueKind.REQUIREMENTS_DRAFT}', 1, v.at
 FROM competency.requirement_versions v WHERE v.vpd = ANY(CAST(:vpd AS text[])) AND v.state = 'draft'

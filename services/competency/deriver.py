@@ -67,7 +67,7 @@ class DecisionDeriver:
     def configured_mappings(self, vpd: str) -> MappingSet:
         """Return the mappings currently in ``bridge.yaml``."""
         trust = self._config.last_said_of(vpd)
-        return mappings_from_config(trust.mappings if trust else ())
+        return mappings_from_config(trust)
 
     async def lock_mappings(self, uow: UnitOfWork, vpds: Iterable[str]) -> dict[str, MappingSet]:
         """Return the active mappings of these trusts, locked until the unit of work ends."""

@@ -151,6 +151,7 @@ class CompetencyHandlers:
             for trust_vpd in with_new_requirements:
                 await self.requirement_commands.activate_scheduled(trust_vpd)
             self._reviewed_on = today
+            self._to_configure |= self.mapping_commands.with_refused_edit
         async with self._work.reading() as connection:
             if not await check_condition(connection, _HAS_DUE, self._work.clock.now()):
                 return configured
@@ -186,6 +187,7 @@ class CompetencyHandlers:
                 rows = [row for row in mappings[vpd].mappings if row.certification in changed]
                 names = competence_names(rows, await self.deriver.load_catalogue(uow, vpd, mappings[vpd]))
                 await queue.enqueue(uow.connection, vpd, names, [row.certification for row in rows])
+        self._to_configure |= self.mapping_commands.with_refused_edit
 
     async def _find_affected_people(
         self, uow: UnitOfWork, mappings: Mappings, batch: Batch, changed_facts: Sequence[tuple[Record, Fact]]

@@ -5,14 +5,14 @@ from shared.config.bridge import (
     BridgeConfig,
     CompletionPolicy,
     FileCalendar,
-    Mapping,
     TrustConfig,
     Vpd,
     Weekday,
-    explain,
 )
 from shared.config.loading import load_config
+from shared.config.mappings import MappingRow as Mapping
 from shared.config.notifications import TimeOfDay
+from shared.config.validation_errors import explain
 
 __all__ = [
     "WEEKDAYS",

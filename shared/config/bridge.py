@@ -11,7 +11,6 @@ from pydantic import (
     BaseModel,
     ConfigDict,
     Field,
-    ValidationError,
     model_validator,
 )
 
@@ -23,12 +22,12 @@ from shared.config.agreements import Vpd as Vpd  # noqa: PLC0414
 from shared.config.compliance import ComplianceSettings
 from shared.config.console import ConsoleSettings
 from shared.config.lms import LmsSettings
+from shared.config.mappings import MappingSet
 from shared.config.notifications import NotificationChannel, TimeOfDay
 from shared.config.people import PeopleSettings
 from shared.config.retention import RetentionSettings
 from shared.config.secret_file import Sender
 from shared.config.surges import SurgePolicy
-from shared.config.validation_errors import describe_error
 
 Weekday = Literal["mon", "tue", "wed", "thu", "fri", "sat", "sun"]
 
@@ -37,29 +36,6 @@ WEEKDAYS: tuple[Weekday, ...] = ("mon", "tue", "wed", "thu", "fri", "sat", "sun"
 
 class _Section(BaseModel):
     model_config = ConfigDict(extra="forbid", frozen=True, defer_build=True)
-
-
-Direction = Literal["both", "to-lms", "to-esr"]
-"""``to-lms`` turns ESR achievements into certifications; ``to-esr`` turns LMS completions into ESR competences."""
-
-
-class Mapping(_Section):
-    """Maps one ESR competence to one LMS certification."""
-
-    competence: str = ""
-    """The national or local name exactly as it appears in ESR, including the trailing ``|``."""
-    competence_id: str = ""
-    """The competence's ESR ID in this trust. Takes precedence over the name; one of the two is required."""
-    certification: str = Field(min_length=1)
-    """The certification's id number in the LMS."""
-    direction: Direction = "both"
-    """``to-lms`` turns ESR achievements into certifications; ``to-esr`` turns completions into competences."""
-
-    @model_validator(mode="after")
-    def _require_competence(self) -> Self:
-        if not (self.competence or self.competence_id):
-            raise ValueError("a mapping needs 'competence' or 'competence_id'")
-        return self
 
 
 class CompletionPolicy(_Section):
@@ -122,8 +98,11 @@ class FileCalendar(_Section):
     """A full file that omits more than this percentage of known people is held for an operator."""
 
 
-class TrustConfig(_Section):
-    """One trust."""
+class TrustConfig(MappingSet):
+    """One trust.
+
+    The keys from ``mappings`` to ``unassigned`` are those of a draft of the mappings, and count until one is applied.
+    """
 
     vpd: Vpd
     """The trust's Virtual Private Database number in ESR: 3 or 4 digits. Its folder has this name."""
@@ -138,11 +117,6 @@ class TrustConfig(_Section):
     """The connection for ESR's files. Without one, another system fills ``from-esr`` and empties ``to-esr``."""
     lms: LmsSettings = LmsSettings()
     """The trust's learning management system."""
-    mappings: tuple[Mapping, ...] = ()
-    """Which ESR competence corresponds to which LMS certification. Each competence may appear once.
-
-    An unmapped competence becomes evidence in the LMS. An unmapped completion is ignored, with its reason.
-    """
     people: PeopleSettings = PeopleSettings()
     """Which people in ESR are in scope; by default, everyone.
 
@@ -207,14 +181,6 @@ class TrustConfig(_Section):
             "senders": tuple(sender.resolve_paths(folder) for sender in self.senders),
         }
         return self.model_copy(update={"profile": profile, **parts})
-
-    @model_validator(mode="after")
-    def _check_unique_competences(self) -> Self:
-        counts = Counter(mapping.competence_id or mapping.competence for mapping in self.mappings)
-        duplicates = [competence for competence, times in counts.items() if times > 1]
-        if duplicates:
-            raise ValueError(f"competence {duplicates[0]} is mapped more than once")
-        return self
 
     @model_validator(mode="after")
     def _check_unique_senders(self) -> Self:
@@ -284,11 +250,3 @@ class BridgeConfig(_Section):
     def last_said_of(self, vpd: str) -> TrustConfig | None:
         """Return the latest settings of a current or former trust, or None if it never had any."""
         return next((trust for trust in self.known if trust.vpd == vpd), None)
-
-
-def explain(error: ValidationError) -> str:
-    """Describe the location and cause of every validation error, without the values, which may be secret."""
-    return "; ".join(
-        f"{'.'.join(str(part) for part in detail['loc']) or 'the file'}: {describe_error(detail)}"
-        for detail in error.errors(include_input=False, include_url=False)
-    )

@@ -6,8 +6,7 @@ from typing import Any, TypeVar
 import yaml
 from pydantic import BaseModel, ValidationError
 
-from shared.config.bridge import explain
-from shared.config.validation_errors import convert_validation_error, describe_duplicate_key
+from shared.config.validation_errors import convert_validation_error, describe_duplicate_key, explain
 from shared.errors import DecisionError
 from shared.formats.parsing.yaml_reader import InvalidYamlError, read_yaml
 

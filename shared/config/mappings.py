@@ -1,20 +1,19 @@
 """A trust's mappings between competences and certifications, and its rules for accepting training.
 
-``bridge.yaml`` has a simple form; this is the full form, in which versions are drafted, checked and applied. It
-round-trips through YAML without loss. docs/mapping.md explains it for learning managers.
+A trust's section of ``bridge.yaml`` and a draft have the same keys. docs/mapping.md explains them.
 """
 
-from collections.abc import Sequence
 from datetime import date
 from typing import Annotated, Any, Final, Literal, Self
 
-from pydantic import BaseModel, ConfigDict, Field, StringConstraints, model_validator
+from pydantic import BaseModel, ConfigDict, Field, StringConstraints, WithJsonSchema, model_validator
 
 from shared.codes import Code
 from shared.common.config_types.days import Day
-from shared.config.bridge import Direction, Mapping
 from shared.config.documents import parse_json, parse_yaml, write_yaml
 from shared.formats.cstf import SUBJECTS, parse_core_skill
+
+Direction = Literal["both", "to-lms", "to-esr"]
 
 TrainingSource = Literal["own", "brought_before_hire", "brought_after_hire"]
 """The origin of training: this trust, or another employer through Inter Authority Transfer."""
@@ -33,6 +32,7 @@ class Acceptance(_Section):
     """Which achievements count as the certification. The others become evidence."""
 
     sources: tuple[TrainingSource, ...] = SOURCES
+    """Where accepted training may come from."""
     max_age_months: int | None = Field(default=None, ge=0, le=1200)
     """The maximum age of transferred training on the day of hire."""
 
@@ -41,7 +41,7 @@ class AcceptanceRule(Acceptance):
     """Acceptance settings for a subject or one of its levels. If neither is set, the rule matches everything."""
 
     subject: str = ""
-    """A key of ``shared.formats.cstf.SUBJECTS``. If empty, any competence matches."""
+    """A CSTF subject, such as ``fire_safety``. If empty, any competence matches."""
     level: str = ""
     """A level of the subject. If empty, any level matches."""
 
@@ -82,9 +82,13 @@ class Renewal(_Section):
     """A certification's renewal settings in the LMS, used to predict its dates."""
 
     certification: Name
+    """The certification's id number in the LMS."""
     method: Literal["completion", "expiry", "fixed"]
+    """The date from which the LMS counts the next period."""
     active: str = Field(pattern=PERIOD)
+    """How long the certification is valid, such as ``2 years``."""
     window: str = Field(pattern=PERIOD)
+    """How long before its expiry it can be renewed."""
     minimum: str = Field(default="", pattern=rf"{PERIOD}|^$")
     """Applies to ``fixed`` only."""
 
@@ -96,9 +100,11 @@ class MappingRow(_Section):
     """The competence name exactly as it appears in ESR, including the trailing ``|``."""
     competence_id: Annotated[Name, StringConstraints(max_length=30)] | Literal[""] = ""
     """The competence's ESR ID in this trust. Takes precedence over the name."""
-    certification: Name
+    # The released schema of bridge.yaml lacks the limits of Name, although competency has always enforced them.
+    certification: Annotated[Name, WithJsonSchema({"type": "string", "minLength": 1}, mode="validation")]
     """The certification's id number in the LMS."""
     direction: Direction = "both"
+    """``to-lms`` turns ESR achievements into certifications; ``to-esr`` turns completions into competences."""
     starts: Day | None = Field(default=None, alias="from")
     """The first achievement or completion date that the row applies to."""
     until: Day | None = None
@@ -109,6 +115,8 @@ class MappingRow(_Section):
     """Which expiry is sent to ESR."""
     period: str = Field(default="", pattern=rf"{PERIOD}|^$")
     """The trust's own renewal period. If it is empty and ``expiry`` is ``local``, the training never expires."""
+    confirmed: bool = False
+    """The mapping is intended, although the two names show different subjects, levels or topics."""
 
     @model_validator(mode="after")
     def _check_consistency(self) -> Self:
@@ -135,6 +143,11 @@ class MappingRow(_Section):
         """Whether this mapping sends LMS completions to ESR."""
         return self.direction != "to-lms"
 
+    def is_confirmed_by(self, earlier: Self) -> bool:
+        """Whether an edit keeps the confirmation of the ``earlier`` mapping, because it joins the same training."""
+        fields = {"competence", "competence_id", "certification", "direction", "starts", "until"}
+        return earlier.confirmed and self.model_dump(include=fields) == earlier.model_dump(include=fields)
+
     def covers(self, day: date) -> bool:
         """Whether the row applies to an achievement on ``day``."""
         return (self.starts is None or self.starts <= day) and (self.until is None or day <= self.until)
@@ -144,11 +157,19 @@ class MappingSet(_Section):
     """The content of one version of the mappings."""
 
     mappings: tuple[MappingRow, ...] = ()
+    """Which ESR competence corresponds to which LMS certification.
+
+    An unmapped competence becomes evidence in the LMS. An unmapped completion is ignored, with its reason.
+    """
     accept: tuple[AcceptanceRule, ...] = ()
-    """The first matching rule applies. Without one, everything is accepted."""
+    """Which of ESR's training counts. The first matching rule applies. Without one, everything is accepted."""
     for_esr: tuple[Name, ...] = ()
-    """IDs or names of competences that the trust sends to ESR in addition to the CSTF subjects."""
+    """IDs or names of competences that the trust sends to ESR in addition to the CSTF subjects.
+
+    If ``bridge.yaml`` leaves this out, it stands for every competence that is mapped there.
+    """
     dates: DateRules = DateRules()
+    """How the dates of training are calculated, and which side wins where they differ."""
     renewals: tuple[Renewal, ...] = ()
     """How the LMS renews certifications. Dates are predicted only for those listed."""
     on_removal: Literal["report", "withdraw"] = "report"
@@ -243,15 +264,22 @@ class MappingCode(Code):
         "the competence and the certification have different subjects, so untrained people would count as trained",
         "Choose a certification of the same subject. Otherwise a new or wider mapping must be confirmed when applied.",
     )
-
-
-def mappings_from_config(mappings: Sequence[Mapping]) -> MappingSet:
-    """Convert the simple form in ``bridge.yaml``: no date limits, and every competence is sent to ESR."""
-    rows = tuple(MappingRow.model_validate(mapping.model_dump()) for mapping in mappings)
-    others = dict.fromkeys(
-        row.competence_reference for row in rows if row.competence_id or not parse_core_skill(row.competence)
+    MW11 = (
+        "MW11",
+        "the competence and the certification have different levels or topics",
+        "Choose a certification of the same level and topic. Otherwise a new or wider mapping must be confirmed.",
     )
-    return MappingSet(mappings=rows, for_esr=tuple(others))
+
+
+def mappings_from_config(trust: MappingSet | None) -> MappingSet:
+    """Return the mappings among a trust's settings. Without ``for_esr``, they send every competence, as in 0.3.0."""
+    if trust is None:
+        return MappingSet()
+    values = {name: getattr(trust, name) for name in MappingSet.model_fields}
+    if "for_esr" not in trust.model_fields_set:
+        possibly_local = [row for row in trust.mappings if row.competence_id or not parse_core_skill(row.competence)]
+        values["for_esr"] = tuple(dict.fromkeys(row.competence_reference for row in possibly_local))
+    return MappingSet(**values)
 
 
 def mappings_to_json(mapping_set: MappingSet) -> dict[str, Any]:
@@ -261,7 +289,10 @@ def mappings_to_json(mapping_set: MappingSet) -> dict[str, Any]:
 
 def mappings_to_yaml(mapping_set: MappingSet) -> str:
     """Return a set as YAML that ``mappings_from_yaml`` can read."""
-    return write_yaml(mappings_to_json(mapping_set))
+    document = mappings_to_json(mapping_set)
+    if mapping_set.mappings:
+        document.setdefault("for_esr", [])  # so that the text means the same in bridge.yaml
+    return write_yaml(document)
 
 
 def mappings_from_yaml(text: str) -> MappingSet:

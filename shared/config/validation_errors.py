@@ -64,6 +64,14 @@ def describe_error(detail: ErrorDetails) -> str:
     return _MESSAGES.get(detail["type"]) or detail["msg"].removeprefix("Value error, ")
 
 
+def explain(error: ValidationError) -> str:
+    """Describe the location and cause of every validation error, without the values, which may be secret."""
+    return "; ".join(
+        f"{'.'.join(str(part) for part in detail['loc']) or 'the file'}: {describe_error(detail)}"
+        for detail in error.errors(include_input=False, include_url=False)
+    )
+
+
 def describe_duplicate_key(repeated: DuplicateKey, file: Path) -> SettingsError:
     """Return the error for a duplicate key."""
     return SettingsError(str(file), repeated.line, ".".join(map(str, repeated.place)), repeated.text, repeated.remedy)

@@ -769,7 +769,7 @@ class IssueKind(StrEnum):
     SUBJECTS_DIFFER = Declaration(
         "subjects-differ",
         since="0.3.0",
-        meaning="a mapping in bridge.yaml joins different subjects, so untrained people may count as trained",
+        meaning="a mapping joins different subjects, levels or topics, so untrained people may count as trained",
         advice="Correct the mapping, or acknowledge this issue if it is intended.",
         page="mappings",
         section="mappings",
@@ -777,10 +777,40 @@ class IssueKind(StrEnum):
         alert=Alert("SubjectsDiffer"),
         topic=Topic.TRAINING,
         runbook="""
-        A mapping in `bridge.yaml` is active, although the names of its competence and its certification suggest
-        [different subjects](mapping.md#different-subjects). `mappings check` lists it as MW10. Correct it, and check
-        the training that it has already recorded, because ending a mapping takes nothing back. If the certification
-        does teach the subject, acknowledge the issue.
+        A mapping is active, although the names of its competence and its certification suggest
+        [different training](mapping.md#different-subjects-levels-and-topics) and nobody has confirmed it.
+        `mappings check` lists it as MW10 or MW11. Correct it, and say that it [was wrong](mapping.md#after-a-change).
+        If it is intended, give it `confirmed: true` or acknowledge the issue.
+        """,
+    )
+    MAPPING_REPLACED = Declaration(
+        "mapping-replaced",
+        since="0.4.0",
+        meaning="a mapping was changed or removed, and the training that was copied under it may be false",
+        advice="Say whether it ended or was wrong.",
+        page="mappings",
+        section="mappings",
+        command=Command("mappings show"),
+        alert=Alert("MappingReplaced", after="1d"),
+        topic=Topic.TRAINING,
+        runbook="""
+        ESR or the LMS keeps training that no mapping covers any more. Ask an approver to say whether the mapping
+        [ended or was wrong](mapping.md#after-a-change). The second opens a recall.
+        """,
+    )
+    MAPPINGS_INVALID = Declaration(
+        "mappings-invalid",
+        since="0.4.0",
+        meaning="the mappings in bridge.yaml have an error or need a confirmation, so an edit may not be active",
+        advice="Correct them, or add 'confirmed: true' to a mapping whose names differ on purpose.",
+        page="mappings",
+        section="mappings",
+        command=Command("mappings check"),
+        alert=Alert("MappingsInvalid"),
+        topic=Topic.TRAINING,
+        runbook="""
+        The mappings in `bridge.yaml` fail [the checks](mapping.md#mappings-in-the-settings). If an edit caused this,
+        the earlier mappings stay active, as `mappings show` lists them. Correct what `mappings check` reports.
         """,
     )
     REQUIREMENTS_DRAFT = Declaration(

@@ -1,8 +1,9 @@
 """HTTP contract of ``competency`` for mappings between competences and certifications."""
 
+from collections.abc import Sequence
 from datetime import date
 from operator import not_
-from typing import Annotated, Any, Final
+from typing import Annotated, Any, Final, Literal
 
 from pydantic import Field
 
@@ -18,7 +19,7 @@ from shared.contracts.base import (
     SampleLimit,
     Timestamp,
 )
-from shared.contracts.command import Command, Each, Option, Table
+from shared.contracts.command import Argument, Command, Each, Option, Table
 from shared.contracts.competency import SampleQuery, TrainingDecision
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.rights import Right
@@ -61,7 +62,8 @@ class ApplyRequest(VersionRequest):
 _SubjectsConfirmed = Annotated[
     bool,
     Field(
-        description="Go ahead although a mapping would join different subjects. A refusal names it.", exclude_if=not_
+        description="Go ahead although a mapping joins different subjects, levels or topics. A refusal names it.",
+        exclude_if=not_,
     ),
 ]
 
@@ -76,6 +78,41 @@ class UndoMappingsRequest(VersionRequest):
     """A request to restore the previous mappings, or to cancel a scheduled version."""
 
     confirmed: _SubjectsConfirmed = False
+
+
+Answer = Literal["ended", "wrong"]
+
+
+class AnswerRequest(Reason):
+    """The answer to a question about a replaced mapping."""
+
+    number: int = Field(ge=1, description="The question's number.")
+    answer: Answer = Field(description="ended: its training stays. wrong: a recall of its training is opened.")
+
+
+class AnsweredQuestion(ResponseModel):
+    """An answer, with the number of the recall that it opened, if there was anything to recall."""
+
+    number: int
+    answer: str
+    recall: int | None
+
+
+class MappingQuestion(ResponseModel):
+    """A replaced mapping that may have been wrong, with the records copied each way that no mapping covers now."""
+
+    number: int
+    competence_id: str
+    competence: str
+    certification: str
+    to_esr: int
+    to_lms: int
+    at: Timestamp
+
+
+_Questions = Annotated[
+    Sequence[MappingQuestion], Field(description="Replaced mappings that need an answer, if any.", exclude_if=not_)
+]
 
 
 class PreviewQuery(RequestModel):
@@ -109,6 +146,7 @@ class Mappings(ResponseModel):
     later: ScheduledVersion | None
     draft: Draft | None
     checksum: StateChecksum = ""
+    questions: _Questions = ()
 
 
 class MappingAction(Attributed):
@@ -272,6 +310,7 @@ class AppliedVersion(ScheduledVersion):
     """The applied version and the number of people to be re-derived."""
 
     people: int
+    questions: _Questions = ()
 
 
 class UndoneVersion(ResponseModel):
@@ -280,6 +319,7 @@ class UndoneVersion(ResponseModel):
     undone: int
     version: int
     people: int
+    questions: _Questions = ()
 
 
 _PATH: Final = f"{TRUST}/mappings"
@@ -350,6 +390,16 @@ UNDO_VERSION: Final = Operation(
     right=Right.APPLY,
     since="0.3.0",
 )
+ANSWER_QUESTION: Final = Operation(
+    "competency",
+    "POST",
+    f"{_PATH}/answer",
+    AnswerRequest,
+    AnsweredQuestion,
+    Audit("mappings: answer", "question {number}: {answer}"),
+    right=Right.APPLY,
+    since="0.4.0",
+)
 
 HISTORY_TEXT: Final = Table(
     {"When": "{at}", "Action": "{action}", "Version": "{version}", "Who": "{who}", "Why": "{why}"},
@@ -358,17 +408,23 @@ HISTORY_TEXT: Final = Table(
 DISCARDED_TEXT: Final = "Discarded the draft, version {discarded}."
 APPLIED_TEXT: Final = "Version {version} is active from {from}.[ It affects {people:person/people}.]"
 UNDONE_TEXT: Final = "Undid version {undone}. Version {version} is active.[ It affects {people:person/people}.]"
-STAYS_AFTER_UNDO: Final = (
-    "Training that was written under the undone mappings stays in the LMS and in ESR. If it is wrong, it has to be "
-    "removed there."
-)
 
+_QUESTIONS_TEXT: Final = (
+    Each(
+        "Question {number}: did the mapping of {competence!c} to {certification} end, or was it wrong?",
+        "  It leaves {to_esr:record} for ESR and {to_lms:record} for the LMS.",
+        of="questions",
+    ),
+    "[Answer ended or wrong: esrbridge mappings answer {target} NUMBER ANSWER --why REASON{questions!x}]",
+)
 _MAPPING_TEXT: Final = (
     "  {row}. {certification}: [{competence!c}][ (ID {competence_id})][, only {direction}][, from {from}]"
     "[, until {until}][, expiry {expiry}][ {period}][, accepts {accept}]"
 )
 
-_CONFIRM: Final = Option("confirmed", "Go ahead although a mapping joins different subjects.", name="--confirm")
+_CONFIRM: Final = Option(
+    "confirmed", "Go ahead although a mapping joins different subjects, levels or topics.", name="--confirm"
+)
 
 COMMANDS: Final = (
     Command(
@@ -445,7 +501,7 @@ COMMANDS: Final = (
     Command(
         "mappings show",
         GET_MAPPINGS,
-        "Show the active mappings, any scheduled version, and the draft.",
+        "Show the active mappings, any scheduled version, the draft, and questions about replaced mappings.",
         text=(
             "Version {version} is active.[ Version {later.version} follows on {later.from}.]",
             Each(_MAPPING_TEXT, of="in_force.mappings", empty="Nothing is mapped."),
@@ -453,6 +509,7 @@ COMMANDS: Final = (
             Each(_MAPPING_TEXT, of="draft.content.mappings"),
             "[Checksum: {checksum}]",
             "With the rules for dates and renewals: esrbridge mappings export {target}",
+            *_QUESTIONS_TEXT,
         ),
     ),
     Command(
@@ -469,7 +526,7 @@ COMMANDS: Final = (
         text=(
             Each(
                 "{level} {code}[ in mapping {mappings}]: {sentence!c}",
-                "[  Applying it needs --confirm.{needs_confirmation!x}]",
+                "[  Applying it needs --confirm, or 'confirmed: true' on the mapping.{needs_confirmation!x}]",
                 of="findings",
             ),
             "Version {version} has {errors:error}.",
@@ -502,13 +559,26 @@ COMMANDS: Final = (
         The training of the people affected is translated again.
         """,
         (Option("day", "Business day on which it becomes active.", name="--from"), _CONFIRM),
-        text=APPLIED_TEXT,
+        text=(APPLIED_TEXT, *_QUESTIONS_TEXT),
     ),
     Command(
         "mappings undo",
         UNDO_VERSION,
         "Go back to the previous version, or cancel one that is not active yet.",
         (_CONFIRM,),
-        text=(UNDONE_TEXT, STAYS_AFTER_UNDO),
+        text=(UNDONE_TEXT, *_QUESTIONS_TEXT),
+    ),
+    Command(
+        "mappings answer",
+        ANSWER_QUESTION,
+        """Say whether a changed or removed mapping ended or was wrong.
+
+        If it was wrong, a recall of the training that was copied under it is opened, and waits for approval.
+        """,
+        (Argument("number"), Argument("answer")),
+        text=(
+            "Answered question {number}: {answer}.[ Recall {recall} waits for approval.]",
+            "[next: esrbridge approvals show {target} recall-{recall}]",
+        ),
     ),
 )

@@ -51,7 +51,9 @@ STOP_STATES = {
     "training: `requirement`, `mirror`, `older`, `held_by_esr`, `withdrawn`, `removed`": "policy",
     "training: achieved on a future date": "retried",  # on that date
     "training: mapped to a certification that the LMS lacks": "certification-missing",
-    "training: mapped to another subject in the settings": "subjects-differ",
+    "training: mapped to another subject, level or topic without a confirmation": "subjects-differ",
+    "training: mapped by an edit of the settings that fails the checks": "mappings-invalid",
+    "training: copied under a mapping that has since changed": "mapping-replaced",
     "training: mapped in a draft only": "mapping-draft",
     "training: required in a draft only": "requirements-draft",
     "training: refused by the LMS": "learning-refused",  # retried daily

@@ -136,8 +136,11 @@ EXAMPLES = {
         for verdict in ("evidence", "unmapped")
     ],
     "training: `evidence`, `unmapped`, `not_for_esr`, `not_staff`": [[decision("evidence")], [decision("unmapped")]],
-    "training: mapped to another subject in the settings": [
+    "training: mapped to another subject, level or topic without a confirmation": [
         [("competency.mapping_state", {"version": 0, "configured": {"mappings": [FIRE_AS_GOVERNANCE]}})]
+    ],
+    "training: copied under a mapping that has since changed": [
+        [("competency.mapping_versions", {"state": "replaced"})]
     ],
     "training: mapped in a draft only": [[("competency.mapping_versions", {"state": "draft"})]],
     "training: required in a draft only": [[("competency.requirement_versions", {"state": "draft"})]],
@@ -208,6 +211,7 @@ TESTED_WITH_SERVICES = {
     "account: its owner was sent no password": "tests/acceptance/moodle/test_health.py",
     "LMS: its plugin reports a problem, or resets wait for approval": "tests/acceptance/moodle/test_health.py",
     "completion: its file not written in time": "tests/service/test_metrics.py",
+    "training: mapped by an edit of the settings that fails the checks": "tests/service/competency/",
     "trust: errors in its settings": "tests/service/test_settings_replicas.py",
     "trust: its profile is invalid or lacks a fact": "tests/e2e/test_own_profile.py",
     "trust: removed from the settings": "tests/service/test_settings_replicas.py",

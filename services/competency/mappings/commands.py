@@ -9,10 +9,12 @@ from sqlalchemy import select
 from services.competency import queue, store
 from services.competency.deriver import DecisionDeriver
 from services.competency.lms_certifications import load_certifications, load_completed_idnumbers
+from services.competency.mappings import questions
+from services.competency.mappings.active import CONFIRM_ACTION
 from services.competency.mappings.preview import MappingPreviewer, changed_rows
 from services.competency.mappings.proposal import build_proposal
 from services.competency.mappings.successors import propose_successors
-from services.competency.mappings.validation import check_subjects, validate_mappings
+from services.competency.mappings.validation import check_names, find_obstacles, validate_mappings
 from services.competency.schema import MAPPING_VERSIONS
 from services.competency.translation.catalogue import Catalogue, competence_names
 from services.competency.versioning import mappings as versions
@@ -20,7 +22,16 @@ from services.competency.versioning.commands import SYSTEM_ACTOR, VersionCommand
 from services.competency.versioning.store import BRIDGE_YAML, MAPPINGS, ActiveVersion
 from shared.common.json_types import Json
 from shared.config.mappings import MappingSet, mappings_from_json, mappings_to_json
-from shared.contracts.mappings import Certification, MappingCheck, Preview, Proposal, SavedDraft
+from shared.contracts.mappings import (
+    Answer,
+    AnsweredQuestion,
+    Certification,
+    MappingCheck,
+    MappingQuestion,
+    Preview,
+    Proposal,
+    SavedDraft,
+)
 from shared.db.facts import FactStore
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
@@ -39,6 +50,8 @@ class MappingCommands(VersionCommands[MappingSet]):
         super().__init__(work)
         self._deriver = deriver
         self._preview = MappingPreviewer(work, facts)
+        self.with_refused_edit: set[str] = set()
+        """The trusts whose ``bridge.yaml`` failed the checks. A new name in ESR or the LMS may let it pass."""
 
     async def save_draft(
         self, vpd: str, mappings: MappingSet, who: str, why: str, checksum: str | None = None
@@ -51,6 +64,8 @@ class MappingCommands(VersionCommands[MappingSet]):
         """Validate the draft, or the active mappings if there is no draft."""
         async with self._work.unit() as uow:
             mappings, number = await self._draft_or_active(uow, vpd)
+            if number == BRIDGE_YAML:  # the file may hold an edit that was refused
+                mappings = self._deriver.configured_mappings(vpd)
             catalogue = await self._deriver.load_catalogue(uow, vpd, mappings)
             active = await self._load(uow, vpd, (await self.versions.get_active(uow.connection, vpd)).version)
         findings = validate_mappings(catalogue, self._work.clock.today(), active.mappings)
@@ -100,20 +115,42 @@ class MappingCommands(VersionCommands[MappingSet]):
             checksum=checksum,
         )
 
+    async def answer(self, vpd: str, number: int, answer: Answer, who: str, why: str) -> AnsweredQuestion:
+        """Record that a replaced mapping ended, or open a recall if it was wrong. Raises DecisionError."""
+        async with self._work.unit() as uow:
+            await self.versions.lock_exclusive(uow.connection, vpd)
+            asked = {question.number: question for question in await questions.load_questions(uow.connection, vpd)}
+            if number not in asked:
+                raise DecisionError(f"question {number} is not open. Look at the mappings again for those that are")
+            recall = None
+            if answer == "wrong":
+                active, now = await self._load_active_catalogue(uow, vpd), self._work.clock.now()
+                recall = await questions.open_recall(uow.connection, vpd, asked[number].mapping, active, who, why, now)
+            await self.versions.update_version(uow.connection, vpd, number, state=answer, who=who, why=why)
+            await self._audit(uow, vpd, answer, number, who, why)
+        return AnsweredQuestion(number=number, answer=answer, recall=recall)
+
     async def sync_configured(self, vpds: Collection[str]) -> int:
-        """Store any changes to the mappings in ``bridge.yaml``. Return the number of trusts changed."""
+        """Store the mappings of ``bridge.yaml`` if they pass the checks. Return the number of trusts changed."""
         configured = {vpd: self._deriver.configured_mappings(vpd) for vpd in vpds}
         async with self._work.reading() as connection:
             stored = await versions.load_configured(connection, vpds)
         changed = [vpd for vpd in sorted(configured) if stored.get(vpd) != mappings_to_json(configured[vpd])]
+        self.with_refused_edit.difference_update(vpds)
         for vpd in changed:
-            async with self._work.unit() as uow:
-                status = await self.versions.lock_exclusive(uow.connection, vpd)
-                before = await self._deriver.load_mappings(uow, vpd, BRIDGE_YAML)
-                await versions.save_configured(uow.connection, vpd, configured[vpd])
-                if status.version == BRIDGE_YAML:
-                    await self._on_activated(uow, vpd, before, configured[vpd])
-        return len(changed)
+            await self._store_configured(vpd, configured[vpd])
+        return len(set(changed) - self.with_refused_edit)
+
+    async def _store_configured(self, vpd: str, configured: MappingSet) -> None:
+        async with self._work.unit() as uow:
+            status = await self.versions.lock_exclusive(uow.connection, vpd)
+            if status.version == BRIDGE_YAML:
+                before = await self._load(uow, vpd, BRIDGE_YAML)
+                if find_obstacles(await self._deriver.load_catalogue(uow, vpd, configured), before):
+                    self.with_refused_edit.add(vpd)
+                    return
+                await self._on_activated(uow, vpd, before, configured)
+            await versions.save_configured(uow.connection, vpd, configured)
 
     async def draft_successors(self, vpd: str) -> int:
         """Draft mappings for competences that ESR has replaced with new versions. Return the draft's number, or 0.
@@ -134,6 +171,17 @@ class MappingCommands(VersionCommands[MappingSet]):
     async def _load(self, uow: UnitOfWork, vpd: str, number: int) -> MappingSet:
         return await self._deriver.load_mappings(uow, vpd, number)
 
+    async def _load_active_catalogue(self, uow: UnitOfWork, vpd: str) -> Catalogue:
+        status = await self.versions.get_active(uow.connection, vpd)
+        return await self._deriver.load_catalogue(uow, vpd, await self._load(uow, vpd, status.version))
+
+    async def _list_questions(self, uow: UnitOfWork, vpd: str) -> list[MappingQuestion]:
+        asked = await questions.load_questions(uow.connection, vpd)
+        if not asked:
+            return []
+        active = await self._load_active_catalogue(uow, vpd)
+        return await questions.describe_questions(uow.connection, vpd, asked, active)
+
     def _to_json(self, content: MappingSet) -> Json:
         return mappings_to_json(content)
 
@@ -153,13 +201,18 @@ class MappingCommands(VersionCommands[MappingSet]):
         catalogue = await self._deriver.load_catalogue(uow, vpd, await self._load(uow, vpd, new))
         active = await self._load(uow, vpd, old)
         messages = [
-            finding.message for finding in check_subjects(catalogue, active.mappings) if finding.needs_confirmation
+            finding.message for finding in check_names(catalogue, active.mappings) if finding.needs_confirmation
         ]
         if messages:
             raise DecisionError(
-                f"{'; '.join(dict.fromkeys(messages))}. People would count as trained in a subject that they "
+                f"{'; '.join(dict.fromkeys(messages))}. People would count as trained in something that they "
                 f"were not taught. Correct the mappings or, if this is intended, {HOW_TO_CONFIRM}"
             )
+
+    async def _record_confirmation(self, uow: UnitOfWork, vpd: str, number: int, who: str, why: str) -> None:
+        catalogue = await self._deriver.load_catalogue(uow, vpd, await self._load(uow, vpd, number))
+        if any(check_names(catalogue, ())):
+            await self._audit(uow, vpd, CONFIRM_ACTION, number, who, why)
 
     async def _snapshot_configured(self, uow: UnitOfWork, vpd: str, status: ActiveVersion) -> int:
         """Store the ``bridge.yaml`` mappings as the first version so that undo can restore them. Return its number."""
@@ -173,9 +226,12 @@ class MappingCommands(VersionCommands[MappingSet]):
         return number
 
     async def _on_activated(self, uow: UnitOfWork, vpd: str, before: MappingSet, after: MappingSet) -> int:
-        """Queue the people affected by a change of mappings. Return the trust's queue length."""
+        """Queue the people affected by a change, and ask about what it leaves behind. Return the queue's length."""
         rows = changed_rows(before, after)
-        names = competence_names(rows, Catalogue(await store.load_definitions(uow.connection, vpd), after))
+        catalogue = Catalogue(await store.load_definitions(uow.connection, vpd), after)
+        if rows:
+            await questions.update_questions(uow.connection, vpd, before, catalogue, self._work.clock.now())
+        names = competence_names(rows, catalogue)
         return await queue.enqueue(uow.connection, vpd, names, sorted({row.certification for row in rows}))
 
 

@@ -31,12 +31,12 @@ _SUBJECT_ALIASES: Final[Mapping[str, tuple[str, ...]]] = {
 """Common names for the CSTF subjects. An alias matches if all its words are in the name, in any order."""
 
 _WORD: Final = re.compile(r"[a-z]+|\d+")
-_NOT_A_PERIOD: Final = r"(?!\s*-?\s*(?:y|m|w|d)[a-z]*\b)"
+_NOT_A_PERIOD: Final = r"(?!\d|\s*-?\s*(?:[ymwd]|(?:yr|year|mo|mth|month|wk|week|day|hr|hour)(?:s|ly)?)\b)"
 _LEVEL: Final = re.compile(
     rf"\b(?:levels?|lvl|l)[\s.:-]*(\d)((?:\s*(?:,|&|/|-|–|and|to)\s*\d)*){_NOT_A_PERIOD}", re.IGNORECASE
 )
-_LEVEL_SUFFIX: Final = re.compile(rf"^[a-z]+[\s_-]?([1-5]){_NOT_A_PERIOD}(?![0-9])", re.IGNORECASE)
-"""Matches an ID number that ends with its level, such as ``SGA1``."""
+_LEVEL_SUFFIX: Final = re.compile(rf"^([a-z][a-z &]*?)[\s_-]?([1-5]){_NOT_A_PERIOD}", re.IGNORECASE)
+_NUMBERED_PARTS: Final = frozenset({"day", "module", "part", "session", "unit", "v", "version", "year"})
 _STOP_WORDS: Final = frozenset({"and", "the", "of", "for", "in", "a", "to", "nhs", "cstf", "year", "years", "level"})
 
 
@@ -203,7 +203,7 @@ def describe_subject_mismatch(competence: str, idnumber: str, name: str) -> str:
     A name that reveals no subject, such as *Induction day*, differs from nothing.
     """
     skill, title = parse_core_skill(competence), shorten_competence_name(competence)
-    in_esr = frozenset({skill.subject}) if skill else _find_subjects(_tokens(title))
+    in_esr = frozenset({skill.subject}) if skill else find_subjects(split_words(title))
     in_lms = _parse_option(CertificationOption(idnumber, name)).subjects
     if not in_esr or not in_lms or in_esr & in_lms:
         return ""
@@ -215,32 +215,46 @@ def _list_subjects(subjects: Iterable[str]) -> str:
 
 
 def _parse_option(offer: CertificationOption) -> _ParsedOption:
-    name, number = _tokens(offer.name), _tokens(offer.idnumber)
-    subjects = _find_subjects(name) or _find_subjects(number)
-    match = _LEVEL.search(offer.name) or _LEVEL.search(offer.idnumber.replace("_", " "))
-    levels = None
-    if match:
-        numbers = [int(match[1]), *(int(digit) for digit in re.findall(r"\d", match[2]))]
-        levels = (min(numbers), max(numbers))
-    elif subjects == {"preventing_radicalisation"} and {"basic", "awareness"} & (name | number):
+    name, number = split_words(offer.name), split_words(offer.idnumber)
+    subjects = find_subjects(name) or find_subjects(number)
+    levels = find_levels(offer.name) or find_levels(offer.idnumber)
+    if levels is None and subjects == {"preventing_radicalisation"} and {"basic", "awareness"} & (name | number):
         levels = parse_levels("basic")
-    elif not name and (short := _LEVEL_SUFFIX.match(offer.idnumber)):
-        levels = (int(short[1]), int(short[1]))
+    if levels is None and not name:
+        levels = find_trailing_level(offer.idnumber)
     return _ParsedOption(offer, subjects, levels, name | number, _period_months(offer.period))
 
 
-def _find_subjects(words: frozenset[str]) -> frozenset[str]:
+def find_levels(name: str) -> tuple[int, int] | None:
+    """Return the lowest and highest level that a name states, as in ``Levels 1 & 2`` or ``SGA-L1``."""
+    numbers: list[int] = []
+    for match in _LEVEL.finditer(name.replace("_", " ")):
+        numbers += map(int, re.findall(r"\d", match[0]))
+    return (min(numbers), max(numbers)) if numbers else None
+
+
+def find_trailing_level(name: str) -> tuple[int, int] | None:
+    """Return the level of a name that gives it as a bare number, such as ``SGA1``."""
+    match = _LEVEL_SUFFIX.match(name)
+    if match is None or split_words(match[1]) & _NUMBERED_PARTS:
+        return None
+    return int(match[2]), int(match[2])
+
+
+def find_subjects(words: frozenset[str]) -> frozenset[str]:
+    """Return the CSTF subjects that these words name."""
     return frozenset(
         subject for subject, names in _SUBJECT_ALIASES.items() if any(set(name.split()) <= words for name in names)
     )
 
 
-def _tokens(text: str) -> frozenset[str]:
+def split_words(text: str) -> frozenset[str]:
+    """Return the words and numbers of a name, in lower case."""
     return frozenset(_WORD.findall(text.casefold()))
 
 
 def _words(text: str) -> frozenset[str]:
-    return frozenset(token for token in _tokens(text) - _STOP_WORDS if not token.isdecimal())
+    return frozenset(token for token in split_words(text) - _STOP_WORDS if not token.isdecimal())
 
 
 def _count_matches(keywords: Iterable[str], words: frozenset[str]) -> int:

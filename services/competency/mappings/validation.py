@@ -6,10 +6,11 @@ from dataclasses import dataclass
 from datetime import date
 from itertools import combinations
 
+from services.competency.mappings.mismatches import describe_level_mismatch
 from services.competency.mappings.name_matching import describe_subject_mismatch
 from services.competency.mappings.successors import find_successions
 from services.competency.translation.catalogue import Catalogue, Definition, version_family
-from shared.config.mappings import MappingCode, MappingRow
+from shared.config.mappings import MappingCode, MappingRow, MappingSet
 from shared.contracts import mappings as contract
 
 NumberedRow = tuple[int, MappingRow, Definition | None]
@@ -42,32 +43,55 @@ class MappingFinding:
 
 
 def validate_mappings(catalogue: Catalogue, day: date, active: Sequence[MappingRow] = ()) -> list[MappingFinding]:
-    """Return all findings on the business ``day``, errors and differing subjects first."""
-    rows = [
-        (number, row, catalogue.definition_for(row))
-        for number, row in enumerate(catalogue.mapping_set.mappings, start=1)
-    ]
+    """Return all findings on the business ``day``, errors and differing names first."""
+    rows = _number_rows(catalogue)
     findings = [
         *_check_definitions(rows),
-        *_check_overlaps(rows),
-        *_check_cycles(rows),
-        *_check_duplicate_versions(rows, catalogue),
-        *_check_round_trips(rows),
+        *find_contradictions(catalogue),
         *_check_shared_certifications(rows),
-        *check_subjects(catalogue, active),
+        *check_names(catalogue, active),
         *_check_coverage(rows, catalogue, day),
         *_check_scope(rows, catalogue),
         *_check_successors(catalogue),
         *_check_against_lms(rows, catalogue, day),
     ]
+    of_names = (MappingCode.MW10, MappingCode.MW11)
     return sorted(
         findings,
-        key=lambda finding: (not finding.is_error, finding.code != MappingCode.MW10, finding.code, finding.rows),
+        key=lambda finding: (not finding.is_error, finding.code not in of_names, finding.code, finding.rows),
     )
 
 
-def check_subjects(catalogue: Catalogue, active: Sequence[MappingRow]) -> Iterator[MappingFinding]:
-    """Find mappings between different subjects.
+def find_contradictions(catalogue: Catalogue) -> list[MappingFinding]:
+    """Return the errors that lie in the mappings themselves, and not in what ESR or the LMS has yet to report."""
+    rows = _number_rows(catalogue)
+    return [
+        *_check_overlaps(rows),
+        *_check_cycles(rows),
+        *_check_duplicate_versions(rows, catalogue),
+        *_check_round_trips(rows),
+    ]
+
+
+def find_obstacles(edited: Catalogue, active: MappingSet) -> list[MappingFinding]:
+    """Return the contradictions and unconfirmed names that an edit of ``bridge.yaml`` adds to the active mappings.
+
+    ME04 and ME05 are only reported, because a file that has them worked in 0.3.0.
+    """
+    known = {finding.message for finding in find_contradictions(Catalogue(edited.definitions, active))}
+    rows = _number_rows(edited)
+    errors = [finding for finding in (*_check_overlaps(rows), *_check_cycles(rows)) if finding.message not in known]
+    unconfirmed = [finding for finding in check_names(edited, active.mappings) if finding.needs_confirmation]
+    return errors + unconfirmed
+
+
+def _number_rows(catalogue: Catalogue) -> list[NumberedRow]:
+    rows = enumerate(catalogue.mapping_set.mappings, start=1)
+    return [(number, row, catalogue.definition_for(row)) for number, row in rows]
+
+
+def check_names(catalogue: Catalogue, active: Sequence[MappingRow]) -> Iterator[MappingFinding]:
+    """Find mappings between different subjects, levels or topics.
 
     One needs confirmation unless the ``active`` mappings already do all that it does, so that an unrelated edit is not
     held up, but another direction or a longer period is.
@@ -75,8 +99,13 @@ def check_subjects(catalogue: Catalogue, active: Sequence[MappingRow]) -> Iterat
     for number, row in enumerate(catalogue.mapping_set.mappings, start=1):
         definition, listed = catalogue.definition_for(row), (catalogue.listed or {}).get(row.certification)
         competence = definition.competence_name if definition else row.competence
-        if message := describe_subject_mismatch(competence, row.certification, listed.name if listed else ""):
-            yield MappingFinding(MappingCode.MW10, message, (number,), not _is_covered(row, active, catalogue))
+        name = listed.name if listed else ""
+        code, message = MappingCode.MW10, describe_subject_mismatch(competence, row.certification, name)
+        if not message:
+            code, message = MappingCode.MW11, describe_level_mismatch(competence, row.certification, name)
+        if message:
+            is_accepted = row.confirmed or _is_covered(row, active, catalogue)
+            yield MappingFinding(code, message, (number,), needs_confirmation=not is_accepted)
 
 
 def _is_covered(row: MappingRow, active: Sequence[MappingRow], catalogue: Catalogue) -> bool:

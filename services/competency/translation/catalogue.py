@@ -16,7 +16,6 @@ from services.competency.renewal.esr_expiry import (
 )
 from services.competency.renewal.periods import MonthRule, Period
 from services.competency.renewal.totara_expiry import RenewalRules
-from shared import config
 from shared.config.mappings import Acceptance, MappingRow, MappingSet, mappings_from_config
 from shared.errors import ConfigurationError
 from shared.esr.translation.vocabulary import DEFINITION, FROM_ESR
@@ -71,7 +70,7 @@ class Catalogue:
     def __init__(
         self,
         definitions: Mapping[str, Definition],
-        mappings: MappingSet | Sequence[config.Mapping] = (),
+        mappings: MappingSet | Sequence[MappingRow] = (),
         listed: Mapping[str, ListedCertification] | None = None,
     ) -> None:
         """Index definitions by name. If several share a name, the latest wins unless a date is given.
@@ -80,7 +79,9 @@ class Catalogue:
         """
         self.definitions = definitions
         self.listed = listed
-        self.mapping_set = mappings if isinstance(mappings, MappingSet) else mappings_from_config(mappings)
+        if not isinstance(mappings, MappingSet):
+            mappings = mappings_from_config(MappingSet(mappings=tuple(mappings)))
+        self.mapping_set = mappings
         ordered = sorted(definitions.values(), key=lambda candidate: (candidate.date_from, candidate.competence_id))
         self._by_name: dict[str, list[Definition]] = {}
         for candidate in ordered:

@@ -14,7 +14,15 @@ from sqlalchemy import Row
 
 from services.competency.versioning.store import SCHEDULED_FOR, ActiveVersion, VersionStore
 from shared.common.json_types import Json
-from shared.contracts.mappings import AppliedVersion, DiscardedDraft, Draft, Mappings, ScheduledVersion, UndoneVersion
+from shared.contracts.mappings import (
+    AppliedVersion,
+    DiscardedDraft,
+    Draft,
+    MappingQuestion,
+    Mappings,
+    ScheduledVersion,
+    UndoneVersion,
+)
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
 
@@ -52,12 +60,20 @@ class VersionCommands(ABC, Generic[Content]):
     async def _require_confirmation(self, uow: UnitOfWork, vpd: str, old: int, new: int) -> None:
         """Raise DecisionError if version ``new`` may replace ``old`` only when the user confirms it."""
 
+    async def _record_confirmation(self, uow: UnitOfWork, vpd: str, number: int, who: str, why: str) -> None:
+        """Remember that the user has confirmed a version."""
+
+    async def _list_questions(self, uow: UnitOfWork, vpd: str) -> list[MappingQuestion]:
+        """Return the open questions about earlier changes."""
+        return []
+
     async def show(self, vpd: str) -> Mappings:
         """Return the active content, the scheduled version and the draft."""
         async with self._work.unit() as uow:
             status = await self.versions.get_active(uow.connection, vpd)
             content = await self._load(uow, vpd, status.version)
             draft = await self.versions.get_draft(uow.connection, vpd)
+            questions = await self._list_questions(uow, vpd)
         scheduled = {"version": status.next_version, "from": status.next_on}  # "from" cannot be a keyword argument
         return Mappings(
             version=status.version,
@@ -65,6 +81,7 @@ class VersionCommands(ABC, Generic[Content]):
             later=ScheduledVersion.model_validate(scheduled) if status.next_version else None,
             draft=_describe_draft(draft) if draft else None,
             checksum=_compute_checksum(status, self._to_json(content), draft),
+            questions=questions,
         )
 
     async def get_version(self, vpd: str, number: int) -> Json:
@@ -113,7 +130,9 @@ class VersionCommands(ABC, Generic[Content]):
                     "another version has been applied since this draft was started. Create the draft again"
                 )
             before = await self._prepare_apply(uow, vpd, status, draft.content)
-            if not confirmed:
+            if confirmed:
+                await self._record_confirmation(uow, vpd, draft.version, who, why)
+            else:
                 await self._require_confirmation(uow, vpd, before, draft.version)
             await self.versions.update_version(
                 uow.connection, vpd, draft.version, state="applied", before=before, who=who, why=why, at=clock.now()
@@ -123,7 +142,9 @@ class VersionCommands(ABC, Generic[Content]):
                 await self.versions.set_active(uow.connection, vpd, ActiveVersion(before, draft.version, day))
                 return AppliedVersion.model_validate({"version": draft.version, "from": day, "people": 0})
             people = await self._activate(uow, vpd, before, draft.version)
-        return AppliedVersion.model_validate({"version": draft.version, "from": clock.today(), "people": people})
+            questions = await self._list_questions(uow, vpd)
+        applied = {"version": draft.version, "from": clock.today(), "people": people, "questions": questions}
+        return AppliedVersion.model_validate(applied)
 
     async def undo(
         self, vpd: str, who: str, why: str, checksum: str | None = None, *, confirmed: bool = False
@@ -142,11 +163,14 @@ class VersionCommands(ABC, Generic[Content]):
                 if row is None or row.before is None:
                     raise DecisionError("there is no previous version")
                 restored = row.before
-                if not confirmed:
+                if confirmed:
+                    await self._record_confirmation(uow, vpd, restored, who, why)
+                else:
                     await self._require_confirmation(uow, vpd, status.version, restored)
                 people = await self._activate(uow, vpd, status.version, restored)
             await self._audit(uow, vpd, "undo", undone, who, why)
-        return UndoneVersion(undone=undone, version=restored, people=people)
+            questions = await self._list_questions(uow, vpd)
+        return UndoneVersion(undone=undone, version=restored, people=people, questions=questions)
 
     async def activate_scheduled(self, vpd: str) -> None:
         """Activate the scheduled version if it is due."""

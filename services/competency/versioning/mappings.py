@@ -63,6 +63,4 @@ async def load_active_mappings(connection: AsyncConnection, vpd: str, config: Br
     """Return the active mappings without locking them."""
     active = await MAPPINGS.get_active(connection, vpd)
     trust = config.last_said_of(vpd)
-    return await load_mappings(
-        connection, vpd, active.version, lambda: mappings_from_config(trust.mappings if trust else ())
-    )
+    return await load_mappings(connection, vpd, active.version, lambda: mappings_from_config(trust))

@@ -85,7 +85,7 @@ def test_mapping_is_added_checked_previewed_applied_and_undone_by_cli(folder: Pa
     mappings("add", "--competence-id", unmapped["competence_id"], "--certification", "SGA1", "--why", "a test")
     (configured,) = load_config(folder / "bridge.yaml").trusts
     exported = mappings("export")
-    assert mappings_from_yaml(exported).mappings[0] == mappings_from_config(configured.mappings).mappings[0]
+    assert mappings_from_yaml(exported).mappings[0] == mappings_from_config(configured).mappings[0]
     assert json.loads(mappings("check"))["errors"] == 0
 
     gained = [entry for entry in json.loads(mappings("preview"))["changes"] if entry["direction"] == "to-lms"]

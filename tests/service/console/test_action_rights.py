@@ -165,6 +165,7 @@ FORMS = {
         for name, verb in (("DISCARD_DRAFT", "discard"), ("APPLY_DRAFT", "apply"), ("UNDO_VERSION", "undo"))
     },
     "mappings.SAVE_DRAFT": ("mappings/draft", {}),
+    "mappings.ANSWER_QUESTION": ("mappings/answer", {"number": "1", "answer": "ended"}),
     "requirements.SAVE_DRAFT": ("requirements/versions/0", {}),
     "outbound.WRITE_COMPLETION_FILE": ("completions/write", {}),
     "outbound.DECIDE_COMPLETION": ("completions/decide", {"decision": "resend", "code": "B201"}),

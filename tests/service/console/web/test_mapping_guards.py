@@ -159,3 +159,15 @@ async def test_a_mismatch_in_the_settings_needs_attention_but_does_not_block_an_
     finding = (await get(api, "mappings/check"))["findings"][0]
     assert (finding["code"], finding["needs_confirmation"]) == ("MW10", False)
     assert (await post(api, "mappings/apply")).is_success
+
+
+async def test_the_page_asks_whether_a_removed_mapping_ended_or_was_wrong(site, api):
+    await save_mappings(api, SAFEGUARDING)
+    (question,) = (await post(api, "mappings/apply")).json()["questions"]
+    assert "3 records for the LMS" in (await site.browser.get(MAPPINGS_PAGE)).text
+
+    for answer, status in (("", 422), ("wrong", 303), ("ended", 409)):
+        fields = {"number": str(question["number"]), "answer": answer, "why": "a test"}
+        assert (await site.form(MAPPINGS_PAGE, f"{MAPPINGS_PAGE}/answer", **fields)).status_code == status
+    page = (await site.browser.get(MAPPINGS_PAGE)).text
+    assert ("Save answer" in page, "marked as wrong" in page) == (False, True)

@@ -80,6 +80,34 @@ def test_subjects_differ_only_if_both_names_reveal_them(
 
 
 @pytest.mark.parametrize(
+    ("title", "idnumber", "name", "differs"),
+    [
+        ("Safeguarding Adults - Level 3 - 3 Years", "SGA-L1-3Y", "", True),
+        ("Safeguarding Adults - Level 3 - 3 Years", "SGA1", "Safeguarding adults", True),
+        ("Safeguarding Adults - Level 3 - 3 Years", "C17", "Safeguarding Level 1 - 3 yearly", True),
+        ("Safeguarding Adults - Level 2 - 3 Years", "C17", "Safeguarding Adults Level 1 - 2026", True),
+        ("Safeguarding Adults - Level 1 - 3 Years", "C17", "Safeguarding Adults 3", True),
+        ("Moving and Handling - Level 2 - 2 Years", "C17", "Level 1 Moving and Handling", True),
+        ("Preventing Radicalisation - Prevent Awareness - Levels 3, 4 & 5", "PREVENT-BASIC", "", True),
+        ("Resuscitation - Level 2 - Paediatric Basic Life Support", "C17", "Adult BLS", True),
+        ("Resuscitation - Level 3 - Adult Immediate Life Support", "BLS", "", True),
+        ("Resuscitation - Level 2 - Adult Basic Life Support", "C17", "Adult and paediatric life support", False),
+        ("Safeguarding Adults - Level 2 - 3 Years", "SGA1", "Safeguarding Adults Level 1 and Level 2", False),
+        ("Safeguarding Adults - Level 2 - 3 Years", "SGA-3Y", "Safeguarding Adults part 1", False),
+        ("Safeguarding Children (Version 2) - Level 3", "COURSE1", "", False),
+        ("Preventing Radicalisation - Prevent Awareness - Levels 3, 4 & 5", "C17", "Prevent awareness", False),
+        ("Fire Safety - 2 Years", "FIRE3", "", False),
+    ],
+)
+def test_levels_and_topics_differ_only_if_both_names_state_them(
+    title: str, idnumber: str, name: str, differs: bool
+) -> None:
+    known = [definition("1", f"NHS|CSTF|{title}|")]
+    found = findings_for(row("1", idnumber), known=known, listed=[certification(idnumber, name)])
+    assert (("MW11", (1,)) in found) is differs
+
+
+@pytest.mark.parametrize(
     ("draft", "needs_confirmation"),
     [
         (row(FIRE, "IG", "to-lms", until="2026-12-31"), False),

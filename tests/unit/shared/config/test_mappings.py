@@ -1,13 +1,15 @@
 """National competence names are parsed by rule, and mappings round-trip through YAML."""
 
 from datetime import date
+from pathlib import Path
+from textwrap import indent
 from typing import Any
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from shared.config import Mapping
+from shared.config import Mapping, TrustConfig, load_config
 from shared.config.mappings import (
     SOURCES,
     Acceptance,
@@ -17,6 +19,7 @@ from shared.config.mappings import (
     MappingSet,
     Renewal,
     mappings_from_config,
+    mappings_from_json,
     mappings_from_yaml,
     mappings_to_yaml,
 )
@@ -210,13 +213,27 @@ def test_empty_file_has_no_mappings() -> None:
     assert mappings_from_yaml("") == MappingSet()
 
 
+def test_an_exported_draft_means_the_same_in_bridge_yaml(tmp_path: Path) -> None:
+    rows = [
+        {"competence_id": "031", "certification": "X", "from": "2026-01-01", "confirmed": True},
+        {"competence_id": "031", "certification": "Y", "accept": {"sources": ["own"]}},
+    ]
+    draft = mappings_from_json({"mappings": rows, "accept": [{"max_age_months": 6}], "on_removal": "withdraw"})
+    path = tmp_path / "bridge.yaml"
+    path.write_text("trusts:\n- vpd: 999\n" + indent(mappings_to_yaml(draft), "  "), encoding="utf-8")
+    assert mappings_from_config(load_config(path).trusts[0]) == draft
+
+
 def test_mappings_of_bridge_yaml_go_both_ways_and_all_of_them_to_esr() -> None:
     mapping_set = mappings_from_config(
-        [
-            Mapping(competence="NHS|CSTF|Fire Safety - 1 Year|", certification="FIRE"),
-            Mapping(competence="999|LOCAL|Cooking|", certification="COOK"),
-            Mapping(competence_id="31", certification="X"),
-        ]
+        TrustConfig(
+            vpd="999",
+            mappings=[
+                Mapping(competence="NHS|CSTF|Fire Safety - 1 Year|", certification="FIRE"),
+                Mapping(competence="999|LOCAL|Cooking|", certification="COOK"),
+                Mapping(competence_id="31", certification="X"),
+            ],
+        )
     )
     assert {row.direction for row in mapping_set.mappings} == {"both"}
     assert mapping_set.for_esr == ("999|LOCAL|Cooking|", "31")

@@ -60,7 +60,10 @@ def read_form(values: dict[str, str], before: MappingRow | None) -> tuple[Mappin
     except ValidationError as error:
         name = str(error.errors()[0]["loc"][0]) if error.errors()[0]["loc"] else "competence_id"
         return None, (name if name in FIELDS else "competence_id", "This value is not valid")
-    return (row.model_copy(update={"accept": before.accept}) if before else row), None
+    if before is None:
+        return row, None
+    is_confirmed = row.is_confirmed_by(before)
+    return row.model_copy(update={"accept": before.accept, "confirmed": is_confirmed}), None
 
 
 def _validate(values: dict[str, str]) -> Problem | None:

@@ -160,7 +160,8 @@ def _restore_hidden_fields(row: MappingRow, existing: MappingSet) -> MappingRow:
         for mapping in existing.mappings
         if (mapping.competence_reference, mapping.certification, mapping.direction) == identity
     ]
-    return row.model_copy(update={"accept": accept[0] if accept else None})
+    is_confirmed = any(row.is_confirmed_by(mapping) for mapping in existing.mappings)
+    return row.model_copy(update={"accept": accept[0] if accept else None, "confirmed": is_confirmed})
 
 
 def _certification_aliases(names: DisplayNames) -> list[tuple[str, str]]:

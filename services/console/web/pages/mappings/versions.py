@@ -1,7 +1,7 @@
 """Pages for mapping versions: view, check, preview, apply and roll back."""
 
 import asyncio
-from typing import Any, Final
+from typing import Any, Final, get_args
 
 from starlette.responses import RedirectResponse, Response
 
@@ -15,7 +15,9 @@ from services.console.web.page_helpers import (
     fetch_optional,
     form_field,
     form_reason,
+    parse_number,
     read_confirmation,
+    submit_action,
 )
 from services.console.web.pages.mappings import draft as mapping_edit
 from services.console.web.pages.mappings import proposal, spreadsheet
@@ -39,7 +41,9 @@ SUCCESS_MESSAGES: Final = {
         "The draft has been applied. It is active now, or will be on its start date. The people affected will then be "
         "updated within minutes."
     ),
-    "undo": f"The previous version is active again, or the scheduled one is cancelled. {mappings.STAYS_AFTER_UNDO}",
+    "undo": "The previous version is active again, or the scheduled one is cancelled.",
+    "ended": "The mapping has ended. The training that was copied under it stays.",
+    "wrong": "The mapping was wrong. Any training that is left from it waits in Approvals, as a recall.",
 }
 
 
@@ -230,6 +234,19 @@ async def undo(context: PageRequest) -> Response:
     return await _run_action(context, "undo", fields, subject, _render_overview, "undo-why")
 
 
+async def answer(context: PageRequest) -> Response:
+    """Record whether a replaced mapping ended or was wrong."""
+
+    async def render(context: PageRequest, status: int, problem: tuple[str, str] | None) -> Response:
+        return await _render_overview(context, status, problem=problem)
+
+    number, choice = parse_number(form_field(context, "number")), form_field(context, "answer")
+    if not number or choice not in get_args(mappings.Answer):
+        return await render(context, 422, (f"answer-{number}-choice", "Select whether the mapping ended or was wrong"))
+    field, done_url = f"answer-{number}-why", context.path("mappings", done=choice)
+    return await submit_action(context, mappings.ANSWER_QUESTION, field, render, done_url, number=number, answer=choice)
+
+
 _ACTIONS: Final[dict[str, AnyOperation]] = {
     "apply": mappings.APPLY_DRAFT,
     "discard": mappings.DISCARD_DRAFT,
@@ -280,4 +297,5 @@ PAGES: Final = {
     ("POST", f"{_BASE_PATH}/apply"): Page(apply, Right.APPLY),
     ("POST", f"{_BASE_PATH}/discard"): Page(discard, Right.DRAFT),
     ("POST", f"{_BASE_PATH}/undo"): Page(undo, Right.APPLY),
+    ("POST", f"{_BASE_PATH}/answer"): Page(answer, Right.APPLY),
 }
