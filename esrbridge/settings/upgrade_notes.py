@@ -19,6 +19,8 @@ FIRST_NEW_REVISION: Final = "outbound_0039"
 """The revision of the ``outbound`` schema in 0.3.0."""
 PROFILES_REVISION: Final = "outbound_0041"
 """The revision since which ESR's lines are translated, in 0.4.0."""
+SURGES_REVISION: Final = "outbound_0042"
+"""The revision since which surges wait, in 0.4.0."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -236,6 +238,23 @@ TRUST_NOTES: Final = (
         "To review that first, return the trust to plan mode before you upgrade (docs/go-live.md).",
         concerns=lambda trust: trust.profile not in list_profiles(),
         revision=PROFILES_REVISION,
+    ),
+    UpgradeNote(
+        "surges",
+        "unusually many completions or updates in a day will wait for approval, and a rejected change will need no "
+        "more attention",
+        "Check the limits in docs/approvals.md. A script that reverses a rejection by checksum must add --only.",
+        rows="outbound.accounts WHERE vpd = :vpd AND seen IS NOT NULL",
+        revision=SURGES_REVISION,
+    ),
+    UpgradeNote(
+        "withheld-leavers",
+        "suspensions that were rejected for a coming day, or left out of its approval, are still held on that day. "
+        "They appear undecided, because the two were stored alike",
+        "Reject again those that must not happen, with `esrbridge approvals`.",
+        rows="outbound.held_changes WHERE vpd = :vpd AND state = 'withheld'",
+        counts="suspensions",
+        revision=SURGES_REVISION,
     ),
 )
 

@@ -135,6 +135,21 @@ def test_completion_of_a_course_with_two_live_versions_is_sent_once_as_the_newer
     assert "ME04" in [finding["code"] for finding in trust.run("mappings check", code=1)["findings"]]
 
 
+def test_mistyped_expiry_is_not_sent_until_it_is_corrected(trust):
+    day = trust.ago(40)
+    person = complete_and_confirm(trust, day)
+
+    trust.lms.edit_expiry(account(person), "FIRE", day.replace(year=2082))
+    trust.run_nights()
+    assert trust.received_by_esr() == [("NEW", day)]
+    (change,) = trust.run("approvals show", "esr-completions", "--json")["changes"]
+    assert "2082" in change["after"]
+
+    trust.lms.edit_expiry(account(person), "FIRE", add_years(day, 1))
+    trust.run_nights()
+    assert trust.received_by_esr() == [("NEW", day), ("CORRECTION", day)]
+
+
 def test_mistyped_year_withdraws_nothing_and_its_correction_is_sent(trust):
     wrong, typo, right = trust.ago(40), trust.ago(-325), trust.ago(70)
     person = complete_and_confirm(trust, wrong)

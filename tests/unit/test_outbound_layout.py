@@ -22,3 +22,7 @@ def test_only_the_store_has_sql():
 
 def test_only_execute_calls_a_drivers_write():
     assert find_modules(rf"\.({'|'.join(get_args(Operation))})\(") == {"sync/execute.py"}
+
+
+def test_only_the_gate_makes_admitted_changes():
+    assert find_modules(r"_Admission|\(Admitted\b") == {"holds/gate.py"}

@@ -188,6 +188,11 @@ class CompletionCase:
         return make_digest(*self.desired.content.achievement)
 
     @property
+    def is_rejected(self) -> bool:
+        """Whether an operator has rejected sending it as it is now."""
+        return self.desired.is_active and self.hold_state == "rejected" and self.hold_fingerprint == self.fingerprint
+
+    @property
     def doubt(self) -> str:
         """Why it needs approval whatever the limit, if it does."""
         return str(self.event_data.get("doubt", ""))

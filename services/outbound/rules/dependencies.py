@@ -49,7 +49,7 @@ def find_esr_hold(change: EsrChange) -> HoldKind | None:
     A task for ESR's administrator counts as a record. An operator's own withdrawal, a rollback and a resend need none.
     """
     case, step = change.case, change.step
-    if case.is_approved or case.barred or case.is_rolling_back:
+    if (case.is_approved and not case.is_rejected) or case.barred or case.is_rolling_back:
         return None
     if step.change in ("new", "correction"):
         return HoldKind.ESR_COMPLETIONS
@@ -72,9 +72,8 @@ def park_if_held(change: EsrChange) -> EsrChange | None:
     if kind is not HoldKind.ESR_COMPLETIONS:
         return None
     step = replace(step, tasks=case.known.tasks)
-    is_stored = case.hold_fingerprint == case.fingerprint
-    if is_stored and case.hold_state == "rejected":
+    if case.is_rejected:
         return EsrChange(case, replace(step, state="withheld", code="O110"))
-    if is_stored and case.hold_state == "held":
+    if case.hold_state == "held" and case.hold_fingerprint == case.fingerprint:
         return EsrChange(case, replace(step, code="O109"))
     return None

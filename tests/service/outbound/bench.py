@@ -178,15 +178,13 @@ async def outbound_bench(
     *,
     accounts: Mapping[str, Any] | None = None,
     lms: Mapping[str, Any] | None = None,
-    surges: Mapping[str, Any] | None = None,
     directory: Directory | None = None,
     learning: Callable[[SandboxDriver], Learning] = lambda driver: driver,
+    **sections: Any,
 ) -> AsyncIterator[OutboundBench]:
-    """Open a bench for trust 999. ``accounts``, ``lms`` and ``surges`` are sections of ``bridge.yaml``."""
+    """Open a bench for trust 999. ``accounts``, ``lms`` and any further keywords are sections of ``bridge.yaml``."""
     settings = {"driver": "sandbox", "url": "http://lms"} | dict(lms or {})
-    trust = TrustConfig.model_validate(
-        {"vpd": VPD, "lms": settings, "accounts": dict(accounts or {}), "surges": surges or {}}
-    )
+    trust = TrustConfig.model_validate({"vpd": VPD, "lms": settings, "accounts": dict(accounts or {})} | sections)
     url = make_url(database).set(username=login("outbound"), password=passwords["outbound"])
     engine = make_engine(url.render_as_string(hide_password=False), name="tests", pool=6)
     published: list[Event] = []

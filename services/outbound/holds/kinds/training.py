@@ -33,13 +33,12 @@ class EsrCompletions(HoldSource):
         proposed = []
         async for change in _decide_completions(self, list(is_sendable)):
             proposal = describe_completion(change.case, self.today)
-            earlier = stored.get(proposal.key)
-            # A completion that something else holds back for now, such as its person's leaving, stays rejected.
-            is_rejected = earlier and (earlier.state, earlier.fingerprint) == ("rejected", proposal.fingerprint)
             if not is_sendable[change.key]:
                 proposed.append(replace(proposal, state="unsettled"))
-            elif is_rejected or find_esr_hold(change):
+            elif find_esr_hold(change) is self.kind:
                 proposed.append(proposal)
+            else:  # it is not due, but a rejection must still stand if the completion comes back
+                proposed.append(replace(proposal, state="upcoming"))
         return proposed
 
     async def compute_limits(self, wanted: Mapping[str, int]) -> Limits:

@@ -71,7 +71,7 @@ WHERE c.vpd = :vpd AND c.look_on <= :day AND {_IS_UNADMITTED} AND {IS_SENDABLE}
 UNION
 SELECT c.person_id, c.key, {IS_SENDABLE} FROM ({_HELD_KEYS}) t CROSS JOIN LATERAL (
     SELECT * FROM outbound.completions WHERE (vpd, person_id, key) = (:vpd, t.person_id, t.key) OFFSET 0) c
-WHERE {_IS_UNADMITTED} ORDER BY 1, 2
+ORDER BY 1, 2
 """)
 
 _REQUEUE: Final = text(f"""

@@ -1,0 +1,58 @@
+"""A rejected repair is settled, and an ID number that a sync pass finds changed is a repair like any other."""
+
+import pytest
+
+from shared.contracts import reconciliation as contract
+from shared.errors import DecisionError
+from tests.service.outbound.decisions import decide
+
+STAFF = ("9000001", "9000002", "9000003")
+ACCOUNTS = tuple(f"999-{person}" for person in STAFF)
+LIMIT_OF_2 = {"max_changes_always": 2}
+
+
+async def test_rejected_repairs_need_no_attention_and_hold_no_other_back(start):
+    outbound = await start(reconciliation=LIMIT_OF_2)
+    site = outbound.site
+    await outbound.receive(*map(outbound.person, STAFF))
+    for account in ACCOUNTS:
+        site.edit_account(account, last_name="Edited")
+    await outbound.next_night()
+    await decide(outbound, "repairs", "reject")
+    with pytest.raises(DecisionError, match="have been rejected"):
+        await decide(outbound, "repairs", "approve")
+
+    site.edit_account(ACCOUNTS[0], first_name="Mistyped")
+    await outbound.receive(outbound.person(STAFF[1], first_name="Ivy"))
+    await outbound.next_night()
+    assert [site.account(account).first_name for account in ACCOUNTS] == ["Fern", "Ivy", "Fern"]
+    assert [site.account(account).last_name for account in ACCOUNTS] == ["Edited"] * 3
+    assert await outbound.issues() == set()
+
+    first, second, _ = await outbound.entries("accepted")
+    await outbound.call(contract.DECIDE_DIFFERENCES, decision="accept", id=first.id)
+    await outbound.call(contract.DECIDE_DIFFERENCES, decision="repair", id=second.id)
+    await outbound.next_night()
+    assert [site.account(account).last_name for account in ACCOUNTS] == ["Edited", "Placeholder", "Edited"]
+
+
+@pytest.mark.parametrize("changed", [2, 3])
+async def test_idnumbers_that_an_update_finds_changed_are_limited_and_can_be_put_back(start, changed):
+    outbound = await start(reconciliation=LIMIT_OF_2)
+    site = outbound.site
+    await outbound.receive(*map(outbound.person, STAFF))
+    for person in STAFF[:changed]:
+        site.edit_account(f"999-{person}", idnumber=f"HR{person}")
+    await outbound.receive(*(outbound.person(person, first_name="Ivy") for person in STAFF))
+    if changed > 2:
+        assert [site.account(account) for account in ACCOUNTS] == [None] * 3
+        assert ("repairs", 3, "") in await outbound.issues()
+        await decide(outbound, "repairs", "approve")
+        await outbound.run_job("reconcile")
+    assert [site.account(account).first_name for account in ACCOUNTS] == ["Ivy"] * 3
+    overwritten = await outbound.call(contract.LIST_OVERWRITTEN)
+    assert [value.before for value in overwritten] == [f"idnumber: HR{person}" for person in STAFF[:changed]]
+
+    await outbound.finish((await outbound.call(contract.UNDO_REPAIRS, only=STAFF[0], expected=1)).run)
+    await outbound.receive(outbound.person(first_name="Iris"))
+    assert site.account("HR9000001").first_name == "Ivy"
