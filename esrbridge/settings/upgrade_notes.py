@@ -252,8 +252,8 @@ TRUST_NOTES: Final = (
         "suspensions that were rejected for a coming day, or left out of its approval, are still held on that day. "
         "They appear undecided, because the two were stored alike",
         "Reject again those that must not happen, with `esrbridge approvals`.",
-        rows="outbound.held_changes WHERE vpd = :vpd AND state = 'withheld'",
-        counts="suspensions",
+        rows="""outbound.decisions WHERE (vpd, subject, decision) = (:vpd, 'suspensions', 'reject')
+            AND details->>'day' >= CAST(current_date AS text)""",
         revision=SURGES_REVISION,
     ),
 )

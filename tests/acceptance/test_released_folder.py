@@ -14,17 +14,20 @@ HELD = {
 }  # fmt: skip
 """The kinds of issue that every recorded folder has waiting for a decision."""
 
+REJECTED = {"0.3.0": {"repairs"}}
+"""By release, the holds whose rejection it recorded. They need no more attention."""
 EXPECTED_CHANGES = {
     "0.2.0": {
         **{(vpd, "totara-plugin"): None for vpd in ("901", "902", "903")},
-        **{(vpd, code): None for vpd in ("901", "902") for code in ("changes-overdue", "new-comparisons")},
+        **{(vpd, code): None for vpd in ("901", "902") for code in ("changes-overdue", "new-comparisons", "surges")},
         ("901", "holds"): 4,
         ("901", "link-review"): 1,
         ("901", "cannot-sign-in"): 1,
         ("901", "ended-competence"): 1,
         ("901", "stricter-files"): None,
         ("901", "retention"): None,
-    }
+    },
+    "0.3.0": {("901", "surges"): None, ("902", "surges"): None},
 }
 """By release, what ``check`` lists for each trust, with its count."""
 
@@ -99,12 +102,19 @@ def test_next_night_sends_esr_only_the_confirmations_of_its_files(upgrade):
 
 
 def test_what_was_held_stays_held(upgrade):
-    stored = count_issues(upgrade.recorded["status"])
-    assert {what for _, _, what, _ in stored} >= HELD
-    assert count_issues(upgrade.status).items() >= stored.items()
-    issues = count_issues(upgrade.night)
-    assert issues.items() >= count_issues(upgrade.recorded["night"]).items()
-    assert {what for _, _, what, _ in issues} >= HELD
+    settled = REJECTED.get(upgrade.release, set())
+    for name in ("status", "night"):
+        recorded, current = count_issues(upgrade.recorded[name]), count_issues(getattr(upgrade, name))
+        assert {what for _, _, what, _ in recorded} >= HELD
+        assert {what for (_, _, what, _), _ in recorded.items() - current.items()} == settled
+
+
+def test_decisions_on_holds_are_kept(upgrade):
+    holds = upgrade.folder.run("approvals list FOLDER --trust 901 --json")["json"]["holds"]
+    rejected = {hold["id"] for hold in holds if hold["rejected"] == hold["count"]}
+    assert rejected == REJECTED.get(upgrade.release, set())
+    (day,) = upgrade.folder.run("accounts upcoming FOLDER --trust 901 --json")["json"]
+    assert (day["approved"], day["held"]) == (1, False)
 
 
 def test_next_night_continues_the_files_and_completions(upgrade):
