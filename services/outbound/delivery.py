@@ -126,7 +126,8 @@ class DeliveryTarget:
         unreadable: StorageUnavailableError | None = None
         for path in self._new_paths():
             try:
-                if file := _read_file(path):
+                file = _read_file(path)
+                if file:
                     files.append(file)
             except StorageUnavailableError as error:
                 unreadable = error
@@ -178,7 +179,8 @@ class FileDeliverer:
                     return PollResult(0, LOCK_RETRY_SECONDS)
                 files = await self._filter_undelivered(target, files)  # another replica may have delivered them
                 sent, delivery_error = await self._deliver(target, session, files)
-        if problem := delivery_error or unreadable:
+        problem = delivery_error or unreadable
+        if problem:
             raise problem
         return PollResult(sent)
 
@@ -295,7 +297,8 @@ async def purge_outgoing(work: UnitOfWorkFactory, files: Path, trust: TrustConfi
 
     A file that the bridge still has to deliver stays. Raises StorageUnavailableError.
     """
-    before, deleted = work.clock.today() - timedelta(days=trust.archive_days), 0
+    before = work.clock.today() - timedelta(days=trust.archive_days)
+    deleted = 0
     for name, connection in (("esr", trust.esr), ("lms", trust.lms.connection)):
         paths = list(await asyncio.to_thread(list_files, [files / trust.vpd / f"to-{name}"]))
         delivered = None
@@ -329,7 +332,8 @@ def _delete_old_files(paths: list[Path], before: date, delivered: Set[tuple[str,
 
 def _read_day(path: Path) -> date:
     """Return the day on which a file was written. Its name has it, and survives a restore from a backup."""
-    if match := _DAY_IN_NAME.search(path.name):
+    match = _DAY_IN_NAME.search(path.name)
+    if match:
         with suppress(ValueError):
             return date.fromisoformat(match[1])
     return datetime.fromtimestamp(path.stat().st_mtime, LONDON).date()

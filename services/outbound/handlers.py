@@ -49,14 +49,17 @@ class OutboundHandlers:
     async def on_events(self, messages: Sequence[Message]) -> None:
         """Apply a batch of events to the desired state."""
         received = [events.decode(message.type, message.body) for message in messages if message.type in events.TYPES]
-        completed, people = _of_type(received, events.FileCompleted), _of_type(received, events.PersonEvent)
+        completed = _of_type(received, events.FileCompleted)
+        people = _of_type(received, events.PersonEvent)
         achievements = [event for event in received if isinstance(event, DeliveryEvent)]
         histories = _of_type(received, events.TrainingHistoryChanged)
-        if with_records := [history for history in histories if history.esr_records is not None]:
+        with_records = [history for history in histories if history.esr_records is not None]
+        if with_records:
             async with self._work.engine.begin() as connection:
                 await esr_record_store.save_shown(connection, with_records)
         for write, kinds in _SEPARATE_WRITERS:
-            if matching := _of_type(received, *kinds):
+            matching = _of_type(received, *kinds)
+            if matching:
                 async with self._work.engine.begin() as connection:
                     await write(connection, matching)
         async with self._work.engine.begin() as connection:

@@ -40,7 +40,10 @@ NAME = "outbound"
 
 def build(context: Context, site: DriverFactory = create_drivers) -> Component:
     """Build the service. ``site`` lets the embedded mode reach an LMS without a socket."""
-    work, reader, config, trusts = context.work, context.reader, context.config, context.config.trusts
+    work = context.work
+    reader = context.reader
+    config = context.config
+    trusts = context.config.trusts
 
     def build_trust_sync(trust: TrustConfig) -> TrustSync:
         records = DriverStore(work.engine, trust.vpd)

@@ -125,7 +125,9 @@ def _add_decisions(router: APIRouter, work: UnitOfWorkFactory, get_trust: TrustL
 
 async def describe_suspensions(work: UnitOfWorkFactory, trust: TrustConfig, limit: int) -> accounts.PendingSuspensions:
     """Return the due suspensions. ``held`` is whether an operator must decide. If not, they go ahead by themselves."""
-    holds, kind, today = TrustHolds(work, trust), HoldKind.SUSPENSIONS, work.clock.today()
+    holds = TrustHolds(work, trust)
+    kind = HoldKind.SUSPENSIONS
+    today = work.clock.today()
     changes = (await holds.show(kind, includes_new=True, is_shown=bool(limit))).undecided
     judged = await TrustHolds(work, trust, is_preview=True).apply_limits(kind)
     is_held = any(change.state == "held" for change in judged)
@@ -155,7 +157,8 @@ async def describe_upcoming(
     today = work.clock.today()
     last = query.day or today + timedelta(days=query.days)
     async with work.engine.begin() as connection:
-        if not (days := await suspension_store.count_upcoming(connection, [trust], today, last)):
+        days = await suspension_store.count_upcoming(connection, [trust], today, last)
+        if not days:
             return []
         active = await suspension_store.count_active(connection, trust.vpd)
         changes = await suspension_store.load_upcoming(connection, trust, today, query.day or days[0].day, last)

@@ -129,7 +129,8 @@ async def _load_stage_holds(work: UnitOfWorkFactory, trust: TrustConfig) -> dict
 
 
 async def _get_stage_hold(work: UnitOfWorkFactory, trust: TrustConfig, hold_id: str) -> tuple[int, contract.Hold]:
-    if (found := (await _load_stage_holds(work, trust)).get(hold_id)) is None:
+    found = (await _load_stage_holds(work, trust)).get(hold_id)
+    if found is None:
         raise DecisionError("no stage with this ID waits for approval. 'esrbridge approvals list' shows the IDs")
     return found
 
@@ -138,7 +139,8 @@ async def _show_stage(
     work: UnitOfWorkFactory, trust: TrustConfig, hold_id: str, query: contract.HoldQuery
 ) -> contract.HoldDetails:
     number, hold = await _get_stage_hold(work, trust, hold_id)
-    after, limit = query.after if query.after.isdecimal() else 0, min(query.limit, MAX_ROWS)
+    after = query.after if query.after.isdecimal() else 0
+    limit = min(query.limit, MAX_ROWS)
     values = query.model_dump() | {"stage": hold_id.removeprefix(_STAGE_PREFIX), "after": after, "limit": limit}
     async with work.reading() as connection:
         items = await list_masked_items(connection, trust.vpd, number, PlanItemQuery(**values))

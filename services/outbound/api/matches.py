@@ -45,7 +45,8 @@ _PERSON_FIELDS: Final = (
 
 def make_match_router(work: UnitOfWorkFactory, reader: TrustReader, config: BridgeConfig) -> APIRouter:
     """Return the routes."""
-    router, policies = APIRouter(tags=["accounts"]), {trust.vpd: trust.accounts for trust in config.trusts}
+    router = APIRouter(tags=["accounts"])
+    policies = {trust.vpd: trust.accounts for trust in config.trusts}
 
     @handle(router, contract.LIST_MATCHES)
     async def list_matches(vpd: Vpd, query: RevealQuery) -> list[contract.OpenMatch]:
@@ -191,7 +192,8 @@ def make_merger_router(work: UnitOfWorkFactory, reader: TrustReader, config: Bri
     @handle(router, mergers.IMPORT_NUMBERS, refusal_code=False)
     async def import_numbers(vpd: Vpd, body: mergers.NumberTable) -> mergers.ImportedNumbers:
         """Link the new trust's people to their old accounts. Returns 409, and stores nothing, if any row is wrong."""
-        if not (old_trusts := find_partners(config, vpd).old_trusts):
+        old_trusts = find_partners(config, vpd).old_trusts
+        if not old_trusts:
             raise DecisionError("; ".join(_list_problems(config, vpd)) or _NOT_THE_NEW_TRUST.format(vpd=vpd))
         return await import_table(work, vpd, old_trusts, body, {trust.vpd: trust.accounts for trust in config.trusts})
 
@@ -200,7 +202,8 @@ def make_merger_router(work: UnitOfWorkFactory, reader: TrustReader, config: Bri
 
 def _list_problems(config: BridgeConfig, vpd: str) -> list[str]:
     """Explain each of the trust's merger agreements that has no effect."""
-    trust, partners = config.trust(vpd), find_partners(config, vpd)
+    trust = config.trust(vpd)
+    partners = find_partners(config, vpd)
     return [
         f"trusts {vpd} and {half.trust} must have the same 'lms.url', because accounts are handed over within one site"
         if half.trust in config.list_partners(vpd, "merger", half.role)

@@ -108,7 +108,8 @@ def _add_stage_routes(router: APIRouter, work: UnitOfWorkFactory, reader: TrustR
 
 
 async def _get_plan(connection: AsyncConnection, vpd: str, number: int) -> StoredPlan:
-    if (plan := await plan_store.get(connection, vpd, number)) is None:
+    plan = await plan_store.get(connection, vpd, number)
+    if plan is None:
         raise HTTPException(404, "plan not found in this trust")
     return plan
 
@@ -120,7 +121,8 @@ async def _describe_status(
     vpd = trust.vpd
     organisation = await stage_store.resolve_organisation(connection, vpd, organisation)
     scope = await stage_store.resolve_scope(connection, vpd, organisation)
-    shown, newest = await plan_store.get_shown(connection, vpd), await plan_store.get_newest(connection, vpd)
+    shown = await plan_store.get_shown(connection, vpd)
+    newest = await plan_store.get_newest(connection, vpd)
     request = newest if newest and newest.state in ("requested", "matched", "failed") else None
     stages = await stage_store.load_stages(connection, vpd)
     decisions = await report_store.count_pending_decisions(connection, vpd)

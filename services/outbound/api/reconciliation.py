@@ -50,7 +50,8 @@ def make_reconciliation_router(
 
     async def describe(vpd: str, number: int) -> contract.ReconciliationRun:
         async with reader.trust(vpd) as connection:
-            if (run := await run_store.get(connection, vpd, number)) is None:
+            run = await run_store.get(connection, vpd, number)
+            if run is None:
                 raise HTTPException(404, "reconciliation not found in this trust")
             shown = _describe_run(run, await _count_attention(connection, vpd, work.clock.now()))
             if run.finished_at is None:
@@ -186,10 +187,12 @@ def _describe_run(run: Run, attention: Counts) -> contract.ReconciliationRun:
 
 def _describe_entry(row: entry_store.EntryRow) -> contract.DifferenceEntry:
     if row.source == "competency":
-        meaning, advice = row.message, _CONFLICT_ADVICE
+        meaning = row.message
+        advice = _CONFLICT_ADVICE
     else:
         code = DifferenceCode(row.code)
-        meaning, advice = code.meaning, _ADVICE_BY_STATE.get(row.state, code.advice)
+        meaning = code.meaning
+        advice = _ADVICE_BY_STATE.get(row.state, code.advice)
     names = ("id", "person_id", "code", "state", "kind", "reference", "completed_on", "lms_completed_on", "refusal")
     return contract.DifferenceEntry(
         **{name: getattr(row, name) for name in names},

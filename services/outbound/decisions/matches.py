@@ -165,7 +165,8 @@ def _check_subject(
         return
     if not decision.lms_id:
         raise DecisionError("give the LMS ID of the account to link")
-    if (owner := owners.get(decision.lms_id, decision.person_id)) != decision.person_id:
+    owner = owners.get(decision.lms_id, decision.person_id)
+    if owner != decision.person_id:
         if owner in decided:
             raise DecisionError(f"this account is also chosen for person {owner}. Choose it for one of them")
         raise DecisionError(f"this account is linked to person {owner}. Undo that link first")

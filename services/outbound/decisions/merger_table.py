@@ -34,7 +34,8 @@ class _PeopleIndex:
         """Return the key, starting with ``prefix``, of the person whom a row names. Raises DecisionError."""
         found = []
         for name, label in _NUMBER_LABELS.items():
-            if number := getattr(pair, f"{self._side}_{name}"):
+            number = getattr(pair, f"{self._side}_{name}")
+            if number:
                 found.append({key for key in self._keys[name, _normalise(number)] if key.startswith(prefix)})
                 if not found[-1]:
                     advice = ", or wait for the file from ESR that has it" if self._side == "new" else ""
@@ -66,7 +67,8 @@ async def import_table(
     linked = {person_id for person_id, match in matches.items() if match.lms_id}
     taken = set() if table.replace else {row.person_id for row in rows if row.seen} | linked
     confirmed = {pair.row or position for position, pair in enumerate(table.rows, 1) if pair.confirmed}
-    decisions, counts = [], ImportedNumbers(linked=0, already_linked=0, without_account=0)
+    decisions = []
+    counts = ImportedNumbers(linked=0, already_linked=0, without_account=0)
     for line, owner, person_id in pairs:
         holder = holders.get(owner.lms_id)
         evidence = compare_records(everyone[person_id].person, owner.person)
@@ -104,7 +106,8 @@ def _resolve(
     """Return each distinct row's number, old person and new person ID, and the problems by row number."""
     old_index = _PeopleIndex("old", {key: owner.person for key, owner in owners.items()})
     new_index = _PeopleIndex("new", people)
-    pairs, problems = [], {}
+    pairs = []
+    problems = {}
     first_rows: dict[str, tuple[int, str, str]] = {}
     for position, pair in enumerate(rows, 1):
         line = pair.row or position
@@ -120,7 +123,8 @@ def _resolve(
         # Records without an account need not be unique: a duplicate record may lead to the same new person.
         keys = (old_key, new_key) if owners[old_key].has_account else (old_key,)
         earlier = [first_rows[key] for key in keys if key in first_rows]
-        if conflict := next((other for other in earlier if other[1:] != (old_key, new_key)), None):
+        conflict = next((other for other in earlier if other[1:] != (old_key, new_key)), None)
+        if conflict:
             problems[line] = f"row {conflict[0]} pairs one of these people with someone else. Keep one of the rows"
         elif not earlier:
             first_rows |= dict.fromkeys(keys, (line, old_key, new_key))

@@ -45,7 +45,8 @@ async def request_approval(work: UnitOfWorkFactory, trust: TrustConfig, request:
     Raises DecisionError.
     """
     require_plan_mode(trust)
-    vpd, now = trust.vpd, work.clock.now()
+    vpd = trust.vpd
+    now = work.clock.now()
     async with work.engine.begin() as connection:
         await plan_store.lock_trust(connection, vpd)
         organisation = await stage_store.resolve_organisation(connection, vpd, request.organisation)
@@ -54,9 +55,10 @@ async def request_approval(work: UnitOfWorkFactory, trust: TrustConfig, request:
         if request.stage in stages and stages[request.stage].covers(scope):
             return None
         _require_order(stages, request.stage, scope)
-        reviewed = await (
-            plan_store.get(connection, vpd, request.plan) if request.plan else plan_store.get_shown(connection, vpd)
-        )
+        if request.plan:
+            reviewed = await plan_store.get(connection, vpd, request.plan)
+        else:
+            reviewed = await plan_store.get_shown(connection, vpd)
         if reviewed is None or reviewed.state not in SHOWN_STATES:
             missing = f"there is no plan {request.plan} to approve" if request.plan else "there is no plan yet"
             raise DecisionError(f"{missing}. Run 'esrbridge plan' and review it first")
@@ -76,14 +78,17 @@ async def decide_approval(
     """
     scope = await stage_store.resolve_scope(connection, vpd, approval.organisation)
     current = (await stage_store.load_stages(connection, vpd)).get(approval.stage)
-    reviewed, fresh = [
-        await _load_digests(connection, vpd, plan, approval.stage, scope, current)
-        for plan in (approval.baseline, number)
-    ]
+    reviewed = await _load_digests(connection, vpd, approval.baseline, approval.stage, scope, current)
+    fresh = await _load_digests(connection, vpd, number, approval.stage, scope, current)
     changed = tuple(sorted({kind for _, kind, _ in reviewed ^ fresh}))
     is_incomplete = gaps.awaiting_files or (gaps.awaiting_history and approval.stage != "accounts")
-    state: PlanState = "incomplete" if is_incomplete else "stale" if changed else "approved"
-    if state == "approved":
+    state: PlanState
+    if is_incomplete:
+        state = "incomplete"
+    elif changed:
+        state = "stale"
+    else:
+        state = "approved"
         earlier = current.scope if current else frozenset()
         widened = None if scope is None or earlier is None else scope | earlier
         await stage_store.save_stage(connection, vpd, approval.stage, "approved", widened, now)
@@ -96,7 +101,9 @@ async def decide_approval(
 
 async def start_rollback(work: UnitOfWorkFactory, trust: TrustConfig, request: StageRollback) -> None:
     """Start a stage's rollback, unless it has started already. Raises DecisionError."""
-    vpd, stage, now = trust.vpd, request.stage, work.clock.now()
+    vpd = trust.vpd
+    stage = request.stage
+    now = work.clock.now()
     # A file that is being written could add completions that the rollback would miss.
     async with trust_lock(work.engine, WRITE_LOCK, vpd) as acquired, work.engine.begin() as connection:
         if not acquired:
@@ -125,13 +132,15 @@ async def start_rollback(work: UnitOfWorkFactory, trust: TrustConfig, request: S
 
 async def go_live(work: UnitOfWorkFactory, trust: TrustConfig, reason: Reason) -> None:
     """End plan mode. Every stage must be approved for everyone, so nothing unseen is written. Raises DecisionError."""
-    vpd, now = trust.vpd, work.clock.now()
+    vpd = trust.vpd
+    now = work.clock.now()
     async with work.engine.begin() as connection:
         await plan_store.lock_trust(connection, vpd)
         if trust.is_live_in_files or await live_trusts.get_start(connection, vpd):
             raise DecisionError("the trust is live already")
         stages = await stage_store.load_stages(connection, vpd)
-        if missing := [stage for stage in ORDER if stage not in stages or not stages[stage].covers(None)]:
+        missing = [stage for stage in ORDER if stage not in stages or not stages[stage].covers(None)]
+        if missing:
             raise DecisionError(f"apply the {missing[0]} stage for everyone first")
         await live_trusts.set_start(connection, vpd, now)
         decision = AuditedDecision(PLAN_SUBJECT, "go live", reason.who, reason.why, {})

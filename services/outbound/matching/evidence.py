@@ -87,7 +87,8 @@ def find_creation_limits(accounts: Sequence[Candidate]) -> dict[str, date]:
 
     An LMS numbers its accounts in order, so an account is older than the last login of any with a higher number.
     """
-    limits, earliest = {}, ""
+    limits = {}
+    earliest = ""
     for account in sorted((item for item in accounts if item.lms_id.isdecimal()), key=lambda item: -int(item.lms_id)):
         if account.last_login:
             earliest = min(earliest or account.last_login, account.last_login)

@@ -204,13 +204,15 @@ def _list_claims(
     for key, count in Counter(key for details in people for key in set(list_index_keys(details))).items():
         if key in index:
             del index[key][max(_MAX_CANDIDATES, _MAX_PAIRS_PER_KEY // count) :]
-    rare_names, created_by = _find_rare_names(people), find_creation_limits(accounts)
+    rare_names = _find_rare_names(people)
+    created_by = find_creation_limits(accounts)
     claims = []
     for claimant, ours in zip(claimants, people, strict=True):
         if claimant.person.same_as:
             continue  # the primary record has the account
         for position in {position for key in list_index_keys(ours) for position in index.get(key, ())}:
-            account, theirs = accounts[position], described[position]
+            account = accounts[position]
+            theirs = described[position]
             if account.lms_id in claimant.excluded or not is_comparable(ours, theirs):
                 continue
             evidence = compare(claimant.person, ours, account, theirs, created_by.get(account.lms_id))
@@ -277,7 +279,8 @@ def _find_rare_names(people: Sequence[Details]) -> set[tuple[str, str]]:
 
 def _is_plausible(evidence: Evidence) -> bool:
     """Whether the account could be the person's."""
-    agrees, differs = set(evidence.agrees), set(evidence.differs)
+    agrees = set(evidence.agrees)
+    differs = set(evidence.differs)
     if agrees & (PERMANENT_IDENTIFIERS | LOGINS | {"home_email"}):
         return True
     if "birth_date" in differs or ("ni_number" in differs and "birth_date" not in agrees):
@@ -290,7 +293,8 @@ def _is_plausible(evidence: Evidence) -> bool:
 def _weigh(key: str, account: Candidate, evidence: Evidence, is_rare: bool, *, has_other_number: bool) -> _Claim:
     agrees = set(evidence.agrees)
     resembles = agrees.union(evidence.similar)
-    has_first_name, has_last_name = bool(FIRST_NAMES & resembles), bool(LAST_NAMES & resembles)
+    has_first_name = bool(FIRST_NAMES & resembles)
+    has_last_name = bool(LAST_NAMES & resembles)
     is_supported = (evidence.identifiers > 0 and (has_first_name or has_last_name)) or (
         "birth_date" in agrees and has_first_name and has_last_name
     )
@@ -417,7 +421,8 @@ def _explain_doubt(claim: _Claim, settings: LinkSettings) -> MatchReason:
 
 def get_link_settings(policy: AccountPolicy) -> LinkSettings:
     """Return the trust's link settings. The fields that the bridge fills stand in for those that they do not name."""
-    link, filled = policy.link, {mapping.source: mapping.to for mapping in policy.fields}
+    link = policy.link
+    filled = {mapping.source: mapping.to for mapping in policy.fields}
     return link.model_copy(
         update={
             "ni_number_field": link.ni_number_field or filled.get("ni_number"),

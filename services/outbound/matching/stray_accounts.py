@@ -29,7 +29,8 @@ class SearchResult:
 
 def classify_candidates(account: Account, candidates: Sequence[Candidate]) -> SearchResult:
     """Return what the results of a search say about a lost account."""
-    if listed_late := [candidate for candidate in candidates if candidate.idnumber == account.idnumber]:
+    listed_late = [candidate for candidate in candidates if candidate.idnumber == account.idnumber]
+    if listed_late:
         return SearchResult(renamed=listed_late[0])  # its idnumber was restored during the read
     similar = tuple(
         candidate

@@ -108,7 +108,7 @@ class AccountRow:
         return self.closes_on is not None and self.closes_on <= day
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class AccountResult:
     """The result of processing one account. A value of None leaves its column unchanged.
 

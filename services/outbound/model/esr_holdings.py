@@ -6,6 +6,7 @@ someone else's record, so ESR's feed and the person's other completions count as
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from operator import attrgetter
 
 from services.outbound.model.esr_records import CompletionContent
 from services.outbound.model.esr_state import (
@@ -95,7 +96,7 @@ def list_loaded(sent: SentCompletion, feed: EsrFeed) -> list[LoadedRecord]:
         feed_id = record_id if is_in_feed else echo_id or record_id
         is_held = reference in held and content is not None
         records.append(LoadedRecord(item, content or item.content, record_id, feed_id, is_held))
-    return sorted(records, key=lambda record: record.item.order)
+    return sorted(records, key=attrgetter("item.order"))
 
 
 def _as_processed(item: CompletionItem, earlier: Sequence[CompletionItem]) -> CompletionItem:
@@ -146,7 +147,7 @@ def find_renewed_record(record: LoadedRecord, loaded: Sequence[LoadedRecord]) ->
         for shown in other.item.context.shown
         if shown.record_id == record.feed_id == other.feed_id and shown.training not in own
     ]
-    newest = max(earlier, key=lambda shown: shown.achieved_on, default=None)
+    newest = max(earlier, key=attrgetter("achieved_on"), default=None)
     return to_content(newest, record.content.competence_name) if newest else None
 
 

@@ -67,7 +67,8 @@ class SyncScheduler:
     @property
     def waiting(self) -> Mapping[str, str]:
         """The error code of each trust whose LMS sync is paused, or has failed and not succeeded since."""
-        now, circuits = monotonic(), {vpd: state.circuit for vpd, state in self._states.items()}
+        now = monotonic()
+        circuits = {vpd: state.circuit for vpd, state in self._states.items()}
         return {
             vpd: circuit.code for vpd, circuit in circuits.items() if circuit.failures or not circuit.allows_calls(now)
         }
@@ -157,7 +158,8 @@ class SyncScheduler:
             }
             trusts = [sync.trust for sync in available.values()]
             due_now = await people_store.find_trusts_with_work(connection, trusts, self._work.clock.now())
-        day, may_check = self._work.clock.today(), not self.checks_on_demand
+        day = self._work.clock.today()
+        may_check = not self.checks_on_demand
         due_now |= {vpd for vpd, state in states.items() if may_check and state.has_open_run}
         ready = [vpd for vpd, sync in available.items() if vpd in due_now or sync.is_poll_due(states[vpd], day)]
         ready.sort(key=lambda vpd: self._last_started.get(vpd, 0.0))

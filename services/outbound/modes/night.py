@@ -91,7 +91,8 @@ class TrustSync:
 
     def is_poll_due(self, state: LmsConnectionState, today: date) -> bool:
         """Whether to poll an LMS with no pending work: unchecked, checked long ago, or import results expected."""
-        session, now_monotonic = self._session, monotonic()
+        session = self._session
+        now_monotonic = monotonic()
         return (
             session is None
             or not session.checked
@@ -141,7 +142,8 @@ class TrustSync:
 
     async def close_session(self) -> None:
         """Discard the cached site state and close its connections."""
-        session, self._session = self._session, None
+        session = self._session
+        self._session = None
         if session is not None:
             await session.site.close()
 
@@ -185,7 +187,9 @@ class TrustSync:
             done += await LostAccountFinder(session.context).check_for_missing()
             async with self._work.engine.begin() as connection:
                 await retry_store.retry_sample(connection, self.trust.vpd, session.site)
-            state.checked_on, session.idle_until, session.health_due_at = today, 0.0, 0.0
+            state.checked_on = today
+            session.idle_until = 0.0
+            session.health_due_at = 0.0
         if monotonic() >= session.health_due_at:
             state.problems = await list_problems(self._work, self.trust, session.site.channels)
             session.health_due_at = monotonic() + IDLE_INTERVAL_SECONDS
@@ -194,7 +198,8 @@ class TrustSync:
             done += await self._run_parts(session, check=check and not done)
             session.idle_until = 0.0 if done else monotonic() + IDLE_INTERVAL_SECONDS
         elif check:  # what it queues will be due
-            if done := await session.planner.run_next():
+            done = await session.planner.run_next()
+            if done:
                 session.idle_until = 0.0  # an approval can start resets although nothing is pending
             else:
                 done = await session.checker.run_next(is_dry_run=False)
@@ -217,8 +222,8 @@ class TrustSync:
                 busy = error
         if not done and session.site.learning is not None:
             done = await session.training.run()
-        if not done and (done := await manage_resets(session.context)):
-            session.health_due_at = 0.0
+        if not done:
+            done = await _manage_resets(session)
         if not done:
             await session.context.holds.drop_unneeded()
         if check and not done:
@@ -231,7 +236,8 @@ class TrustSync:
 
     async def _open_session(self, state: LmsConnectionState, credentials: bytes) -> LmsSession:
         """Create a new session. Raises ConfigurationError."""
-        directory, site = self._make_directory(), await self._make_site()
+        directory = self._make_directory()
+        site = await self._make_site()
         if site.transport is not None:
             site.transport.inherit_backlog(None if state.calls_until is None else state.calls_until - monotonic())
         return LmsSession(SyncContext(self._work, self.trust, site, directory, self._partners), credentials)
@@ -250,6 +256,13 @@ class TrustSync:
         session.checked = True
 
 
+async def _manage_resets(session: LmsSession) -> int:
+    approved = await manage_resets(session.context)
+    if approved:
+        session.health_due_at = 0.0  # the plugin has reported them as a problem
+    return approved
+
+
 async def list_problems(
     work: UnitOfWorkFactory, trust: TrustConfig, channels: Sequence[Channel]
 ) -> tuple[SiteProblem, ...]:
@@ -259,7 +272,8 @@ async def list_problems(
     """
     problems = [problem for plugin in await describe_plugins(channels) for problem in plugin.problems]
     used = {"", *(mapping.certification for mapping in trust.mappings)}
-    if others := sorted({problem.certification for problem in problems} - used):
+    others = sorted({problem.certification for problem in problems} - used)
+    if others:
         async with work.reading() as connection:
             used.update(await site_store.list_certifications_in_use(connection, trust.vpd, others))
     return tuple(problem for problem in problems if problem.certification in used)

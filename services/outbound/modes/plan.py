@@ -12,7 +12,7 @@ from services.outbound.matching.matcher import has_bridge_idnumber
 from services.outbound.model.completions import CompletionCase, NextStep
 from services.outbound.model.matches import StoredMatch
 from services.outbound.model.plans import PlanGaps, PlannedChange, StoredPlan
-from services.outbound.modes.preview import NightPreview
+from services.outbound.modes.preview.night import NightPreview
 from services.outbound.store.accounts import match_store, people_store
 from services.outbound.store.go_live import plan_store, stage_store
 from services.outbound.store.to_esr import completion_store
@@ -20,7 +20,7 @@ from services.outbound.sync.context import SyncWorker
 from services.outbound.sync.existing_training import await_linked_history, find_date_error
 from services.outbound.sync.linking import AccountLinker
 from services.outbound.sync.reader import AccountReader
-from services.outbound.sync.survey import SecondAccountFinder
+from services.outbound.sync.second_accounts import SecondAccountFinder
 from services.outbound.to_esr.file_builder import CompletionFileBuilder
 from services.outbound.to_esr.withheld import WITHHELD_STATES
 from shared.codes import LmsCode
@@ -60,7 +60,10 @@ class Planner(SyncWorker):
                 log.warning("plan abandoned", vpd=self._vpd, code=plan.code)
                 return 1
         try:
-            await (self._match(plan) if plan.state == "requested" or self._site_accounts is None else self._list(plan))
+            if plan.state == "requested" or self._site_accounts is None:
+                await self._match(plan)
+            else:
+                await self._list(plan)
         except Exception as error:
             async with self._work.engine.begin() as connection:
                 await plan_store.save(connection, self._vpd, plan.number, code=get_error_code(error))
@@ -83,7 +86,8 @@ class Planner(SyncWorker):
         """Store the plan's items page by page, so that memory does not grow with the trust."""
         work, trust = self._work, self._trust
         abilities = await self._context.fetch_abilities()
-        preview, self._site_accounts = NightPreview(self._context, self._site_accounts or (), abilities), None
+        preview = NightPreview(self._context, self._site_accounts or (), abilities)
+        self._site_accounts = None
         can_withdraw = self._site.learning is None or isinstance(self._site.learning, SupportsWithdrawal)
         async with work.engine.begin() as connection:
             plan_gaps = await stage_store.find_gaps(
@@ -111,7 +115,8 @@ class Planner(SyncWorker):
         log.info("plan finished", vpd=self._vpd, count=position - 1)
 
     async def _finish(self, connection: AsyncConnection, plan: StoredPlan, plan_gaps: PlanGaps) -> None:
-        now, approval = self._work.clock.now(), plan.approval
+        now = self._work.clock.now()
+        approval = plan.approval
         await plan_store.save_totals(connection, self._vpd, plan.number)
         state: PlanState = "ready"
         if approval is not None:
@@ -152,10 +157,15 @@ def _describe_match(vpd: str, match: StoredMatch, organisation_id: str, name: st
     """Return a link or a question. ``before`` describes the accounts, and ``after`` the person in ESR."""
     linked = match.candidate(match.lms_id)
     if match.state == "asked":
-        kind, subject, accounts = "question", match.reason, "; ".join(map(_describe_candidate, match.candidates))
+        kind = "question"
+        subject = match.reason
+        accounts = "; ".join(map(_describe_candidate, match.candidates))
     else:
-        kind, subject, accounts = "link", f"account {match.lms_id}", _describe_candidate(linked) if linked else ""
-        if linked and has_bridge_idnumber(linked) and (old_vpd := linked.idnumber.partition("-")[0]) != vpd:
+        kind = "link"
+        subject = f"account {match.lms_id}"
+        accounts = _describe_candidate(linked) if linked else ""
+        if linked and has_bridge_idnumber(linked) and not linked.idnumber.startswith(f"{vpd}-"):
+            old_vpd = linked.idnumber.partition("-")[0]
             subject += f" of trust {old_vpd}"
     return PlannedChange("accounts", match.person_id, organisation_id, kind, subject, accounts, name)
 
@@ -166,7 +176,8 @@ def _describe_candidate(account: Candidate) -> str:
 
 async def preview_completions(work: UnitOfWorkFactory, trust: TrustConfig) -> AsyncGenerator[list[PlannedChange], None]:
     """Yield pages of the rows for ESR, and of the completions that would be held back."""
-    profile, today = load_profiles([trust])[trust.vpd], work.clock.today()
+    profile = load_profiles([trust])[trust.vpd]
+    today = work.clock.today()
     if profile.completion_kind is None:
         return
     builder = CompletionFileBuilder(trust, profile, profile.completion_kind)
@@ -177,15 +188,18 @@ async def preview_completions(work: UnitOfWorkFactory, trust: TrustConfig) -> As
             if not keys:
                 return
             cases = await completion_store.load_cases(connection, trust, today, keys, builder.esr)
-        yield [change for case in cases if (change := _to_change(case, builder.preview(case, today)))]
+        changes = [_to_change(case, builder.preview(case, today)) for case in cases]
+        yield [change for change in changes if change]
         after = keys[-1]
 
 
 def _to_change(case: CompletionCase, step: NextStep) -> PlannedChange | None:
     if step.change:
-        kind, content = "esr-withdrawal" if step.change == "withdrawal" else "esr-row", step.content
+        kind = "esr-withdrawal" if step.change == "withdrawal" else "esr-row"
+        content = step.content
     elif step.state == "waiting" or step.state in _KIND_BY_STATE:
-        kind, content = _KIND_BY_STATE.get(step.state, "esr-waiting"), case.desired.content
+        kind = _KIND_BY_STATE.get(step.state, "esr-waiting")
+        content = case.desired.content
     else:
         return None
     parts = (
@@ -206,7 +220,8 @@ async def preview_impossible_dates(work: UnitOfWorkFactory, vpd: str) -> AsyncGe
         rows = await stage_store.list_doubtful_dates(connection, vpd, today)
     changes = []
     for person_id, organisation, record in rows:
-        if error := find_date_error(record, today):
+        error = find_date_error(record, today)
+        if error:
             after = f"{record.completed_on}, {LmsCode.L110}: the {_FIELD_LABELS[error[0]]} {error[1]}"
             changes.append(
                 PlannedChange("completions", person_id, organisation, "refused", record.reference, "", after)

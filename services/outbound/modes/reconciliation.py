@@ -5,12 +5,12 @@ It runs between sync passes, under the LMS lease, so the bridge writes nothing w
 
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
+from dataclasses import dataclass
 from typing import Final
 
 import msgspec
 import structlog
 
-from services.outbound.matching.stray_accounts import SearchResult
 from services.outbound.model.accounts import AccountRow
 from services.outbound.model.drift import Difference, DifferenceCode, Drift, PersonRecords, Run, RunResult
 from services.outbound.model.holds import HeldChange, HoldKind
@@ -23,7 +23,7 @@ from services.outbound.store.reports import entry_store
 from services.outbound.sync.context import SyncWorker
 from services.outbound.sync.reader import search_lost_accounts
 from services.outbound.sync.repairs import Repairer
-from services.outbound.sync.survey import SecondAccountFinder
+from services.outbound.sync.second_accounts import SecondAccountFinder
 from shared.common.transient_errors import get_error_code
 from shared.lms.writer_port import (
     ListingUnsupportedError,
@@ -47,6 +47,21 @@ _NEEDS_FRESH_READ: Final = (
 """Learners and administrators work during the read, so the LMS's feed can be ahead of it."""
 
 log = structlog.get_logger(__name__)
+
+
+@dataclass(frozen=True, slots=True)
+class _Subject:
+    """A person with what they should have, and what the LMS has shown of them so far."""
+
+    row: AccountRow
+    records: PersonRecords
+    observed: ObservedState
+
+    @property
+    def is_lost(self) -> bool:
+        """Whether the listing lacks an account that was written."""
+        is_absent = self.observed.has_accounts and self.observed.account is None
+        return is_absent and self.row.seen is not None and not self.records.is_disputed
 
 
 class Reconciler(SyncWorker):
@@ -79,7 +94,9 @@ class Reconciler(SyncWorker):
             read.accounts_reason or isinstance(self._site.jobs, SupportsDeferredResults)
         )
         result = await self._compare_all(read, active_run)
-        started = 0 if run.is_dry_run or self._trust.is_planning else await self._repair(run, result)
+        started = 0
+        if not (run.is_dry_run or self._trust.is_planning):
+            started = await self._repair(run, result)
         if not (started or run.is_dry_run):  # in the last round, when changed idnumbers have been restored
             await SecondAccountFinder(self._context).check_site()
         async with self._work.engine.begin() as connection:
@@ -97,9 +114,7 @@ class Reconciler(SyncWorker):
             await account_store.remember_lms_ids(self._work.engine, self._vpd)
         if run.rounds >= MAX_REPAIR_ROUNDS:
             return 0
-        checks = {"accounts", "account details"} if not result.accounts_reason else set()
-        checks |= {"training", "expiry"} if not result.training_reason else set()
-        checks |= {"jobs"} if self._reads_jobs else set()
+        checks = self._list_checks(result)
         async with self._work.engine.begin() as connection:
             first_checks = checks - await difference_store.list_checks(connection, self._vpd)
             if not await difference_store.has_any(connection, self._vpd):
@@ -117,6 +132,16 @@ class Reconciler(SyncWorker):
         async with self._work.engine.begin() as connection:
             await difference_store.add_checks(connection, self._vpd, first_checks)
         return await Repairer(self._context, run, has_read_jobs=self._reads_jobs).repair(forgets_accounts=not is_held)
+
+    def _list_checks(self, result: RunResult) -> set[str]:
+        checks = set()
+        if not result.accounts_reason:
+            checks |= {"accounts", "account details"}
+        if not result.training_reason:
+            checks |= {"training", "expiry"}
+        if self._reads_jobs:
+            checks.add("jobs")
+        return checks
 
     async def _read_accounts(self) -> str:
         """Store the LMS's accounts. Return why they cannot be read, or an empty string."""
@@ -147,16 +172,15 @@ class Reconciler(SyncWorker):
         """Compare everyone, store the differences, and return the numbers checked."""
         learning: object = self._site.learning
         has_own = isinstance(learning, SupportsTrainingListing) and learning.lists_lms_completions
-        blank = ObservedState(
-            not read.accounts_reason, training=None if read.training_reason else (), has_lms_completions=has_own
-        )
         accounts = training = 0
         async for rows in people_store.iter_accounts(self._work, self._trust, PAGE_SIZE):
             people = [row.person_id for row in rows]
             async with self._work.reading() as connection:
                 records = await people_store.load_records(connection, self._vpd, people)
-            page = [(row, records[row.person_id]) for row in rows if row.person_id in records]
-            drifts = await self._compare_page(page, blank)
+            page = [
+                _observe(row, records[row.person_id], read, has_own=has_own) for row in rows if row.person_id in records
+            ]
+            drifts = await self._compare_page(page)
             async with self._work.engine.begin() as connection:
                 previous = await difference_store.lock_with_rejections(connection, self._vpd, people)
                 if read.accounts_reason:
@@ -164,53 +188,61 @@ class Reconciler(SyncWorker):
                 current = track(previous, drifts, self._work.clock.now(), active_run)
                 await difference_store.replace_all(connection, self._vpd, previous, current)
             accounts += sum(row.seen is not None for row in rows)
-            training += sum(_count_training(own, has_own=has_own) for row, own in page if row.seen)
-        checked = (None if read.accounts_reason else accounts, None if read.training_reason else training)
-        limit = self._trust.reconciliation.get_daily_limit(sum(filter(None, checked)))
-        return msgspec.structs.replace(read, limit=limit, accounts=checked[0], training=checked[1])
+            training += sum(_count_training(subject.records, has_own=has_own) for subject in page if subject.row.seen)
+        result = read
+        if not read.accounts_reason:
+            result = msgspec.structs.replace(result, accounts=accounts)
+        if not read.training_reason:
+            result = msgspec.structs.replace(result, training=training)
+        return msgspec.structs.replace(result, limit=self._trust.reconciliation.get_daily_limit(result.records))
 
-    async def _compare_page(
-        self, page: Sequence[tuple[AccountRow, PersonRecords]], blank: ObservedState
-    ) -> list[Drift]:
-        lost = {
-            row.person_id: row.seen
-            for row, own in page
-            if blank.has_accounts and row.seen and not (own.observed_account or own.is_disputed)
-        }
-        searches = dict(zip(lost, await search_lost_accounts(self._accounts, list(lost.values())), strict=True))
-        deleted = await self._find_deleted([account.lms_id for account in lost.values() if account.lms_id])
-        employed = [row.seen.idnumber for row, own in page if row.seen and not row.seen.suspended and own.jobs]
-        jobs = await self._context.read_jobs(employed) if self._reads_jobs else None
-        self._reads_jobs, day = jobs is not None, self._work.clock.today()
+    async def _compare_page(self, page: Sequence[_Subject]) -> list[Drift]:
+        await self._search_for_lost([subject for subject in page if subject.is_lost])
+        await self._read_jobs(page)
+        day = self._work.clock.today()
+        drifts, doubtful = [], []
+        for subject in page:
+            found = decide_drift(self._trust, subject.row, subject.records, subject.observed, day)
+            if not subject.is_lost and any(drift.code in _NEEDS_FRESH_READ for drift in found):
+                doubtful.append(subject)
+            else:
+                drifts += found
+        await self._read_training_again(doubtful)
+        for subject in doubtful:
+            drifts += decide_drift(self._trust, subject.row, subject.records, subject.observed, day)
+        return drifts
 
-        def compare_person(row: AccountRow, own: PersonRecords) -> list[Drift]:
-            search = searches.get(row.person_id) or SearchResult()
-            observed = ObservedState(
-                blank.has_accounts,
-                own.observed_account if blank.has_accounts else None,
-                search.renamed,
-                search.lookalikes,
-                None if blank.training is None else own.observed_training,
-                blank.has_lms_completions,
-                row.person_id in lost and lost[row.person_id].lms_id in deleted,
-                jobs.get(row.seen.idnumber) if jobs and row.seen else None,
-            )
-            return decide_drift(self._trust, row, own, observed, day)
+    async def _search_for_lost(self, lost: Sequence[_Subject]) -> None:
+        accounts = [subject.row.seen for subject in lost if subject.row.seen]
+        searches = await search_lost_accounts(self._accounts, accounts)
+        deleted = await self._find_deleted([account.lms_id for account in accounts if account.lms_id])
+        for subject, account, search in zip(lost, accounts, searches, strict=True):
+            subject.observed.renamed = search.renamed
+            subject.observed.lookalikes = search.lookalikes
+            subject.observed.is_deleted = account.lms_id in deleted
 
-        drifts = {row.person_id: compare_person(row, own) for row, own in page}
-        doubtful = [
-            key
-            for key, found in drifts.items()
-            if key not in lost and any(drift.code in _NEEDS_FRESH_READ for drift in found)
-        ]
-        if doubtful:
-            await self._read_training(doubtful)
-            async with self._work.reading() as connection:
-                fresh = await observed_store.load_observed_training(connection, self._vpd, doubtful)
-            for row, own in (item for item in page if item[0].person_id in doubtful):
-                own.observed_training = fresh.get(row.person_id, [])
-                drifts[row.person_id] = compare_person(row, own)
-        return [drift for found in drifts.values() for drift in found]
+    async def _read_jobs(self, page: Sequence[_Subject]) -> None:
+        if not self._reads_jobs:
+            return
+        employed = {}
+        for subject in page:
+            account = subject.row.seen
+            if account and not account.suspended and subject.records.jobs:
+                employed[account.idnumber] = subject
+        jobs = await self._context.read_jobs(list(employed))
+        self._reads_jobs = jobs is not None
+        for idnumber, existing in (jobs or {}).items():
+            employed[idnumber].observed.jobs = existing
+
+    async def _read_training_again(self, subjects: Sequence[_Subject]) -> None:
+        if not subjects:
+            return
+        people = [subject.row.person_id for subject in subjects]
+        await self._read_training(people)
+        async with self._work.reading() as connection:
+            fresh = await observed_store.load_observed_training(connection, self._vpd, people)
+        for subject in subjects:
+            subject.observed.training = fresh.get(subject.row.person_id, [])
 
     async def _find_deleted(self, lms_ids: Sequence[str]) -> set[str]:
         """Return the accounts that someone deleted. Without the plugin, those that are older than one that survives."""
@@ -222,6 +254,15 @@ class Reconciler(SyncWorker):
         async with self._work.reading() as connection:
             newest = await people_store.find_newest_survivor(connection, self._vpd)
         return {lms_id for lms_id in lms_ids if lms_id.isdecimal() and int(lms_id) < newest}
+
+
+def _observe(row: AccountRow, records: PersonRecords, read: RunResult, *, has_own: bool) -> _Subject:
+    observed = ObservedState(has_accounts=not read.accounts_reason, has_lms_completions=has_own)
+    if not read.accounts_reason:
+        observed.account = records.observed_account
+    if not read.training_reason:
+        observed.training = records.observed_training
+    return _Subject(row, records, observed)
 
 
 def _puts_site_in_doubt(repair: HeldChange) -> bool:

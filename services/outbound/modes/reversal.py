@@ -28,13 +28,10 @@ from services.outbound.rules.training import build_withdrawal
 from services.outbound.store.accounts import account_store, job_store, match_store, people_store
 from services.outbound.store.accounts.account_store import Transition
 from services.outbound.store.go_live import earlier_store, stage_store
-from services.outbound.store.holds import decision_store
-from services.outbound.store.holds.decision_store import AuditedDecision
-from services.outbound.store.to_lms import delivery_store, refusal_store
+from services.outbound.store.to_lms import delivery_store
 from services.outbound.sync.context import SyncContext, SyncWorker
 from services.outbound.sync.execute import admit_and_execute, execute_known
-from services.outbound.sync.linking import has_unconfirmed
-from services.outbound.sync.survey import SiteSurvey
+from services.outbound.sync.relinks import cancel_impossible_relinks
 from services.outbound.sync.takeover import AccountTakeover
 from shared.events import TrainingCopy
 from shared.lms.linking_port import SupportsJobAdoption
@@ -66,10 +63,15 @@ class Reverter(SyncWorker):
             returning = await match_store.list_by_state(connection, self._vpd, "returning", limit)
             stages = await stage_store.list_rollbacks(connection, self._vpd) if self._trust.is_planning else []
         matches = [match for match in returning if match.person_id not in self._retry_at]
-        if cancelled := await cancel_impossible_relinks(self._context, matches):
+        cancelled = await cancel_impossible_relinks(self._context, matches)
+        if cancelled:
             return cancelled  # the next pass reads the remaining matches afresh
-        done = await self._undo_links(matches) if matches else 0
-        return done + (await self._roll_back(stages[0], limit) if stages else 0)
+        done = 0
+        if matches:
+            done += await self._undo_links(matches)
+        if stages:
+            done += await self._roll_back(stages[0], limit)
+        return done
 
     async def _undo_links(self, matches: Sequence[StoredMatch]) -> int:
         by_person = {match.person_id: match for match in matches}
@@ -104,27 +106,31 @@ class Reverter(SyncWorker):
         """
         keys = {row.person_id: make_idnumber(self._vpd, row.person_id) for row in rows if row.seen is None}
         observed = await self._context.read_accounts(list(keys.values()))
-        return [
-            replace(row, seen=build_linked_account(self._trust, row, account, self._work.clock.today()))
-            if (account := observed.get(keys.get(row.person_id, ""))) and account.own_idnumber is None
-            else row
-            for row in rows
-        ]
+        completed = {row.person_id: row for row in rows}
+        for person_id, key in keys.items():
+            if key in observed and observed[key].own_idnumber is None:
+                row = completed[person_id]
+                account = build_linked_account(self._trust, row, observed[key], self._work.clock.today())
+                completed[person_id] = replace(row, seen=account)
+        return list(completed.values())
 
     def _find_original(self, row: AccountRow, match: StoredMatch, earlier: EarlierByPerson) -> Account | None:
         """Return the account as it was before the link, or None if the bridge created it."""
-        if (value := find_earlier_account(earlier[row.person_id])) is not None:
+        value = find_earlier_account(earlier[row.person_id])
+        if value is not None:
             return value.account
         candidate = match.candidate(match.lms_id)  # all that an earlier release stored
         return build_linked_account(self._trust, row, candidate, self._work.clock.today()) if candidate else None
 
     async def _remove_links(self, matches: Sequence[StoredMatch], written_ids: Mapping[str, str]) -> None:
         """Remove links from the site. Training in an account that the bridge created really is the person's."""
-        changes = [
-            build_link_change(self._vpd, item.person_id, lms_id, "retract_links" if item.lms_id else "unlink_accounts")
-            for item in matches
-            if (lms_id := item.lms_id or written_ids.get(item.person_id))
-        ]
+        changes = []
+        for match in matches:
+            person_id = match.person_id
+            if match.lms_id:
+                changes.append(build_link_change(self._vpd, person_id, match.lms_id, "retract_links"))
+            elif written_ids.get(person_id):
+                changes.append(build_link_change(self._vpd, person_id, written_ids[person_id], "unlink_accounts"))
         if (await self._context.fetch_abilities()).can_link:
             await self._execute(changes)
 
@@ -142,8 +148,10 @@ class Reverter(SyncWorker):
                 return 1
             people = [person_id for person_id in remaining if person_id not in self._retry_at]
             earlier = await earlier_store.load(connection, self._vpd, stage, people)
-        if people:
-            await (self._roll_back_training(earlier) if stage == "training" else self._roll_back_accounts(earlier))
+        if people and stage == "training":
+            await self._roll_back_training(earlier)
+        elif people:
+            await self._roll_back_accounts(earlier)
         return len(people)
 
     async def _roll_back_training(self, earlier: EarlierByPerson) -> None:
@@ -156,19 +164,21 @@ class Reverter(SyncWorker):
         async with self._work.reading() as connection:
             rows = await people_store.load_accounts(connection, self._vpd, earlier)
         values = {person_id: find_earlier_account(values) for person_id, values in earlier.items()}
-        reversals = [
-            AccountReversal(row, row.seen, value.account, is_unlink=False)
-            for row in rows
-            if row.seen is not None and (value := values[row.person_id]) is not None
-        ]
+        reversals = []
+        for row in rows:
+            value = values[row.person_id]
+            if row.seen is not None and value is not None:
+                reversals.append(AccountReversal(row, row.seen, value.account, is_unlink=False))
         await self._revert_jobs(earlier, removes_all=False)
         unfinished = await self._revert_accounts(reversals)
         untouched = {key for key, value in values.items() if value and value.is_takeover and key not in unfinished}
-        accounts = {
-            person_id: None if person_id in untouched else item.original or replace(item.written, suspended=True)
-            for item in reversals
-            if (person_id := item.row.person_id) not in unfinished
-        }
+        accounts: dict[str, Account | None] = {}
+        for reversal in reversals:
+            person_id = reversal.row.person_id
+            if person_id in untouched:
+                accounts[person_id] = None
+            elif person_id not in unfinished:
+                accounts[person_id] = reversal.original or replace(reversal.written, suspended=True)
         async with self._work.engine.begin() as connection:
             await account_store.apply(connection, self._vpd, Transition.REVERT, accounts)
             await earlier_store.delete(connection, self._vpd, ("link",), untouched)
@@ -181,7 +191,8 @@ class Reverter(SyncWorker):
             return
         async with self._work.reading() as connection:
             rows = await job_store.load_people(connection, self._trust, list(earlier))
-        changes, remaining = [], {}
+        changes = []
+        remaining = {}
         for row in rows:
             values = {value.key: value for value in earlier[row.person_id] if value.kind == "job"}
             written = {key: job for key, job in row.jobs.items() if removes_all or key in values}
@@ -232,9 +243,11 @@ class Reverter(SyncWorker):
         async with self._work.reading() as connection:
             rows = await delivery_store.load_written_deliveries(connection, self._vpd, owners)
             known = await delivery_store.load_known_training(connection, self._vpd, rows)
-        gained, changes = {}, []
+        gained = {}
+        changes = []
         for row in (row for row in rows if earlier is None or (row.person_id, row.key) in earlier):
-            key, old = (row.person_id, row.key), known.inherited[row.person_id]
+            key = (row.person_id, row.key)
+            old = known.inherited[row.person_id]
             written = gained[key] = set(row.delivery.written.difference(earlier[key] if earlier else ()))
             inherited = {TrainingCopy(item.certification, item.completed_on) for item in old if item.certification}
             changes += [
@@ -270,34 +283,3 @@ def _list_failures(outcomes: Sequence[Outcome[Change[Any]]]) -> dict[str, str]:
 def _get_failure(result: OperationResult) -> str:
     """Return the code of a failure. An account that is gone has nothing to revert."""
     return "" if result.is_successful or result.code in NOT_FOUND_CODES else result.code or result.status
-
-
-async def cancel_impossible_relinks(context: SyncContext, matches: Sequence[StoredMatch]) -> int:
-    """Cancel the changes of account whose new account is missing or may be someone else's, and return their number."""
-    relinks = {match.person_id: match for match in matches if match.next_lms_id and match.reason == "decided"}
-    if not relinks:
-        return 0
-    work, trust = context.work, context.trust
-    async with work.reading() as connection:
-        rows = [row for row in await people_store.load_accounts(connection, trust.vpd, relinks) if row.seen]
-    survey = SiteSurvey(context)
-    is_listed = bool(rows) and await survey.read_accounts(rows)
-    cancelled = 0
-    for row in rows:
-        match, now = relinks[row.person_id], work.clock.now()
-        account = survey.accounts.get(match.next_lms_id) or (None if is_listed else match.candidate(match.next_lms_id))
-        if account is None or not survey.is_claimable(account):
-            code = "account-not-found" if account is None else "belongs-to-another"
-        elif has_unconfirmed(match, account.lms_id, evidence := survey.explain(row, account)):
-            # The evidence is kept, so that the next attempt shows it and can confirm it.
-            code, match = "not-confirmed", replace(match, evidence={**match.evidence, account.lms_id: evidence})
-        else:
-            continue
-        async with work.unit() as uow:
-            await account_store.apply(uow.connection, trust.vpd, Transition.REFUSE, {row.person_id: code})
-            if await match_store.cancel_relink(uow.connection, trust.vpd, match, now):
-                refusal_store.publish_refusal(uow, trust.vpd, row.person_id, row.revision, code, row.refused)
-                decision = AuditedDecision(row.person_id, "cancel", "rule", code, {"lms_id": match.next_lms_id})
-                await decision_store.record_decision(uow.connection, trust.vpd, decision, now)
-        cancelled += 1
-    return cancelled

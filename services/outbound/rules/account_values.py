@@ -136,7 +136,8 @@ def _drop_unused(warnings: Sequence[AccountCode], source: Account, desired: Acco
 
 def build_update(row: AccountRow, account: Account, **details: Any) -> AccountChange:  # noqa: ANN401 - its fields
     """Return an update. It sends every value, so it must repeat or overwrite each edit."""
-    after, overwrites = account, None
+    after = account
+    overwrites = None
     if row.edits:
         held = [value for drift in row.drift for value in drift.values]
         kept, overwrites = row.edits.split(held, list_values(row.seen), list_values(account))
@@ -157,7 +158,8 @@ def keep_working_login(
 
     ``is_name_unusable``: the user name that the person should have is another account's, or is a shared address.
     """
-    current, key = row.seen, desired.idnumber.lower()
+    current = row.seen
+    key = desired.idnumber.lower()
     lacks_directory_name = needs_directory_login(trust, row) and (not directory_name or desired.username == key)
     if lacks_directory_name or is_name_unusable:
         if current is not None and _has_chosen_name(current):

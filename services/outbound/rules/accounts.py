@@ -155,36 +155,46 @@ def decide_takeover(trust: TrustConfig, person_id: str, account: Account) -> Cha
 def record_no_change(trust: TrustConfig, decision: AccountDecision, day: date) -> AccountResult:
     """Return the result for an account that takes no step, because it needs none or its suspension is on hold."""
     row = decision.row
-    is_adopted_suspension = decision.desired.suspended and row.suspension is Suspension.BEFORE_LINK
-    return replace(
-        build_result(trust, row, row.seen if row.is_refreshed else None, done=True),
-        look_on=day + timedelta(days=1) if decision.steps else find_next_check_day(trust, row, day),
-        closed_on=day if is_adopted_suspension else None,
-        suspended_by=row.suspended_by,
-        warnings=decision.warnings,
-        refused=KEPT_ACCOUNT_SUSPENDED if row.is_only_open_account else "",
-    )
+    result = build_result(trust, row, None, done=True)
+    result.look_on = find_next_check_day(trust, row, day)
+    result.suspended_by = row.suspended_by
+    result.warnings = decision.warnings
+    if row.is_refreshed:
+        result.account = row.seen
+    if decision.steps:
+        result.look_on = day + timedelta(days=1)
+    if decision.desired.suspended and row.suspension is Suspension.BEFORE_LINK:
+        result.closed_on = day  # it is the bridge's suspension from now on
+    if row.is_only_open_account:
+        result.refused = KEPT_ACCOUNT_SUSPENDED
+    return result
 
 
 def record_accepted(
     trust: TrustConfig, decision: AccountDecision, step: AccountChange, lms_id: str, abilities: SiteAbilities, day: date
 ) -> AccountResult:
     """Return the result of a step that the LMS accepted. Someone who cannot be sent a message is listed instead."""
-    row, is_final, is_suspension = decision.row, step.purpose == "final", step.operation == "suspend"
+    row = decision.row
+    is_final = step.purpose == "final"
+    is_suspension = step.operation == "suspend"
     account = replace(step.written, lms_id=lms_id or (row.seen.lms_id if row.seen else ""))
     # A suspension after a refusal has skipped giving up the values that another record's account needs.
     has_values_to_free = is_suspension and row.has_been_grouped and bool(row.refused)
-    messages = step.emails if row.seen else ()
-    is_untold = messages and not abilities.can_send and Capability.VALIDATES_ACCOUNTS in trust.lms.accounts_capabilities
-    return replace(
-        build_result(trust, row, account, done=is_final and not has_values_to_free),
-        suspended_by=row.suspended_by,
-        has_failed_update=False if step.operation in ("ensure_account", "update_account") else None,
-        released=False if is_suspension else None,
-        look_on=find_next_check_day(trust, row, day) if is_final else None,
-        warnings=f"{decision.warnings} {AccountCode.A106 if is_untold else ''}".strip(),
-        login_messages=messages if abilities.can_send else (),
-    )
+    result = build_result(trust, row, account, done=is_final and not has_values_to_free)
+    result.suspended_by = row.suspended_by
+    result.warnings = decision.warnings
+    if step.operation in ("ensure_account", "update_account"):
+        result.has_failed_update = False
+    if is_suspension:
+        result.released = False
+    if is_final:
+        result.look_on = find_next_check_day(trust, row, day)
+    if row.seen and step.emails:  # the LMS itself tells the owner of a new account
+        if abilities.can_send:
+            result.login_messages = step.emails
+        elif Capability.VALIDATES_ACCOUNTS in trust.lms.accounts_capabilities:
+            result.warnings = f"{decision.warnings} {AccountCode.A106}".strip()
+    return result
 
 
 def record_refused(
@@ -194,7 +204,8 @@ def record_refused(
 
     An account that exists is recorded despite any error, or it would never be suspended. A suspension is retried daily.
     """
-    code, created = result.code or "refused", None
+    code = result.code or "refused"
+    created = None
     if step and step.purpose == "frees-values" and code in FIELD_BY_REFUSAL:
         code = TEMPORARY_VALUE_REFUSED  # or it would be moved again at once
     if step and result.account_exists and row.seen is None:
@@ -221,7 +232,8 @@ def find_next_check_day(trust: TrustConfig, row: AccountRow, day: date) -> date 
 
 def _choose_step(trust: TrustConfig, row: AccountRow, desired: Account, day: date) -> AccountChange | None:
     """An account is never created only to be suspended. A suspended one is left as it is, unless it was shared."""
-    current, source = row.seen, (row.stream, row.file_no)
+    current = row.seen
+    source = (row.stream, row.file_no)
     if current is None:
         if desired.suspended or row.matched not in (MatchState.NEW, MatchState.OWN):
             return None

@@ -88,7 +88,8 @@ def _decide(
     esr: EsrInterface,
     plan: LimitedEsrPlan | None,
 ) -> NextStep:
-    if send_count := count_unconfirmed_sends(items):
+    send_count = count_unconfirmed_sends(items)
+    if send_count:
         step = _step_for_unconfirmed(desired, items[-1], send_count, policy, day, esr)
     else:
         step = plan.choose_step() if plan else _step_towards_desired(desired, items)
@@ -154,7 +155,8 @@ def _step_for_unconfirmed(
 
 def _step_towards_desired(desired: DesiredCompletion, items: Sequence[CompletionItem]) -> NextStep:
     """Return the step that brings ESR to the desired state, whether or not it has been tried before."""
-    held, possibly_held = loaded_references(items), possibly_loaded(items)
+    held = loaded_references(items)
+    possibly_held = possibly_loaded(items)
     in_esr = {key: item.content for key, item in possibly_held.items() if key not in held} | held
     if not desired.is_active:
         return _withdrawal_step(next(iter(in_esr)), in_esr) if in_esr else NextStep("withdrawn")
@@ -273,7 +275,8 @@ def _apply_policy(
         return NextStep("held_by_esr", code="O103")
     if person is None:
         return NextStep("waiting", code="O104", waits_for="person")
-    if code := _withholding_code(person, policy):
+    code = _withholding_code(person, policy)
+    if code:
         return NextStep("withheld", code=code, waits_for="person")
     earliest = date.fromisoformat(step.content.achieved_on) + timedelta(days=policy.hold_days)
     if desired.awaits_withdrawal:

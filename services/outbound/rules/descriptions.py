@@ -1,10 +1,10 @@
 """Describes changes as the items of a plan."""
 
 from collections.abc import Iterator
-from typing import Final
+from typing import Final, NamedTuple
 
 from services.outbound.model.accounts import list_values
-from services.outbound.model.changes import Change, SiteAbilities
+from services.outbound.model.changes import AccountChange, Change, SiteAbilities
 from services.outbound.rules.accounts import AccountDecision
 from services.outbound.rules.training import TrainingChange
 from shared.codes import AccountCode
@@ -13,42 +13,74 @@ from shared.lms.linking_port import CompletionPreview, ExistingJob
 from shared.lms.product import Capability
 from shared.lms.writer_port import Certification, HierarchyItem, JobAssignment
 
-Item = tuple[str, str, str, str]
-"""The kind, subject and the values before and after of a ``PlannedChange``."""
-
 ON_HOLD: Final = "waits for approval"
+
+
+class Item(NamedTuple):
+    """A ``PlannedChange`` without its stage and person."""
+
+    kind: str
+    subject: str = ""
+    before: str = ""
+    after: str = ""
 
 
 def describe_account(trust: TrustConfig, decision: AccountDecision, abilities: SiteAbilities) -> Iterator[Item]:
     """Yield what would happen to an account, with the e-mails that it causes."""
-    row, account = decision.row, decision.account
-    if (change := decision.idnumber) and change.after.idnumber != change.before.own_idnumber:
-        yield "value", "idnumber", change.before.own_idnumber, change.after.idnumber
-    for step in (step for step in decision.steps if not row.is_held or step.operation == "suspend"):
-        after = step.after
-        if step.before is None:
-            yield "new-account", "", "", f"{after.first_name} {after.last_name}, {after.username}, {after.email}"
-            # It is unknown what a reader of plain files does.
-            if after.auth == "manual" and Capability.VALIDATES_ACCOUNTS in trust.lms.accounts_capabilities:
-                yield ("email", "password", "", after.email) if step.emails else ("cannot-log-in", "", "", "")
-        elif step.operation == "update_account":
-            old, new = list_values(step.before), list_values(after)
-            yield from (("value", name, old.get(name, ""), new[name]) for name in new if old.get(name, "") != new[name])
-            yield from (("email", kind, "", after.email) for kind in step.emails if abilities.can_send)
-        else:
-            kind = "suspension" if step.operation == "suspend" else "reactivation"
-            yield kind, "", "", ON_HOLD * row.is_held
-    if account and not account.suspended:
+    renumbering = decision.idnumber
+    if renumbering and renumbering.after.idnumber != renumbering.before.own_idnumber:
+        yield Item("value", "idnumber", renumbering.before.own_idnumber, renumbering.after.idnumber)
+    for step in decision.steps:
+        if not decision.row.is_held:
+            yield from _describe_step(trust, step, abilities)
+        elif step.operation == "suspend":
+            yield Item("suspension", after=ON_HOLD)
+    if decision.account and not decision.account.suspended:
         if decision.desired.suspended:
-            yield "left-open", "", "", ""
+            yield Item("left-open")
         if AccountCode.A107 in decision.warnings:
-            yield "shared-address", "", "", row.person.email
+            yield Item("shared-address", after=decision.row.person.email)
+
+
+def _describe_step(trust: TrustConfig, step: AccountChange, abilities: SiteAbilities) -> Iterator[Item]:
+    if step.before is None:
+        yield from _describe_new_account(trust, step)
+    elif step.operation == "update_account":
+        yield from _describe_update(step, abilities)
+    elif step.operation == "suspend":
+        yield Item("suspension")
+    else:
+        yield Item("reactivation")
+
+
+def _describe_new_account(trust: TrustConfig, step: AccountChange) -> Iterator[Item]:
+    account = step.after
+    yield Item("new-account", after=f"{account.first_name} {account.last_name}, {account.username}, {account.email}")
+    # It is unknown what a reader of plain files does.
+    if account.auth != "manual" or Capability.VALIDATES_ACCOUNTS not in trust.lms.accounts_capabilities:
+        return
+    if step.emails:
+        yield Item("email", "password", after=account.email)
+    else:
+        yield Item("cannot-log-in")
+
+
+def _describe_update(step: AccountChange, abilities: SiteAbilities) -> Iterator[Item]:
+    old_values = list_values(step.before)
+    for name, value in list_values(step.after).items():
+        old_value = old_values.get(name, "")
+        if old_value != value:
+            yield Item("value", name, old_value, value)
+    if abilities.can_send:
+        for kind in step.emails:
+            yield Item("email", kind, after=step.after.email)
 
 
 def describe_hierarchy(change: Change[HierarchyItem]) -> Item:
     """Return the change to an organisation or a position."""
     item = change.after
-    return "hierarchy", f"{item.kind} {item.idnumber}", change.before.full_name if change.before else "", item.full_name
+    old_name = change.before.full_name if change.before else ""
+    return Item("hierarchy", f"{item.kind} {item.idnumber}", old_name, item.full_name)
 
 
 def describe_job(change: Change[JobAssignment], existing: ExistingJob | None) -> Iterator[Item]:
@@ -56,7 +88,7 @@ def describe_job(change: Change[JobAssignment], existing: ExistingJob | None) ->
     before = _format_job(existing.job if existing else change.before)
     after = "" if change.operation == "remove_job_assignment" else _format_job(change.after)
     if before != after:
-        yield "job", change.key, before, after
+        yield Item("job", change.key, before, after)
 
 
 def describe_training(
@@ -66,20 +98,22 @@ def describe_training(
     record = change.after
     subject = record.certification if isinstance(record, Certification) else record.name
     if change.operation.startswith("withdraw"):
-        yield "withdrawal", subject, record.completed_on, ON_HOLD * is_held
+        yield Item("withdrawal", subject, record.completed_on, ON_HOLD if is_held else "")
     elif preview is None:
-        yield "evidence", subject, "", record.completed_on
+        yield Item("evidence", subject, after=record.completed_on)
     elif preview.outcome == "refused":
-        yield "refused", subject, record.completed_on, preview.code
+        yield Item("refused", subject, record.completed_on, preview.code)
     elif preview.outcome != "held":
-        yield "certification", subject, "", record.completed_on
+        yield Item("certification", subject, after=record.completed_on)
         if preview.assigns:
-            yield "assignment", subject, "", ""
-        yield from [("email", "certification", "", subject)] * preview.emails
+            yield Item("assignment", subject)
+        for _ in range(preview.emails):
+            yield Item("email", "certification", after=subject)
 
 
 def _format_job(job: JobAssignment | None) -> str:
     if job is None:
         return ""
     names = ("idnumber", "start", "end", "organisation", "position", "manager")
-    return "; ".join([job.full_name, *(f"{name} {value}" for name in names if (value := getattr(job, name)))])
+    values = [f"{name} {getattr(job, name)}" for name in names if getattr(job, name)]
+    return "; ".join([job.full_name, *values])

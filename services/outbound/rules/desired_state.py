@@ -40,6 +40,8 @@ def desired_account(
     suspend_on = suspension_date(person, policy)
     temporary = person.state == "applicant"
     manager = manager_account or (person.manager_person_id and make_idnumber(vpd, person.manager_person_id))
+    mappings = [mapping for mapping in policy.fields if mapping.applicants or not temporary]
+    fields = [_profile_field(person, manager, mapping) for mapping in mappings]
     return Account(
         idnumber=key,
         username=_username(key, person, policy, directory_name),
@@ -51,11 +53,7 @@ def desired_account(
         auth=(policy.applicant_auth or policy.auth) if temporary else policy.auth,
         account_type="TEMP" if temporary else "PERM",
         suspended=suspend_on is not None and suspend_on <= day,
-        fields=tuple(
-            field
-            for mapping in policy.fields
-            if (mapping.applicants or not temporary) and (field := _profile_field(person, manager, mapping)) is not None
-        ),
+        fields=tuple(field for field in fields if field is not None),
     )
 
 
@@ -71,7 +69,8 @@ def desired_jobs(vpd: str, person: Person, policy: AccountPolicy) -> dict[str, J
     """Return a person's desired job assignments, keyed by idnumber."""
     if not policy.jobs or person.same_as:
         return {}
-    return {job.idnumber: job for job in (_job_assignment(vpd, person, item, policy) for item in person.jobs)}
+    jobs = [_job_assignment(vpd, person, job, policy) for job in person.jobs]
+    return {job.idnumber: job for job in jobs}
 
 
 def ended_jobs(current: Mapping[str, JobAssignment], person: Person) -> dict[str, JobAssignment]:

@@ -8,7 +8,6 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import date
-from functools import cached_property
 from typing import Final
 from unicodedata import normalize
 
@@ -18,15 +17,14 @@ from services.outbound.model.drift import (
     PURGE_CODES,
     Drift,
     EditedValue,
-    ExpectedTraining,
     PersonRecords,
-    TrainingKey,
     join_names,
 )
 from services.outbound.model.drift import DifferenceCode as Code
 from services.outbound.model.keys import is_stand_in_address
 from services.outbound.rules.account_values import list_owned_by_lms
 from services.outbound.rules.accounts import AccountDecision, decide_account
+from services.outbound.rules.training_drift import TrainingComparison
 from shared.config import TrustConfig
 from shared.lms.linking_port import ExistingJob
 from shared.lms.product import Capability
@@ -37,7 +35,7 @@ _FIRST_STORABLE_DAY: Final = "1970-01-02"
 _KEY: Final = re.compile(r"\d{3,4}-")
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class ObservedState:
     """What a complete read of the LMS showed for a person."""
 
@@ -62,16 +60,17 @@ def decide_drift(
     trust: TrustConfig, row: AccountRow, records: PersonRecords, observed: ObservedState, day: date
 ) -> list[Drift]:
     """Return how the LMS differs from what the night's own decision wants for a person."""
-    decision, current = decide_account(trust, row, SiteAbilities(), day), observed.account
-    is_leaver, copies = decision.desired.suspended, _TrainingComparison(row.person_id, records, observed.training or ())
-    changes = list(copies.list_pending())
-    if decision.steps or (current and current.suspended and not is_leaver):
-        changes.append(Drift(row.person_id, Code.ACCOUNT_PENDING if decision.steps else Code.ACCOUNT_LOCKED))
+    decision = decide_account(trust, row, SiteAbilities(), day)
+    current = observed.account
+    is_leaver = decision.desired.suspended
+    training = TrainingComparison(row.person_id, records, observed.training or ())
+    changes = [*training.list_pending(), *_list_pending(decision, current)]
     if records.is_disputed:
         return changes
     if row.seen is None:
-        is_left_over = is_leaver and current is not None and not current.suspended
-        return changes + [Drift(row.person_id, Code.ACCOUNT_LEFT_OVER)] * is_left_over
+        if is_leaver and current and not current.suspended:
+            changes.append(Drift(row.person_id, Code.ACCOUNT_LEFT_OVER))
+        return changes
     if observed.has_accounts and current is None:
         changes += _explain_absence(row.person_id, row.seen, observed, is_leaver=is_leaver)
         # Training is read by idnumber, so the read says nothing about an account that may have another.
@@ -81,13 +80,28 @@ def decide_drift(
         changes += _compare_account(trust, decision, row.seen, current)
         if not current.suspended and "jobs" not in list_owned_by_lms(trust, row):
             changes += _compare_jobs(trust, row, records.jobs, observed.jobs)
+    return changes + _compare_training(training, row.seen, observed, is_leaver=is_leaver)
+
+
+def _list_pending(decision: AccountDecision, current: Candidate | None) -> Iterator[Drift]:
+    if decision.steps:
+        yield Drift(decision.row.person_id, Code.ACCOUNT_PENDING)
+    elif current and current.suspended and not decision.desired.suspended:
+        yield Drift(decision.row.person_id, Code.ACCOUNT_LOCKED)
+
+
+def _compare_training(
+    training: TrainingComparison, last: Account, observed: ObservedState, *, is_leaver: bool
+) -> list[Drift]:
     if observed.training is None:
-        return changes
-    training = (*copies.compare_copies(), *(copies.compare_completions() if observed.has_lms_completions else ()))
-    is_suspended = row.seen.suspended or (current is not None and current.suspended)
-    # Purging a leaver is routine, and there is nothing to decide unless they return.
-    needed = (change for change in training if not (is_leaver and change.code in PURGE_CODES))
-    return changes + [replace(change, is_suspended=is_suspended) for change in needed]
+        return []
+    changes = list(training.compare_copies())
+    if observed.has_lms_completions:
+        changes += training.compare_completions()
+    if is_leaver:  # purging a leaver is routine, and there is nothing to decide unless they return
+        changes = [change for change in changes if change.code not in PURGE_CODES]
+    is_suspended = last.suspended or (observed.account is not None and observed.account.suspended)
+    return [replace(change, is_suspended=is_suspended) for change in changes]
 
 
 def add_edits(trust: TrustConfig, decision: AccountDecision, current: Candidate) -> AccountRow:
@@ -140,7 +154,8 @@ def _explain_absence(person_id: str, last: Account, observed: ObservedState, *, 
 
 def _list_edits(trust: TrustConfig, row: AccountRow, last: Account, current: Candidate) -> tuple[EditedValue, ...]:
     """Return the bridge's values that differ, apart from those that the LMS hides or changes by itself."""
-    lms_owned, values = list_owned_by_lms(trust, row), []
+    lms_owned = list_owned_by_lms(trust, row)
+    values = []
     if "username" not in lms_owned and _differs(last.username.lower(), current.username.lower()):
         values.append(EditedValue("username", current.username, last.username))
     if "names" not in lms_owned:
@@ -169,20 +184,25 @@ def _compare_jobs(
         return
     existing = {item.job.idnumber: item for item in observed}
     prefixes = tuple({key.partition("-")[0] + "-" for key in written})  # none while a change to the jobs is pending
-    for key in (key for key in existing.keys() - written if key.startswith(prefixes) and not existing[key].job.end):
-        yield Drift(person_id, Code.JOB_LEFT_OVER, "job", key)
+    for key in existing.keys() - written:
+        if key.startswith(prefixes) and not existing[key].job.end:
+            yield Drift(person_id, Code.JOB_LEFT_OVER, "job", key)
     for key, job in written.items():
-        if (item := existing.get(key)) is None:
+        item = existing.get(key)
+        if item is None:
             yield Drift(person_id, Code.JOB_MISSING, "job", key)
-        elif item.job != job and (drift := find_job_edits(person_id, job, item)).values:
-            yield drift
+        elif item.job != job:
+            drift = find_job_edits(person_id, job, item)
+            if drift.values:
+                yield drift
 
 
 def find_job_edits(person_id: str, job: JobAssignment, item: ExistingJob) -> Drift:
     """Return how a job in the LMS differs from the one that was written. It may have no values."""
     values = (EditedValue(name, getattr(item.job, name), getattr(job, name)) for name in _JOB_VALUES)
     is_ignored = {name: "" < getattr(job, name) < _FIRST_STORABLE_DAY for name in ("start", "end")}
-    if (key := _KEY.match(item.job.manager)) and not job.idnumber.startswith(key[0]):  # handed over in a merger
+    key = _KEY.match(item.job.manager)
+    if key and not job.idnumber.startswith(key[0]):  # handed over in a merger
         is_ignored |= {"manager": True, "manager_job": True}
     edits = tuple(value for value in values if _differs(*value[1:]) and not is_ignored.get(value.name))
     return Drift(person_id, Code.JOB_CHANGED, "job", job.idnumber, values=edits, job=item)
@@ -191,111 +211,3 @@ def find_job_edits(person_id: str, job: JobAssignment, item: ExistingJob) -> Dri
 def _differs(written: str, observed: str) -> bool:
     """Whether two texts differ by more than the trimming and Unicode normalisation that an LMS applies."""
     return written != observed and normalize("NFC", written).strip() != normalize("NFC", observed).strip()
-
-
-class _TrainingComparison:
-    """Compares a person's training with what their account was seen to hold."""
-
-    def __init__(self, person_id: str, records: PersonRecords, observed: Sequence[ObservedTraining]) -> None:
-        self._person_id, self._records = person_id, records
-        self._present = {(it.kind, it.reference, it.completed_on): it for it in observed if not it.is_removed}
-        self._markers = {(it.kind, it.reference, it.completed_on): it for it in observed if it.is_removed}
-        self._has_moves = any(record.replaces for record in observed)
-
-    def list_pending(self) -> Iterator[Drift]:
-        """Yield the copies that have not been written yet."""
-        pending = (delivery for delivery in self._records.deliveries if delivery.status == "pending")
-        return (self._build_drift(Code.COPY_PENDING, delivery.copy, delivery) for delivery in pending)
-
-    def compare_copies(self) -> Iterator[Drift]:
-        """Yield the differences in the training that came from ESR."""
-        for delivery in self._records.deliveries:
-            if delivery.status == "written" and (drift := self._compare_copy(delivery)):
-                yield drift
-            for key in map(delivery.get_key, delivery.unwanted or ()):
-                if key not in self._present:
-                    yield self._build_drift(Code.COPY_GONE, key, delivery)
-            for key in map(delivery.get_key, delivery.withdrawn or ()):
-                if self._is_back(key):
-                    yield replace(self._build_drift(Code.COPY_RETIRED, key, delivery), expires_on="")
-            if self._has_moves:
-                yield from self._find_left_overs(delivery)
-
-    def compare_completions(self) -> Iterator[Drift]:
-        """Yield the differences in the LMS's own completions."""
-        newest = {own.certification: own for own in sorted(self._records.completions) if own.mapped}
-        lost = set()
-        for own in newest.values():
-            key: TrainingKey = ("certification", own.certification, own.completed_on)
-            if key in self._present:
-                continue
-            code = Code.COMPLETION_REMOVED if key in self._markers else Code.COMPLETION_MISSING
-            if self._is_purged(key):
-                code = Code.COMPLETION_PURGED
-            elif code is Code.COMPLETION_MISSING:
-                lost.add(own.certification)
-            yield Drift(self._person_id, code, *key, expires_on=own.expires_on)
-        for own in self._records.removed:
-            key = ("certification", own.certification, own.completed_on)
-            if (record := self._present.get(key)) and key not in self._needed:
-                # Adding the day again leaves the same row as a restore. Only a restore also loses a row.
-                is_restored = own.certification in lost and not record.replaces
-                yield Drift(self._person_id, Code.COMPLETION_RESTORED if is_restored else Code.COMPLETION_BACK, *key)
-
-    @cached_property
-    def _needed(self) -> set[TrainingKey]:
-        """The records that must not be withdrawn, because a live achievement or completion has the same key."""
-        deliveries = self._records.deliveries
-        needed = {delivery.copy for delivery in deliveries if delivery.status != "ended"}
-        needed |= {delivery.get_key(copy) for delivery in deliveries for copy in delivery.outdated or ()}
-        return needed | {("certification", own.certification, own.completed_on) for own in self._records.completions}
-
-    def _compare_copy(self, delivery: ExpectedTraining) -> Drift | None:
-        key = delivery.copy
-        if record := self._present.get(key):
-            if record.origin != "bridge" or record.expires_on in ("", delivery.expires_on) or not delivery.expires_on:
-                return None
-            # ESR may have two records of that day, and the one written last has set the expiry.
-            valid = (other for other in self._records.deliveries if other.status != "ended" or other.outdated)
-            if any((other.copy, other.expires_on) == (key, record.expires_on) for other in valid):
-                return None
-            edit = EditedValue("expires_on", record.expires_on, delivery.expires_on)
-            return replace(self._build_drift(Code.EXPIRY_CHANGED, key, delivery), values=(edit,))
-        if key not in self._markers:
-            return self._build_drift(Code.COPY_PURGED if self._is_purged(key) else Code.COPY_MISSING, key, delivery)
-        if (new_day := self._find_new_day(key)) and (*key[:2], new_day) not in self._needed:
-            drift = self._build_drift(Code.COPY_REDATED, key, delivery)
-            return replace(drift, lms_completed_on=new_day, values=(EditedValue("completed_on", new_day, key[2]),))
-        return self._build_drift(Code.COPY_REMOVED, key, delivery)
-
-    def _is_back(self, key: TrainingKey) -> bool:
-        """Whether a withdrawn copy is there again, and was not entered by hand."""
-        if (record := self._present.get(key)) is None or record.origin == "lms" or record.replaces:
-            return False
-        # Evidence is withdrawn by its reference alone, which would also remove the current version.
-        return not any(other == key or (key[0] == "evidence" and other[:2] == key[:2]) for other in self._needed)
-
-    def _find_left_overs(self, delivery: ExpectedTraining) -> Iterator[Drift]:
-        """Yield the outdated copies that a withdrawal or a rewrite misses, because a person has changed their day."""
-        rewritten = [delivery.copy] if delivery.copy in self._present else []
-        for key in (*rewritten, *map(delivery.get_key, (*(delivery.withdrawn or ()), *(delivery.unwanted or ())))):
-            moved = (*key[:2], self._find_new_day(key))
-            if moved in self._present and self._present[moved].origin != "lms" and moved not in self._needed:
-                yield replace(self._build_drift(Code.COPY_LEFT_OVER, moved, delivery), expires_on="")
-
-    def _is_purged(self, key: TrainingKey) -> bool:
-        """Whether a purge explains a missing record: it has no marker of its own, and its certification has one."""
-        return key not in self._markers and (*key[:2], "") in self._markers
-
-    def _find_new_day(self, key: TrainingKey) -> str:
-        """Return the day to which a person moved a record, following repeated edits; empty if there is none."""
-        records = (*self._markers.items(), *self._present.items())
-        moves = {item.replaces: other[2] for other, item in records if item.replaces and other[:2] == key[:2]}
-        day = key[2]
-        while day in moves:
-            if (*key[:2], day := moves.pop(day)) in self._present:
-                return day
-        return ""
-
-    def _build_drift(self, code: Code, key: TrainingKey, item: ExpectedTraining) -> Drift:
-        return Drift(self._person_id, code, *key, item.expires_on, source_person_id=item.person_id, source_key=item.key)

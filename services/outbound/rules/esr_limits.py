@@ -42,11 +42,16 @@ class LimitedEsrPlan:
         known: EsrKnowledge,
         day: date,
     ) -> None:
-        self._desired, self._items, self._esr, self._known, self._day = desired, items, esr, known, day
+        self._desired = desired
+        self._items = items
+        self._esr = esr
+        self._known = known
+        self._day = day
         self._others = [record for other in known.others for record in list_loaded(other, known.feed)]
         self._own = list_loaded(SentCompletion(items, known.amendments), known.feed)
         self.amendments = dict(known.amendments)
-        if noticed := self._find_amendments():
+        noticed = self._find_amendments()
+        if noticed:
             self.amendments |= noticed
             self._own = list_loaded(SentCompletion(items, self.amendments), known.feed)
         held = self._list_held(self._own)
@@ -69,10 +74,12 @@ class LimitedEsrPlan:
         """Return the step towards the desired state, whether or not it has been tried before."""
         if self._right and (item := self._right.item).state != "confirmed":
             return NextStep.repeat(item)
-        if record := self._to_correct:
+        record = self._to_correct
+        if record:
             step = NextStep("waiting", "correction", content=self._desired.content, replaces=record.item.reference)
             return self._address(step, record, needs_id=self._esr.abilities.correction_needs_record_id)
-        if record := next(filter(self._can_withdraw, self._wrong), None):
+        record = next(filter(self._can_withdraw, self._wrong), None)
+        if record:
             step = NextStep("waiting", "withdrawal", content=record.content, reference=record.item.reference)
             return self._address(step, record, needs_id=self._esr.abilities.withdrawal_needs_record_id)
         if self._right:
@@ -83,7 +90,8 @@ class LimitedEsrPlan:
 
     def _stop(self) -> NextStep:
         """Return the state of a completion that is not in ESR as it stands, and about which nothing can be sent."""
-        if tasks := self.list_tasks():
+        tasks = self.list_tasks()
+        if tasks:
             return NextStep("worklist", code=tasks[0].code, waits_for="administrator")
         return NextStep(self._refusal.state, code=self._refusal.code) if self._refusal else NextStep("withdrawn")
 
@@ -172,7 +180,8 @@ class LimitedEsrPlan:
         task = EsrTask(record.item.reference, self._get_esr_id(record), record.content, code)
         if self._is_in_the_way(record):
             return replace(task, wanted=self._desired.content)
-        if renewed := find_renewed_record(record, self._loaded):
+        renewed = find_renewed_record(record, self._loaded)
+        if renewed:
             return replace(task, wanted=renewed, code="O303")
         return task
 

@@ -6,6 +6,7 @@ An account keeps the key of its holder, so nothing in the LMS has to move and a 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from datetime import date, timedelta
+from operator import attrgetter
 from typing import Final
 
 from msgspec.structs import replace
@@ -63,7 +64,7 @@ def assign_roles(members: Iterable[Member]) -> dict[str, Role]:
 
     A link counts while either record has it, so the order in which their events arrive suspends nothing.
     """
-    remaining = sorted(sorted(members, key=lambda member: member.key), key=_rank_as_holder, reverse=True)
+    remaining = sorted(sorted(members, key=attrgetter("key")), key=_rank_as_holder, reverse=True)
     roles: dict[str, Role] = {}
     with_account: list[Member] = []
     while remaining:
@@ -129,7 +130,8 @@ def _assign_within(holder: Member, group: Sequence[Member]) -> dict[str, Role]:
         return {holder.key: Role(holder.person)}
     current = max((member for member in group if member.vpd == holder.vpd), key=_rank_as_current)
     person = replace(current.person, person_id=holder.person.person_id, same_as="")
-    if elsewhere := [member.person for member in group if member.vpd != holder.vpd]:
+    elsewhere = [member.person for member in group if member.vpd != holder.vpd]
+    if elsewhere:
         person = _extend_employment(person, elsewhere)
     roles = {member.key: Role(_without_account(member, holder), holder.key) for member in group}
     return roles | {holder.key: Role(person, holder.key, current.key)}

@@ -1,6 +1,6 @@
 """Decides which of an account's existing job assignments the bridge takes over."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import date, timedelta
 from typing import Any, Final
@@ -24,25 +24,27 @@ def pair_existing_jobs(
     Jobs are paired by number, then by title. After that, the main assignment takes the first job that has not ended,
     because that is the one which the LMS uses for managers and audiences.
     """
-    numbers = {
-        key: {key, job.assignment_id, job.assignment_number} - {""}
-        for job in person.jobs
-        for key in desired
-        if key.partition("-")[2] == job.assignment_id
-    }
+    numbers = {job.assignment_id: {job.assignment_id, job.assignment_number} - {""} for job in person.jobs}
     main_key = next(iter(desired), "")
-    rules: tuple[Callable[[str, JobAssignment], bool], ...] = (
-        lambda key, job: job.idnumber == key,
-        lambda key, job: job.idnumber in numbers[key],
-        lambda key, job: _is_current(job, today) and job.full_name.casefold() == desired[key].full_name.casefold(),
-        lambda key, job: _is_current(job, today) and key == main_key,
-    )
+
+    def has_key(key: str, job: JobAssignment) -> bool:
+        return job.idnumber == key
+
+    def has_number(key: str, job: JobAssignment) -> bool:
+        return job.idnumber in numbers[key.partition("-")[2]]
+
+    def has_title(key: str, job: JobAssignment) -> bool:
+        return _is_current(job, today) and job.full_name.casefold() == desired[key].full_name.casefold()
+
+    def may_be_main(key: str, job: JobAssignment) -> bool:
+        return _is_current(job, today) and key == main_key
+
     pairs: dict[str, ExistingJob] = {}
-    for is_same in rules:
+    for is_same in (has_key, has_number, has_title, may_be_main):
         for key in desired:
-            free = (item for item in existing if item not in pairs.values() and is_same(key, item.job))
-            if key not in pairs and (item := next(free, None)):
-                pairs[key] = item
+            free = [item for item in existing if item not in pairs.values() and is_same(key, item.job)]
+            if free:
+                pairs.setdefault(key, free[0])
     return pairs
 
 

@@ -219,7 +219,8 @@ def _without_missing_references(job: JobAssignment, references: JobReferences) -
     if manager is None or not manager.jobs or (job.manager_job and job.manager_job not in manager.jobs):
         account, manager_job = "", ""
     else:
-        account, manager_job = manager.account, job.manager_job or manager.jobs[0]
+        account = manager.account
+        manager_job = job.manager_job or manager.jobs[0]
     return replace(
         job,
         organisation=job.organisation if f"organisation/{job.organisation}" in references.items else "",

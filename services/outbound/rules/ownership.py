@@ -23,13 +23,14 @@ def list_lms_owned(trust: TrustConfig, current: Account | None, *, is_linked: bo
     if current is None:
         return frozenset()
     is_external = _has_other_writer(trust, current)
-    return frozenset(
-        part
-        for part in PARTS
-        if (owner := getattr(trust.accounts.owners, part)) == "lms"
-        # A new user name would lock out someone who already signs in.
-        or (owner == "auto" and (is_external or (part == "username" and is_linked and not is_retired(current))))
-    )
+    keeps_username = is_linked and not is_retired(current)  # a new one would lock out someone who already signs in
+    parts = set()
+    for part in PARTS:
+        owner = getattr(trust.accounts.owners, part)
+        is_kept = is_external or (part == "username" and keeps_username)
+        if owner == "lms" or (owner == "auto" and is_kept):
+            parts.add(part)
+    return frozenset(parts)
 
 
 def keeps_idnumber(trust: TrustConfig, *, is_imported: bool) -> bool:

@@ -95,7 +95,8 @@ def decide_reversal(trust: TrustConfig, reversal: AccountReversal, current: Acco
     if current.suspended and not target.suspended:
         current = replace(current, suspended=False)
         steps.append(("reactivate", current))
-    if (updated := replace(target, suspended=current.suspended)) != current:
+    updated = replace(target, suspended=current.suspended)
+    if updated != current:
         steps.append(("update_account", updated))
     if target.suspended and not current.suspended:
         steps.append(("suspend", target))
@@ -106,7 +107,8 @@ def decide_idnumber_reversal(
     reversal: AccountReversal, current: Account, abilities: SiteAbilities
 ) -> Change[Any] | None:
     """Return the change that gives an account its earlier idnumber, or takes the person's key from it."""
-    if (change := _plan_idnumber(reversal, current)) is None:
+    change = _plan_idnumber(reversal, current)
+    if change is None:
         return None
     if abilities.can_link:
         return Change(reversal.row.person_id, "set_idnumbers", change, cause="reversal")
@@ -148,8 +150,11 @@ def list_replaced_values(
     change: Change[Any], today: date, *, is_planning: bool
 ) -> Iterator[tuple[ReplacedBy, EarlierValue]]:
     """Yield what must be stored before a change is executed, so that its repair, link or stage can be reversed."""
-    person_id, before, operation = change.person_id, change.before, change.operation
-    if drift := change.overwrites:
+    person_id = change.person_id
+    before = change.before
+    operation = change.operation
+    drift = change.overwrites
+    if drift:
         yield "repair", build_overwritten_value(drift, today)
     if change.cause == "link" and isinstance(before, ExistingJob):
         adopted = EarlierValue(person_id, "job", change.key, adopted_job=before)

@@ -51,8 +51,12 @@ def decide_write(
 
     With ``is_expired``, the LMS would expire the certification at once, so it is written as evidence.
     """
-    content, delivery, owner = row.content, row.delivery, row.person_id
-    account, day, expires_on = make_idnumber(vpd, owner), content["achieved_on"], content.get("expires_on", "")
+    content = row.content
+    delivery = row.delivery
+    owner = row.person_id
+    account = make_idnumber(vpd, owner)
+    day = content["achieved_on"]
+    expires_on = content.get("expires_on", "")
     copy = row.get_copy("certification")
     if delivery.kind == "certification" and not is_expired:
         replaces = list_days(delivery.retired - known.needed[owner], copy.certification) if delivery.retired else ()
@@ -84,7 +88,8 @@ def find_refused_withdrawals(
     row: DeliveryRow, failed: Mapping[TrainingCopy, str], known: KnownTraining
 ) -> tuple[frozenset[TrainingCopy], str]:
     """Return the ``failed`` withdrawals that matter, and the LMS's code if one of those copies was really written."""
-    day, needed = row.content["achieved_on"], known.needed[row.person_id]
+    day = row.content["achieved_on"]
+    needed = known.needed[row.person_id]
     refused = frozenset(copy for copy in failed if not is_harmless(copy, row.delivery, day, needed))
     return refused, next((failed[copy] for copy in sorted(refused & row.delivery.written)), "")
 

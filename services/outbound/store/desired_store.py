@@ -8,6 +8,7 @@ import hashlib
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
+from operator import attrgetter
 from typing import Any, Final
 
 import msgspec
@@ -42,7 +43,7 @@ async def upsert_people(
     connection: AsyncConnection, received: Sequence[events.PersonEvent], policies: Policies
 ) -> None:
     """Store each person's latest state, with the suspension date from the trust's policy."""
-    ordered = sorted(received, key=lambda item: item.person.revision)
+    ordered = sorted(received, key=attrgetter("person.revision"))
     rows = {}
     for key, event in {(event.vpd, event.person.person_id): event for event in ordered}.items():
         person, cause = event.person, event.cause
@@ -56,7 +57,7 @@ async def upsert_hierarchies(connection: AsyncConnection, received: Sequence[eve
     """Store the latest state of each organisation and position."""
     rows = {
         (event.vpd, event.kind, event.key): (event.revision, event.cause.file_no, to_json(event))
-        for event in sorted(received, key=lambda item: item.revision)
+        for event in sorted(received, key=attrgetter("revision"))
     }
     await execute_in_key_order(connection, _HIERARCHY, _ITEM_COLUMNS, rows)
 
@@ -67,7 +68,7 @@ async def upsert_training_history(
     """Store each person's latest training history."""
     rows = {
         (item.vpd, item.person_id): (item.revision, *map(to_json, (item.completions, item.removed, item.conflicts)))
-        for item in sorted(received, key=lambda item: item.revision)
+        for item in sorted(received, key=attrgetter("revision"))
     }
     await execute_in_key_order(connection, _HISTORY, _HISTORY_COLUMNS, rows)
 
@@ -91,7 +92,8 @@ async def regroup_people(connection: AsyncConnection, received: Sequence[PersonE
         return
     people = [(make_idnumber(event.vpd, event.person.person_id), event) for event in received]
     linking = {key for key, event in people if list_related(event.vpd, event.person)}
-    if seeds := linking | await find_grouped(connection, {key for key, _ in people}):
+    seeds = linking | await find_grouped(connection, {key for key, _ in people})
+    if seeds:
         await _regroup(connection, seeds, policies)
 
 
@@ -101,7 +103,8 @@ async def _regroup(connection: AsyncConnection, keys: Collection[str], policies:
     members = [_to_member(row, policies.get(row.vpd, AccountPolicy())) for row in rows.values()]
     roles = assign_roles(members)
     for member in members:
-        row, role = rows[member.key], roles[member.key]
+        row = rows[member.key]
+        role = roles[member.key]
         related = sorted(list_related(member.vpd, member.person))
         if (role.holder, related) != (row.holder, row.related):
             values = {"holder": role.holder, "related": related}
@@ -179,7 +182,8 @@ def _to_columns(keys: Collection[str]) -> dict[str, list[str]]:
 async def _requeue_all(connection: AsyncConnection, trust: TrustConfig) -> None:
     """Requeue all of a trust's accounts under its present policy, a page at a time in key order."""
     query = select(ACCOUNTS.c.person_id, ACCOUNTS.c.person, ACCOUNTS.c.seen).where(ACCOUNTS.c.vpd == trust.vpd)
-    query, after = query.order_by(ACCOUNTS.c.person_id).limit(_PAGE_SIZE).with_for_update(), ""
+    query = query.order_by(ACCOUNTS.c.person_id).limit(_PAGE_SIZE).with_for_update()
+    after = ""
     while page := (await connection.execute(query.where(ACCOUNTS.c.person_id > after))).all():
         rows = []
         for person_id, person, seen in page:
@@ -218,14 +222,16 @@ def _fingerprint(trust: TrustConfig) -> str:
 
 async def _review_links(connection: AsyncConnection, trust: TrustConfig, now: datetime) -> None:
     """Compare each person with their account as it was before the bridge gave it their details."""
-    vpd, settings = trust.vpd, get_link_settings(trust.accounts)
+    vpd = trust.vpd
+    settings = get_link_settings(trust.accounts)
     people = await people_store.lock_rule_links(connection, vpd)
     rows = await people_store.load_everyone(connection, vpd) if people else {}
     for first in range(0, len(people), _REVIEW_PAGE_SIZE):
         matches = await match_store.load_matches(connection, vpd, people[first : first + _REVIEW_PAGE_SIZE])
         doubtful = []
         for match in matches.values():
-            row, account = rows[match.person_id], match.candidate(match.lms_id)
+            row = rows[match.person_id]
+            account = match.candidate(match.lms_id)
             if account and (doubt := review_link(row, account, match.evidence.get(match.lms_id), settings)):
                 evidence = {match.lms_id: doubt}
                 doubtful.append(replace(match, reason=DOUBTFUL_LINK, candidates=(account,), evidence=evidence))

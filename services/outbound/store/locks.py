@@ -43,7 +43,8 @@ class TrustLocks:
         async with self._mutex:
             if self._connection is None:
                 opened = await self._engine.connect()
-                self._connection, self._lock_count = await opened.execution_options(isolation_level="AUTOCOMMIT"), 0
+                self._connection = await opened.execution_options(isolation_level="AUTOCOMMIT")
+                self._lock_count = 0
             connection = self._connection
             async with self._keep_while_locked(connection):
                 acquired = await locks.try_lock_for_session(connection, key)

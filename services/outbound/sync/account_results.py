@@ -24,7 +24,7 @@ from services.outbound.store.to_lms.retry_store import RefusalRetrier
 from services.outbound.sync.context import SyncContext, SyncWorker
 from services.outbound.sync.linking import AccountLinker
 from services.outbound.sync.lost_accounts import LostAccountFinder
-from services.outbound.sync.survey import SecondAccountFinder
+from services.outbound.sync.second_accounts import SecondAccountFinder
 from services.outbound.sync.takeover import TakeoverOutcome
 from shared import events
 from shared.common.json_types import Json

@@ -75,5 +75,7 @@ class SyncWorker:
 
     def __init__(self, context: SyncContext) -> None:
         self._context = context
-        self._work, self._trust, self._site = context.work, context.trust, context.site
+        self._work = context.work
+        self._trust = context.trust
+        self._site = context.site
         self._vpd, self._accounts = context.trust.vpd, context.site.accounts

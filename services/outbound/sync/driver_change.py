@@ -22,7 +22,8 @@ async def apply_driver_change(engine: AsyncEngine, trust: TrustConfig) -> None:
     Moodle's ratings are not course completions, for example, and writing everything again changes what people see.
     Raises LmsMisconfiguredError if there is training to write again and the trust is not in plan mode.
     """
-    storage, driver = DriverStateStorage(engine, trust.vpd, "outbound"), trust.lms.learning_driver
+    storage = DriverStateStorage(engine, trust.vpd, "outbound")
+    driver = trust.lms.learning_driver
     earlier = (await storage.load()).get(_STATE_KEY)
     rewrites = Capability.REWRITES_TRAINING in trust.lms.learning_capabilities
     if earlier == driver or not (rewrites or earlier):

@@ -50,8 +50,11 @@ class AccountLinker(SyncWorker):
 
     async def run(self) -> int:
         """Match a batch of the people who have no account yet, and return their number. Writes only links."""
-        vpd, batch_size, now = self._vpd, self._trust.lms.rows, self._work.clock.now()
-        survey, self._survey = self._survey, None
+        vpd = self._vpd
+        batch_size = self._trust.lms.rows
+        now = self._work.clock.now()
+        survey = self._survey
+        self._survey = None
         async with self._work.reading() as connection:
             rows = await people_store.load_page(connection, self._trust, now, AccountSelection.UNMATCHED)
             if not rows:
@@ -168,14 +171,16 @@ class AccountLinker(SyncWorker):
         unread = [row for row in rows if matches[row.person_id].lms_id not in survey.accounts]
         is_listed = await survey.read_accounts(unread)
         can_link = (await self._context.fetch_abilities()).can_link
-        changes, links = {}, []
+        changes = {}
+        links = []
         for row in rows:
             match = matches[row.person_id]
             account = survey.accounts.get(match.lms_id) or (None if is_listed else match.candidate(match.lms_id))
             if account is None:
                 changes[row.person_id] = _reopen(match, "account-not-found")
                 continue
-            chosen, match = match, _with_account(row, match, account, survey)
+            chosen = match
+            match = _with_account(row, match, account, survey)
             if not survey.is_claimable(account) and account.idnumber != make_idnumber(vpd, row.person_id):
                 changes[row.person_id] = _reopen(match, "belongs-to-another")
             elif match.reason == "decided" and has_unconfirmed(chosen, account.lms_id, match.evidence[account.lms_id]):
@@ -225,14 +230,16 @@ class AccountLinker(SyncWorker):
         self, rows: Sequence[AccountRow], before: Mapping[str, StoredMatch], after: Mapping[str, StoredMatch]
     ) -> dict[str, StoredMatch]:
         """Store and return the people's matches. Anyone whom ESR or an operator has changed since stays queued."""
-        vpd, people = self._vpd, [row.person_id for row in rows]
+        vpd = self._vpd
+        people = [row.person_id for row in rows]
         async with self._work.unit() as uow:
             locked = await people_store.lock_unwritten(uow.connection, vpd, people)
             current = await match_store.load_matches(uow.connection, vpd, people)
             owners = await match_store.find_owners(uow.connection, vpd, [match.lms_id for match in after.values()])
             saved = {}
             for row in rows:
-                key, match = row.person_id, after[row.person_id]
+                key = row.person_id
+                match = after[row.person_id]
                 if key in locked and locked[key].revision == row.revision and current.get(key) == before.get(key):
                     is_free = owners.get(match.lms_id, key) == key
                     saved[key] = self._hide_other_trusts(match if is_free else _reopen(match, "belongs-to-another"))

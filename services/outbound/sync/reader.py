@@ -28,21 +28,22 @@ class AccountReader(SyncWorker):
         if not missing or directory is None:
             return list(rows)
         usernames = await directory.find_usernames([row.person.employee_number for row in missing])
-        found = {
-            row.person_id: AccountResult(row.person_id, row.revision, done=False, directory_name=name)
-            for row in missing
-            if (name := usernames.get(row.person.employee_number))
-        }
+        named = {}
+        results = []
+        for row in missing:
+            name = usernames.get(row.person.employee_number)
+            if name:
+                named[row.person_id] = replace(row, directory_name=name)
+                results.append(AccountResult(row.person_id, row.revision, done=False, directory_name=name))
         async with self._work.engine.begin() as connection:
-            await account_store.save_results(connection, self._vpd, list(found.values()))
-        return [
-            replace(row, directory_name=item.directory_name or "") if (item := found.get(row.person_id)) else row
-            for row in rows
-        ]
+            await account_store.save_results(connection, self._vpd, results)
+        return [named.get(row.person_id, row) for row in rows]
 
     async def decide(self, rows: Sequence[AccountRow]) -> dict[str, AccountDecision]:
         """Decide each person's changes. An update sends every value, so what it would overwrite is read first."""
-        trust, day, abilities = self._trust, self._work.clock.today(), await self._context.fetch_abilities_for(rows)
+        trust = self._trust
+        day = self._work.clock.today()
+        abilities = await self._context.fetch_abilities_for(rows)
         taken = await self._find_taken_values([row for row in rows if row.matched == MatchState.OWN], day)
         rows = [replace(row, taken=taken.get(row.person_id, {})) if row.taken or taken else row for row in rows]
         rows = await self._check_kept_accounts([await self._check_suspension(row, day) for row in rows], day)
@@ -51,7 +52,8 @@ class AccountReader(SyncWorker):
         for key, observed in (await self._context.read_accounts(list(stale))).items():
             decision = decisions[stale[key].person_id]
             row = add_edits(trust, replace(decision, row=stale[key]), observed)
-            row = self._refresh(row, observed) if self._keeps_values(decision) else row
+            if self._keeps_values(decision):
+                row = self._refresh(row, observed)
             decisions[row.person_id] = decide_account(trust, row, abilities, day)
         return decisions
 
@@ -128,7 +130,8 @@ class AccountReader(SyncWorker):
     def _refresh(self, row: AccountRow, observed: Candidate) -> AccountRow:
         if row.seen is None:
             return row
-        seen = refresh_lms_values(row.seen, observed, owned := list_owned_by_lms(self._trust, row))
+        owned = list_owned_by_lms(self._trust, row)
+        seen = refresh_lms_values(row.seen, observed, owned)
         if "suspended" in owned:
             seen = replace(seen, suspended=observed.suspended)
         return replace(row, seen=seen, is_refreshed=True)

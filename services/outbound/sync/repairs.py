@@ -185,8 +185,10 @@ class Repairer(SyncWorker):
 
     async def _queue_writes(self, connection: AsyncConnection, done: Sequence[Difference]) -> None:
         """Record what the LMS lacks, so that the sync passes write it."""
-        vpd, drifts = self._vpd, [item.drift for item in done]
-        people, jobs = defaultdict[str, list[str]](list), defaultdict[str, list[str]](list)
+        vpd = self._vpd
+        drifts = [item.drift for item in done]
+        people = defaultdict[str, list[str]](list)
+        jobs = defaultdict[str, list[str]](list)
         for drift in drifts:
             people[drift.code].append(drift.person_id)
             if drift.code in JOB_CODES:

@@ -55,13 +55,15 @@ class AccountTakeover(SyncWorker):
         """Return each person's account once the bridge can address it. A refused one goes back to its old trust."""
         async with self._work.reading() as connection:
             matches = await match_store.load_matches(connection, self._vpd, [row.person_id for row in rows])
-        candidates = {
-            person_id: candidate for person_id, match in matches.items() if (candidate := match.candidate(match.lms_id))
-        }
+        chosen = {person_id: match.candidate(match.lms_id) for person_id, match in matches.items()}
+        candidates = {person_id: candidate for person_id, candidate in chosen.items() if candidate}
         refusals = await self._release(candidates)
         known = [row for row in rows if row.person_id in candidates and row.person_id not in refusals]
-        can_link = (await self._context.fetch_abilities()).can_link
-        outcomes = await (self._link if can_link else self._adopt)(known, candidates)
+        abilities = await self._context.fetch_abilities()
+        if abilities.can_link:
+            outcomes = await self._link(known, candidates)
+        else:
+            outcomes = await self._adopt(known, candidates)
         failures = {key: item for key, item in outcomes.items() if isinstance(item, OperationResult)}
         await self.give_back([key for key, result in failures.items() if result.status == "rejected"])
         await self._carry_jobs_over([row for row in known if self._has_our_jobs(outcomes.get(row.person_id))])
@@ -120,12 +122,11 @@ class AccountTakeover(SyncWorker):
 
     async def _release(self, candidates: Mapping[str, Candidate]) -> dict[str, OperationResult]:
         """Free those of these people's accounts that have another trust's key. Return the refusals by person ID."""
-        wanted = {
-            person_id: Transfer(old_vpd, old_person_id, person_id, account.lms_id)
-            for person_id, account in candidates.items()
-            for old_vpd, _, old_person_id in (account.idnumber.partition("-"),)
-            if has_bridge_idnumber(account) and old_vpd != self._vpd
-        }
+        wanted = {}
+        for person_id, account in candidates.items():
+            old_vpd, _, old_person_id = account.idnumber.partition("-")
+            if has_bridge_idnumber(account) and old_vpd != self._vpd:
+                wanted[person_id] = Transfer(old_vpd, old_person_id, person_id, account.lms_id)
         if not wanted:
             return {}
         if not (await self._context.fetch_abilities()).can_link:
@@ -156,7 +157,8 @@ class AccountTakeover(SyncWorker):
         if not old_keys:
             return
         accounts = [make_idnumber(self._vpd, item.person_id) for item in transfers]
-        listed, changes = await self._context.read_jobs(accounts) or {}, []
+        listed = await self._context.read_jobs(accounts) or {}
+        changes = []
         for row in rows:
             # A job has its new idnumber already if an earlier attempt was interrupted.
             keys = old_keys | desired_jobs(self._vpd, row.person, self._trust.accounts).keys()
@@ -197,12 +199,15 @@ class AccountTakeover(SyncWorker):
         """Add each account to both trusts' audit trails and decision logs. Neither learns the other's person ID."""
         for old_vpd in sorted({transfer.old_vpd for transfer in transfers}):
             why = f"merger of trust {old_vpd} into trust {self._vpd}"
-            for vpd in (old_vpd, self._vpd):
+            own = [transfer for transfer in transfers if transfer.old_vpd == old_vpd]
+            accounts = {
+                old_vpd: {transfer.old_person_id: transfer.lms_id for transfer in own},
+                self._vpd: {transfer.person_id: transfer.lms_id for transfer in own},
+            }
+            for vpd, lms_ids in accounts.items():
                 decisions = [
-                    AuditedDecision(person_id, action, "rule", why, {"lms_id": item.lms_id})
-                    for item in transfers
-                    if item.old_vpd == old_vpd
-                    for person_id in (item.old_person_id if vpd == old_vpd else item.person_id,)
+                    AuditedDecision(person_id, action, "rule", why, {"lms_id": lms_id})
+                    for person_id, lms_id in lms_ids.items()
                 ]
                 await decision_store.record_decisions(uow.connection, vpd, decisions, self._work.clock.now())
                 entry: Json = {"service": self._work.service, "vpd": vpd, "who": "rule", "action": f"merger: {action}"}

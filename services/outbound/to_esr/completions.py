@@ -4,44 +4,35 @@ A file's bytes, number and records are committed together before delivery. Numbe
 crash the same bytes are delivered.
 """
 
-import asyncio
 import zlib
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
-from datetime import datetime
 from itertools import starmap
 from pathlib import Path
 from typing import Final
 
 import structlog
-from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.holds.trust_holds import TrustHolds
 from services.outbound.model.completions import BUILT_IN_INTERFACE
 from services.outbound.model.esr_interface import describe_interface
 from services.outbound.model.holds import HoldKind
 from services.outbound.store import counter_store
-from services.outbound.store.holds import decision_store, surge_store
-from services.outbound.store.holds.decision_store import AuditedDecision
+from services.outbound.store.holds import surge_store
 from services.outbound.store.locks import WRITE_LOCK, trust_lock
-from services.outbound.store.to_esr import completion_store, outfile_store
+from services.outbound.store.to_esr import completion_store
 from services.outbound.store.to_esr.completion_store import WITHHELD_CODE
 from services.outbound.to_esr.delivery import CompletionFileDelivery
 from services.outbound.to_esr.file_builder import CompletionFileBuilder
+from services.outbound.to_esr.sequence_guard import SequenceGuard
 from shared.common.transient_errors import get_error_code, is_database_error, is_transient
 from shared.config import TrustConfig
-from shared.contracts.outbound import FileNumbering
 from shared.db.conditions import ALWAYS, NEVER, any_of, check_condition, has_rows
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
-from shared.errors import DecisionError, FileRefusedError, StorageUnavailableError
+from shared.errors import DecisionError
 from shared.esr.profile import Profile
-from shared.network.transport.sent_files import SentFileMarker, build_sent_marker, find_last_sent_file, record_sent_file
 
 _POLICY_DEPENDENT_STATES: Final = ("waiting", "withheld", "overdue")
 """States that a change to the trust's policy or to ESR's abilities can affect."""
-REFERENCES_SKIPPED_PER_FILE: Final = 1_000_000
-"""More than a file can hold (``completions.rows_per_file``), so more than any lost file used."""
-
 log = structlog.get_logger(__name__)
 
 
@@ -103,7 +94,8 @@ class CompletionFileService:
         With ``once_on``, do nothing if that day's (yyyymmdd) cut-off is done, which it is once its last file is
         written. Completions wait if the profile has no completion file, as with Generic Outbound.
         """
-        if (kind := self._profiles[vpd].completion_kind) is None:
+        kind = self._profiles[vpd].completion_kind
+        if kind is None:
             return 0
         builder = CompletionFileBuilder(self._trusts[vpd], self._profiles[vpd], kind)
         written = 0
@@ -122,7 +114,8 @@ class CompletionFileService:
                     if has_work:
                         file = await builder.build_next(uow, self._work.clock.now(), once_on)
                         await completion_store.close_finished_rollback(uow.connection, vpd)
-                        written, left_over = written + file.written, file.left_over
+                        written = written + file.written
+                        left_over = file.left_over
                     if once_on and not left_over:
                         await counter_store.set_counter(uow.connection, vpd, "cut_off", once_on)
                 if not left_over:
@@ -147,7 +140,8 @@ class CompletionFileService:
 
         Each step that locks rows has its own transaction.
         """
-        today, condition = self._work.clock.today(), _build_work_condition(trust.vpd, self._policy_hashes[trust.vpd])
+        today = self._work.clock.today()
+        condition = _build_work_condition(trust.vpd, self._policy_hashes[trust.vpd])
         async with self._work.reading() as connection:
             if not await check_condition(connection, condition, self._work.clock.now()):
                 return False
@@ -190,90 +184,3 @@ def _build_work_condition(vpd: str, policy: int) -> str:
         "NOT " + has_rows("outbound.counters", f"{own} AND name = 'go_live'"),
         "NOT " + has_rows("outbound.counters", f"{own} AND (name, value) = ('completion_policy', {policy})"),
     )
-
-
-class SequenceGuard:
-    """Stops file numbers and references from being reused after the database is restored.
-
-    A sent file that the database lacks shows that it was restored from a backup, so numbering continues after that
-    file. The references used meanwhile are unknown, so the maximum possible number is skipped.
-    """
-
-    def __init__(
-        self, work: UnitOfWorkFactory, trusts: Sequence[TrustConfig], profiles: Mapping[str, Profile], files: Path
-    ) -> None:
-        self._work = work
-        self._kinds = {trust.vpd: kind for trust in trusts if (kind := profiles[trust.vpd].completion_kind)}
-        self._profiles = {vpd: profiles[vpd] for vpd in self._kinds}
-        self._files = files
-        self.unchecked = set(self._profiles)
-        """The trusts that ``check_at_startup`` has not checked yet."""
-
-    async def check_at_startup(self) -> None:
-        """Compare the folders with the database once after startup, so that a restore is reported at once."""
-        for vpd in sorted(self.unchecked):
-            async with trust_lock(self._work.engine, WRITE_LOCK, vpd) as acquired:
-                if acquired:  # otherwise a file is being written, and its writer has already checked
-                    with suppress(StorageUnavailableError):  # the trust's next file reports it, and others go on
-                        async with self._work.engine.begin() as connection:
-                            await self.catch_up(connection, vpd)
-            self.unchecked.discard(vpd)
-
-    async def catch_up(self, connection: AsyncConnection, vpd: str) -> None:
-        """Continue after the last file sent, if the database lacks it. The caller must hold the trust's lock.
-
-        Raises StorageUnavailableError.
-        """
-        # Read the folder first: a file is committed before it appears there, so the database then has any replica's
-        # newest.
-        sent_file = await asyncio.to_thread(
-            find_last_sent_file, self._files / vpd, self._profiles[vpd], self._kinds[vpd].code
-        )
-        if sent_file is None or not await _advance_past(connection, vpd, sent_file, self._work.clock.now()):
-            return
-        log.warning("database is behind the files sent, skipping used numbers", vpd=vpd, file=sent_file.name)
-        why = "this file is not in the database, which was restored from an older backup"
-        await self._audit(connection, vpd, sent_file, "rule", why)
-
-    async def continue_after(self, vpd: str, name: str, until: datetime | None, who: str, why: str) -> FileNumbering:
-        """Continue after the file that an operator says ESR last received. ``until`` is the end of its window.
-
-        Raises DecisionError if the name is not a numbered file, or its number is already used.
-        """
-        sent_file, kind = self._parse_sent_file(vpd, name, until)
-        now = self._work.clock.now()
-        async with trust_lock(self._work.engine, WRITE_LOCK, vpd) as acquired, self._work.engine.begin() as connection:
-            if not acquired:
-                raise DecisionError("a completion file is being written. Try again in a moment")
-            if kind == self._kinds[vpd].code and not await _advance_past(connection, vpd, sent_file, now):
-                raise DecisionError("the next file already has a higher number. File numbers cannot decrease")
-            await self._audit(connection, vpd, sent_file, who, why)
-            # ``ingest`` numbers the confirmations, and checks this record before writing the next.
-            await asyncio.to_thread(record_sent_file, self._files / vpd, kind, sent_file)
-        return FileNumbering(last_file=sent_file.name, next_number=sent_file.number + 1)
-
-    def _parse_sent_file(self, vpd: str, name: str, until: datetime | None) -> tuple[SentFileMarker, str]:
-        profile = self._profiles.get(vpd)
-        with suppress(FileRefusedError):
-            if profile and (parts := profile.parse_file_name(name)).vpd in (vpd, ""):
-                kind = profile.kinds[parts.kind]
-                if kind.role in ("completions", "receipts"):
-                    return build_sent_marker(parts, until), kind.code
-        raise DecisionError("that is not a valid completion or confirmation file name for this trust")
-
-    async def _audit(
-        self, connection: AsyncConnection, vpd: str, sent_file: SentFileMarker, who: str, why: str
-    ) -> None:
-        decision = AuditedDecision(sent_file.name, "raise-numbers", who, why, {"file": sent_file.name})
-        await decision_store.record_decision(connection, vpd, decision, self._work.clock.now())
-
-
-async def _advance_past(connection: AsyncConnection, vpd: str, sent_file: SentFileMarker, now: datetime) -> bool:
-    """Record a file that the database lacks. Return False if it already has this file or a later one."""
-    last = await outfile_store.latest_file(connection, vpd)
-    missing_files = sent_file.number - (last.number if last else 0)
-    if missing_files <= 0 or not await outfile_store.add_recovered(connection, vpd, sent_file, now):
-        return False
-    used = await counter_store.get_counter(connection, vpd, "reference")
-    await counter_store.set_counter(connection, vpd, "reference", used + missing_files * REFERENCES_SKIPPED_PER_FILE)
-    return True

@@ -88,7 +88,8 @@ class CompletionFileDelivery:
 
     async def _deliver_file(self, trust: TrustConfig, file: OutFile) -> tuple[int, bool]:
         """Advance a file's delivery, returning the number of steps taken and whether it is complete."""
-        delivered_at, steps = file.delivered_at, 0
+        delivered_at = file.delivered_at
+        steps = 0
         if delivered_at is None:
             delivered_at, steps = await self._transfer(trust, file)
             if delivered_at is None:
@@ -102,7 +103,8 @@ class CompletionFileDelivery:
 
     async def _transfer(self, trust: TrustConfig, file: OutFile) -> tuple[datetime | None, int]:
         """Return when the file reached ESR (None if it has not yet), and the number of files written."""
-        remote, folder = trust.esr.remote and bool(trust.esr.deliver_to), f"esr:{trust.esr.deliver_to}"
+        remote = trust.esr.remote and bool(trust.esr.deliver_to)
+        folder = f"esr:{trust.esr.deliver_to}"
         key = (file.name, file.sha256)
         async with self._work.reading() as connection:
             arrived = await outfile_store.find_delivered(connection, file.vpd, folder, [key] if remote else [])
@@ -115,7 +117,8 @@ class CompletionFileDelivery:
     def _put(self, file: OutFile, content: bytes) -> bool:
         trust = self._files / file.vpd
         put = put_once(trust / OUTBOX / file.name, content)
-        if kind := self._profiles[file.vpd].completion_kind:
+        kind = self._profiles[file.vpd].completion_kind
+        if kind:
             record_sent_file(trust, kind.code, SentFileMarker(file.name, file.number, file.current_run))
         return put
 

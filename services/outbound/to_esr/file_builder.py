@@ -68,7 +68,8 @@ class CompletionFileBuilder:
     """Builds one trust's completion files. The caller must hold the trust's lock."""
 
     def __init__(self, trust: TrustConfig, profile: Profile, kind: Kind) -> None:
-        self._trust, self._vpd = trust, trust.vpd
+        self._trust = trust
+        self._vpd = trust.vpd
         self._profile, self._kind = profile, kind
         self.esr = describe_interface(profile)
 
@@ -186,7 +187,8 @@ class CompletionFileBuilder:
 
     def _has_room(self, case: CompletionCase, next_step: NextStep, draft: FileDraft) -> bool:
         """Return whether the file has room for another record for this person and competence."""
-        policy, same = self._trust.completions, draft.per_achievement[case.person_id, next_step.content.competence_id]
+        policy = self._trust.completions
+        same = draft.per_achievement[case.person_id, next_step.content.competence_id]
         is_full = draft.written >= policy.rows_per_file or same >= policy.rows_per_achievement
         if not self.esr.tracks_references and (next_step.change != "new" or self.esr.renews_in_place):
             is_full |= bool(same)  # it was decided without knowing of that record, which may overwrite its own
@@ -196,9 +198,11 @@ class CompletionFileBuilder:
     def _build_record(self, change: EsrChange, kind: Change, draft: FileDraft) -> NewRecord:
         case, step = change.case, change.step
         reference = step.reference or make_reference(self._vpd, draft.reference + 1)
-        named, revision = {}, 0
+        named = {}
+        revision = 0
         if case.person:
-            named, revision = person_columns(case.person), case.person.revision
+            named = person_columns(case.person)
+            revision = case.person.revision
         return NewRecord(*change.key, reference, kind, step.replaces, step.content, named, revision, step.context)
 
     def _spell(self, case: CompletionCase, record: NewRecord, position: int) -> OutgoingLine:

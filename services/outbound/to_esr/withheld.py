@@ -51,4 +51,5 @@ def publish_withheld(
 
 def parse_cause(event_data: Mapping[str, Any]) -> Cause:
     """Return the cause of a stored event."""
-    return Cause(**cause) if (cause := event_data.get("cause")) else NO_CAUSE
+    cause = event_data.get("cause")
+    return Cause(**cause) if cause else NO_CAUSE

@@ -3,6 +3,7 @@
 from collections.abc import Collection, Mapping, Sequence
 from datetime import date
 from enum import Enum
+from operator import attrgetter
 from typing import Final
 
 from sqlalchemy import text
@@ -127,7 +128,7 @@ async def save_results(connection: AsyncConnection, vpd: str, results: Sequence[
     """Store the results of processing accounts."""
     if not results:
         return
-    ordered = sorted(results, key=lambda result: result.person_id)
+    ordered = sorted(results, key=attrgetter("person_id"))
     columns = {name: [getattr(result, name) for result in ordered] for name in AccountResult.__slots__}
     columns["seen"] = [account and to_json(account) for account in columns.pop("account")]
     columns["taken"] = [None if taken is None else to_json(taken) for taken in columns["taken"]]
@@ -171,7 +172,8 @@ async def restore_erased_suspensions(
     connection: AsyncConnection, trust: TrustConfig, rows: Sequence[AccountRow], day: date
 ) -> None:
     """Give back its suspension to each of these rows that has just got its account."""
-    if people := [row.person_id for row in rows if row.seen is None]:
+    people = [row.person_id for row in rows if row.seen is None]
+    if people:
         params = {"vpd": trust.vpd, "people": people, "day": day, "reactivates": trust.accounts.reactivate_on_rehire}
         await connection.execute(_RESTORE, params)
 

@@ -75,13 +75,14 @@ async def load_pending_handovers(
     connection: AsyncConnection, matches: Mapping[str, StoredMatch], old_trusts: Sequence[str]
 ) -> dict[str, PendingHandover]:
     """Return the handovers among these links, by the new person ID."""
-    people = {
-        (old_vpd, old_person_id): person_id
-        for person_id, match in matches.items()
-        if (account := match.candidate(match.lms_id))
-        for old_vpd, _, old_person_id in (account.idnumber.partition("-"),)
-        if old_vpd in old_trusts
-    }
+    people = {}
+    for person_id, match in matches.items():
+        account = match.candidate(match.lms_id)
+        if account is None:
+            continue
+        old_vpd, _, old_person_id = account.idnumber.partition("-")
+        if old_vpd in old_trusts:
+            people[old_vpd, old_person_id] = person_id
     rows = await execute_bulk(connection, _OLD_ROWS, ("vpd", "person_id"), list(people))
     return {
         people[row.vpd, row.person_id]: PendingHandover(

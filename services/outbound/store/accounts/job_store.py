@@ -112,9 +112,11 @@ async def save_item_results(
     rows = [(event.kind, event.key, item and to_json(item), code, event.revision) for event, item, code in ordered]
     await execute_bulk(connection, _SAVE_ITEMS, ("kind", "key", "seen", "refused", "revision"), rows, vpd=vpd)
     await account_store.requeue_dependents(connection, vpd, [f"{kind}/{vpd}-{key}" for kind, key, *_ in rows])
-    if accepted := [item.idnumber[len(vpd) + 1 :] for _, item, _ in ordered if item and item.kind == "organisation"]:
+    accepted = [item.idnumber[len(vpd) + 1 :] for _, item, _ in ordered if item and item.kind == "organisation"]
+    if accepted:
         await connection.execute(_REQUEUE_CHILDREN, {"vpd": vpd, "keys": accepted})
-    if ended := [event.key for event, _, _ in ordered if not event.active]:
+    ended = [event.key for event, _, _ in ordered if not event.active]
+    if ended:
         await connection.execute(_REQUEUE_ORPHANS, {"vpd": vpd, "keys": ended})
 
 
@@ -144,7 +146,8 @@ def _to_hierarchy_row(row: Row[Any]) -> HierarchyRow:
 
 
 def _to_jobs_row(trust: TrustConfig, row: Row[Any]) -> JobsRow:
-    account, is_linked = msgspec.convert(row.seen, Account | None), row.matched == "linked"
+    account = msgspec.convert(row.seen, Account | None)
+    is_linked = row.matched == "linked"
     lms_owned = list_lms_owned(trust, account, is_linked=is_linked)
     return JobsRow(
         person_id=row.person_id,
@@ -186,7 +189,8 @@ async def save_job_results(connection: AsyncConnection, vpd: str, results: Seque
     values = {item.person_id: replace(item, moved=()) for item in results}
     await account_store.apply(connection, vpd, Transition.SAVE_JOBS, values)
     moved = {name for result in results for job in result.moved for name in (job.idnumber, f"manager/{job.account}")}
-    if managers := [result.person_id for result in results if result.moved]:
+    managers = [result.person_id for result in results if result.moved]
+    if managers:
         moved.update(await connection.scalars(_OTHER_MANAGER_NAMES, {"vpd": vpd, "person_id": managers}))
     await account_store.requeue_dependents(connection, vpd, sorted(moved))
 

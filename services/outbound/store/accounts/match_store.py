@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime
+from operator import attrgetter
 from typing import Final
 
 import msgspec
@@ -61,7 +62,7 @@ async def find_owners(connection: AsyncConnection, vpd: str, lms_ids: Sequence[s
 async def save_matches(connection: AsyncConnection, vpd: str, matches: Sequence[StoredMatch], now: datetime) -> None:
     """Store matches, replacing the people's earlier ones."""
     if matches:
-        ordered = sorted(matches, key=lambda match: match.person_id)
+        ordered = sorted(matches, key=attrgetter("person_id"))
         values = {"vpd": vpd, "now": now, "matches": to_json(ordered)}
         await connection.execute(_UPSERT_MATCHES, values)
 

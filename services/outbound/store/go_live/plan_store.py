@@ -25,7 +25,8 @@ async def request(connection: AsyncConnection, vpd: str, now: datetime, approval
     await site_store.ensure_site(connection, vpd)
     stored = msgspec.to_builtins(approval)
     is_same = _C.approval == stored if approval else _C.approval.is_(None)
-    if existing := await _find(connection, vpd, _IS_OPEN, is_same):
+    existing = await _find(connection, vpd, _IS_OPEN, is_same)
+    if existing:
         return existing.number
     row = insert(PLANS).values(vpd=vpd, state="requested", requested_at=now, approval=stored)
     return int((await connection.execute(row.returning(_C.number))).scalar_one())

@@ -4,6 +4,7 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from datetime import date, timedelta
 from itertools import groupby
 from math import ceil
+from operator import attrgetter
 from typing import Any, Final, NamedTuple
 
 from sqlalchemy import Row, text
@@ -125,10 +126,12 @@ async def find_days_to_be_held(
     connection: AsyncConnection, trusts: Sequence[TrustConfig], today: date, days_ahead: int = NOTICE_DAYS
 ) -> list[SuspensionDay]:
     """Return the next days whose unapproved suspensions are over the limit."""
-    by_vpd, held = {trust.vpd: trust for trust in trusts}, []
+    by_vpd = {trust.vpd: trust for trust in trusts}
+    held = []
     counts = await count_upcoming(connection, trusts, today, today + timedelta(days=days_ahead))
-    for vpd, group in groupby(counts, key=lambda day: day.vpd):
-        days, policy = list(group), by_vpd[vpd].accounts
+    for vpd, group in groupby(counts, key=attrgetter("vpd")):
+        days = list(group)
+        policy = by_vpd[vpd].accounts
         most = max(day.unapproved for day in days)
         if any(day.is_held(policy.max_suspensions_always) for day in days):
             # This runs at every poll, so accounts are counted only until there are enough to allow the busiest day.

@@ -29,7 +29,8 @@ async def lock_with_rejections(connection: AsyncConnection, vpd: str, people: Se
     repairs = await hold_store.lock_changes(connection, vpd, HoldKind.REPAIRS, people)
     differences = await lock_for_people(connection, vpd, people)
     for key in differences.keys() & repairs.keys():
-        difference, repair = differences[key], repairs[key]
+        difference = differences[key]
+        repair = repairs[key]
         if (difference.state, repair.state, repair.fingerprint) == ("held", "rejected", difference.drift.fingerprint):
             differences[key] = replace(difference, is_rejected=True)
     return differences

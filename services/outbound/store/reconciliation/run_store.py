@@ -19,7 +19,8 @@ async def request(connection: AsyncConnection, vpd: str, now: datetime, *, is_dr
     """Request a run and return its number. An identical request that has not started yet is reused."""
     await site_store.ensure_site(connection, vpd)
     same = update(RECONCILIATIONS).filter_by(vpd=vpd, is_dry_run=is_dry_run, state="requested", failures=0)
-    if number := await connection.scalar(same.values(requested_at=now).returning(_C.number)):
+    number = await connection.scalar(same.values(requested_at=now).returning(_C.number))
+    if number:
         return int(number)
     row = RECONCILIATIONS.insert().values(vpd=vpd, is_dry_run=is_dry_run, state="requested", requested_at=now)
     return int((await connection.execute(row.returning(_C.number))).scalar_one())

@@ -41,7 +41,8 @@ async def list_entries(connection: AsyncConnection, vpd: str, day: date, query: 
     person_id, _, entry_id = query.after.rpartition("/")
     params = {"vpds": [vpd], "day": day, "view": query.view, "code": query.code, "limit": query.limit}
     rows = await connection.execute(_PAGE, params | {"person_id": person_id, "id": entry_id})
-    if not (entries := rows.all()):
+    entries = rows.all()
+    if not entries:
         _check_code(query.code)
     return entries
 

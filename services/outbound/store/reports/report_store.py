@@ -92,7 +92,8 @@ async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig]
 
 async def inspect_erasure(connection: AsyncConnection, subject: DataSubject) -> Findings:
     """Find what would be left undone. After an erasure, nothing would suspend the account or send the completions."""
-    findings, params = Findings(), {"vpd": subject.vpd, "people": subject.person_ids}
+    findings = Findings()
+    params = {"vpd": subject.vpd, "people": subject.person_ids}
     for row in await connection.execute(_ERASURE_ACCOUNTS, params):
         if row.is_active and row.holds_for_others:
             findings.refusals[row.person_id] = "their LMS account is in use for a job at another trust on the same site"

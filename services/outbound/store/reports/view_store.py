@@ -55,10 +55,8 @@ async def list_pending_accounts(
 
     With ``warnings``, return instead the active accounts that have a substituted value.
     """
-    query, params = (
-        report_store.ACCOUNTS_WITH_WARNINGS if warnings else report_store.WAITING_ACCOUNTS,
-        {"vpd": vpd, "after": after, "limit": limit},
-    )
+    query = report_store.ACCOUNTS_WITH_WARNINGS if warnings else report_store.WAITING_ACCOUNTS
+    params = {"vpd": vpd, "after": after, "limit": limit}
     return [Account(**row) for row in (await connection.execute(query, params)).mappings()]
 
 

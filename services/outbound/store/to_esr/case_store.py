@@ -29,7 +29,9 @@ class CompletionCommands:
 
     async def apply(self, vpd: str, request: CompletionDecision) -> CompletionResult:
         """Apply a decision of any kind. Raises DecisionError."""
-        verdict, why, reference = request.decision, request.why, request.reference
+        verdict = request.decision
+        why = request.why
+        reference = request.reference
         if verdict == "resend":
             return await self.resend(vpd, why, reference=reference, file=request.file, code=request.code)
         return await self.decide(vpd, verdict, why, reference=reference, person_id=request.person_id, key=request.key)

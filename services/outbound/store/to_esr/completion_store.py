@@ -45,7 +45,8 @@ def _build_version_condition(other: str) -> str:
 
     The subjects' first letters are compared first, which spares most pairs the regular expression.
     """
-    own_name, other_name = "c.content->>'competence_name'", f"{other}.content->>'competence_name'"
+    own_name = "c.content->>'competence_name'"
+    other_name = f"{other}.content->>'competence_name'"
     return f"""(starts_with({own_name}, '{CSTF_PREFIX}')
         AND left(replace({own_name}, 'NHS ', ''), 13) = left(replace({other_name}, 'NHS ', ''), 13)
         AND regexp_replace(lower({own_name}), '{_VERSION_MARKS}', '', 'g')

@@ -5,6 +5,7 @@ Any change to a completion requeues it for a decision by setting ``look_on`` to 
 
 from collections.abc import Sequence
 from datetime import datetime
+from operator import attrgetter
 from typing import Any, Final
 
 from sqlalchemy import Row, text
@@ -24,8 +25,9 @@ async def upsert_completions(
     """Store each completion's latest revision, even if it has already been sent."""
     contents: dict[tuple[str, ...], tuple[str, int]] = {}
     rows = {}
-    for event in sorted(received, key=lambda item: item.revision):
-        key, is_withdrawn = (event.vpd, event.person_id, event.key), isinstance(event, events.CertificationWithdrawn)
+    for event in sorted(received, key=attrgetter("revision")):
+        key = (event.vpd, event.person_id, event.key)
+        is_withdrawn = isinstance(event, events.CertificationWithdrawn)
         if not is_withdrawn:
             contents[key] = to_json(event), event.revision
         file_no = event.cause.file_no if event.cause.stream == "lms" else 0
@@ -39,7 +41,7 @@ async def upsert_completions(
 async def save_confirmations(connection: AsyncConnection, received: Sequence[events.CompletionAnswer]) -> None:
     """Store ESR's latest confirmation of each item, even if its delivery is not recorded yet."""
     rows = {}
-    for event in sorted(received, key=lambda item: item.revision):
+    for event in sorted(received, key=attrgetter("revision")):
         state = "confirmed" if isinstance(event, events.CompletionConfirmed) else "rejected"
         record_id = getattr(event, "esr_record_id", "")
         rows[event.vpd, event.reference, event.sent_file] = (state, event.code, record_id, event.revision)
@@ -71,7 +73,7 @@ async def save_file_confirmations(
 
 async def save_files_read(connection: AsyncConnection, received: Sequence[events.FilesRead]) -> None:
     """Store when ingest last had no unread files for each trust."""
-    for event in sorted(received, key=lambda item: item.vpd):
+    for event in sorted(received, key=attrgetter("vpd")):
         seconds = int(datetime.fromisoformat(event.at).timestamp())
         await counter_store.set_counter(connection, event.vpd, FILES_READ_COUNTER, seconds, only_up=True)
 

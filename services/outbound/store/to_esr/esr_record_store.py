@@ -1,6 +1,7 @@
 """Stores what ESR's feed has shown of the competences that were sent. All updates commute."""
 
 from collections.abc import Collection, Sequence
+from operator import attrgetter
 from typing import Final
 
 import msgspec
@@ -16,7 +17,7 @@ from shared.db.bulk import build_bulk_insert, build_unnest, execute_bulk, execut
 async def save_shown(connection: AsyncConnection, received: Sequence[events.TrainingHistoryChanged]) -> None:
     """Store the last revision that showed each version of a record, and requeue what may wait for it."""
     rows = {}
-    for event in sorted(received, key=lambda item: item.revision):
+    for event in sorted(received, key=attrgetter("revision")):
         for record in (_REVISION_MARK, *(event.esr_records or ())):
             rows[event.vpd, event.person_id, *msgspec.structs.astuple(record)] = (event.revision,)
     await execute_in_key_order(connection, _SAVE, _COLUMNS, rows)

@@ -4,6 +4,7 @@ import hashlib
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass, fields
 from datetime import datetime
+from operator import attrgetter
 from typing import Any, Final
 
 import msgspec
@@ -131,7 +132,7 @@ async def mark_next_sent(
     records = [_to_sent_record(row) for row in await connection.execute(_TAKE, params)]
     keys = [(record.person_id, record.key) for record in records]
     await execute_bulk(connection, _SENT, ("person_id", "key"), keys, vpd=file.vpd)
-    return sorted(records, key=lambda record: record.position)
+    return sorted(records, key=attrgetter("position"))
 
 
 async def mark_published(connection: AsyncConnection, file: OutFile) -> None:

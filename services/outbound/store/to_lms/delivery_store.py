@@ -3,6 +3,7 @@
 from collections import defaultdict
 from collections.abc import Callable, Collection, Mapping, Sequence
 from datetime import datetime
+from operator import attrgetter
 from typing import Any, Final
 
 from msgspec.structs import replace
@@ -67,9 +68,7 @@ def parse_copies(items: Sequence[Mapping[str, Any]] | None) -> Copies:
 
 async def upsert_achievements(connection: AsyncConnection, received: Sequence[DeliveryEvent]) -> None:
     """Store what the LMS should hold of each achievement. The highest revision wins."""
-    newest = {
-        (event.vpd, event.person_id, event.key): event for event in sorted(received, key=lambda item: item.revision)
-    }
+    newest = {(event.vpd, event.person_id, event.key): event for event in sorted(received, key=attrgetter("revision"))}
     if not newest:
         return
     new = {key: apply_event(None, event, may_be_written=False) for key, event in newest.items()}
@@ -118,7 +117,8 @@ def _to_columns(
 ) -> dict[str, list[Any]]:
     """Return the arrays of a bulk write. ``file_no`` and ``content`` are None where they do not change."""
     keys = sorted(deliveries)
-    rows, sources = [deliveries[key] for key in keys], [causes.get(key) for key in keys]
+    rows = [deliveries[key] for key in keys]
+    sources = [causes.get(key) for key in keys]
     return (
         to_columns(_KEY, keys)
         | {name: [getattr(row, name) for row in rows] for name in ("revision", "kind", "state", "code", "ended")}
@@ -191,7 +191,8 @@ async def load_needed_certifications(
 
 async def load_known_training(connection: AsyncConnection, vpd: str, rows: Sequence[DeliveryRow]) -> KnownTraining:
     """Return what else the accounts hold, as far as it can affect these deliveries."""
-    owners, corrected = {row.person_id for row in rows}, {row.person_id for row in rows if row.delivery.retired}
+    owners = {row.person_id for row in rows}
+    corrected = {row.person_id for row in rows if row.delivery.retired}
     return KnownTraining(
         await _load_lms_completions(connection, vpd, owners),
         await load_needed_certifications(connection, vpd, corrected),

@@ -23,7 +23,8 @@ def publish_refusal(uow: UnitOfWork, vpd: str, subject: str, revision: int, code
 
 async def record_refusal(connection: AsyncConnection, vpd: str, result: DeferredResult, day: date) -> list[int]:
     """Take back what was recorded as accepted, and return the revisions of the rows concerned."""
-    key, code = result.key.removeprefix(f"{vpd}-"), result.result.code or "refused"
+    key = result.key.removeprefix(f"{vpd}-")
+    code = result.result.code or "refused"
     if result.kind == "account":
         params = {"code": code, "exists": result.result.account_exists, "tomorrow": day + timedelta(days=1)}
         return await account_store.apply(connection, vpd, Transition.REFUSE_LATER, [key], **params)
@@ -31,7 +32,8 @@ async def record_refusal(connection: AsyncConnection, vpd: str, result: Deferred
         return await account_store.refuse_job_later(connection, vpd, result.key, code)
     statement = _REFUSE_ITEM
     if result.kind != "hierarchy":
-        statement, key = _REFUSE_DELIVERY, result.key
+        statement = _REFUSE_DELIVERY
+        key = result.key
     return list(await connection.scalars(statement, {"vpd": vpd, "key": key, "code": code}))
 
 

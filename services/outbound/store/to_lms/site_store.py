@@ -87,7 +87,9 @@ async def renew_leases(connection: AsyncConnection, vpds: Sequence[str], holder_
 
 async def save_state(connection: AsyncConnection, trust: TrustConfig, state: LmsConnectionState, now: datetime) -> None:
     """Store the state of an LMS whose lease this process holds, and whether it still has work due."""
-    now_monotonic, until, calls = monotonic(), state.circuit.until, state.calls_until
+    now_monotonic = monotonic()
+    until = state.circuit.until
+    calls = state.calls_until
     params = people_store.build_work_params([trust], now) | {
         "ready_by": now + timedelta(days=1),  # a change whose outcome is unknown is pending too
         "vpd": trust.vpd,

@@ -121,7 +121,7 @@ class Nights:
     ],
     ids=["rotation-week", "small-year", "large-year"],
 )
-async def test_limits_ask_at_most_twice_a_year_and_catch_every_accident(bench, tmp_path, size, go_live, days):
+async def test_limits_ask_at_most_twice_a_year_and_catch_every_accident(bench, tmp_path, capsys, size, go_live, days):
     trust = InventedTrust(size, seed=1)
     for days_ago in range(365, 0, -1):
         trust.train(go_live - timedelta(days_ago))
@@ -139,6 +139,7 @@ async def test_limits_ask_at_most_twice_a_year_and_catch_every_accident(bench, t
             await nights.approve_holds(day)
             if number in accidents:
                 await nights.stage(accidents[number], day)
-    print(f"{size} staff, {days} nights, {len(nights.sent)} completions sent, questions: {nights.questions}")  # noqa: T201
+    with capsys.disabled():
+        print(f"{size} staff, {days} nights, {len(nights.sent)} sent, questions: {nights.questions}")  # noqa: T201
     assert not genuine - nights.sent
     assert len(nights.questions) <= 2 * days // 365
