@@ -14,7 +14,7 @@ PYTEST = deploy/local/with-rabbitmq $(PYTHON) -m pytest -n $(WORKERS)
 BENCHMARK := deploy/local/with-rabbitmq $(RUN)/python -m
 SOAK := $(RUN)/python -m pytest --timeout 0
 
-.PHONY: help install demo demo-console drill browser test test-system test-release test-rabbitmq-installed coverage .coverage-report test-fast rabbitmq-4 e2e lint types check format docs openapi sbom wheel plugins up bench bench-release bench-dialects bench-national bench-nation bench-week bench-search bench-learning bench-reconcile bench-recall bench-plan bench-matching crash-points fuzz histories tenants five-years month dialects cluster replicas million big-file faulty-files clean
+.PHONY: help install demo demo-console drill browser test test-system test-release test-rabbitmq-installed coverage .coverage-report test-fast rabbitmq-4 e2e lint types check format docs openapi sbom wheel plugins up bench bench-release bench-dialects bench-national bench-nation bench-week bench-search bench-learning bench-reconcile bench-recall bench-plan bench-matching crash-points fuzz histories tenants five-years month nights dialects cluster replicas million big-file faulty-files clean
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-15s %s\n", $$1, $$2}'
@@ -126,6 +126,10 @@ year: .venv/.ready ## simulate a year of a small and a large trust, and count th
 
 month: .venv/.ready ## simulate a month of 20 trusts with lost, late and damaged files and process crashes (slow)
 	@ESRBRIDGE_TEST_TRUSTS=20 ESRBRIDGE_TEST_PEOPLE=20 ESRBRIDGE_TEST_DAYS=31 $(SOAK) tests/service/month/test_month.py -q -s
+
+nights: .venv/.ready ## check outbound's promises over 5,000 nights of seeded histories, or those of SEEDS=7,20-29 (slow)
+	@ESRBRIDGE_TEST_NIGHT_SEEDS=$(or $(SEEDS),0-249) $(RUN)/python -m pytest tests/service/outbound/nights/test_nights.py \
+		-k random -q --tb short -n $(WORKERS) --dist load --maxschedchunk 1
 
 dialects: .venv/.ready ## run one story against 500 generated dialects of ESR, or those of SEEDS=7,20-29 (slow)
 	@ESRBRIDGE_TEST_DIALECTS=$(or $(SEEDS),0-499) $(SOAK) tests/dialects/test_dialects.py -q -n $(WORKERS) --dist load --maxschedchunk 1

@@ -1,417 +1,458 @@
-"""Random histories of a small trust, run through outbound's rules against an in-memory LMS and ESR.
+"""The steps of a history: what happens by day in ESR, in the LMS and at the console, and the nights between.
 
-``ESRBRIDGE_TEST_NIGHTS=100000`` runs unseeded histories until that many nights have passed. Add ``-s`` for the counts.
+``people`` is a string with a digit for each person.
 """
 
-import os
-import re
-from collections import Counter, defaultdict
-from contextlib import suppress
+from collections import Counter
+from contextlib import contextmanager
 from dataclasses import replace
-from datetime import timedelta
+from datetime import date, datetime, time, timedelta
 
-import pytest
-from hypothesis import HealthCheck, settings
-from hypothesis import strategies as st
-from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, rule, run_state_machine_as_test
-from tests.unit.services.outbound.nights.bridge import KINDS, LIMIT, Bridge, achieve
-from tests.unit.services.outbound.nights.world import OWN, VALUES, Employee, Esr, Lms, OutageError, list_expected
+from shared.common.clock import LONDON, FixedClock
+from shared.contracts import accounts, approvals, mappings, plan, recalls, reconciliation
+from shared.contracts.common import LIST_ISSUES
+from shared.contracts.people import DECIDE_DUPLICATE, SEARCH_PEOPLE
+from shared.network.service_client import RefusedError
+from tests.acceptance.simulated_totara import open_simulated_site
+from tests.service.outbound.nights import world
+from tests.service.outbound.nights.oracle import LIMIT, Oracle, list_differences, select
+from tests.service.outbound.nights.screens import (
+    CONTENTS,
+    Screens,
+    list_differing_topics,
+    list_held_topics,
+    list_topics,
+)
+from tests.service.outbound.nights.services import open_services
+from tests.service.outbound.nights.truth import Merge, Truth
+from tests.service.outbound.nights.world import EVIDENCE, OWN, Employee, Fact, Topic, to_id, to_person
+from tests.support.serving import UNTHROTTLED
 
-from services.outbound.rules.repairs import UNDOABLE_CODES
-from shared import events
-from shared.errors import DecisionError
-from shared.events import Job, Person, TrainingCopy
-from shared.events.terms import NO_CAUSE
-
-NIGHTS = int(os.environ.get("ESRBRIDGE_TEST_NIGHTS", "0"))
-COUNTS = Counter()
-
-PEOPLE = st.sampled_from(["1", "2", "3", "4", "12", "34", "23", "123", "1234", "5", "345"])
-"""Each character is a person. Several at a time exceed the limit."""
-PAIRS = ("12", "43")
-CONTENTS = (*VALUES, "999-", "FIRE", "RESUS", OWN)
-CERTIFICATIONS = st.sampled_from(["FIRE", "RESUS"])
-DAYS = st.sampled_from(["2026-01-05", "2026-01-06", "2026-01-07"])
-DETAILS = st.sampled_from(["assignment", "last_name", "email", "title"])
-VARIANTS = st.sampled_from("abc")
+FIRST_DAY = date(2026, 3, 3)
+DAY = "2026-01-05"
+MANAGERS = {"1": "3", "2": "4", "5": "1"}
+MAPPINGS = [{"competence_id": world.COMPETENCES[name], "certification": name} for name in world.CERTIFICATION_YEARS]
+SETTINGS = {
+    "vpd": world.VPD,
+    "mappings": MAPPINGS,
+    "accounts": {"jobs": True, "max_suspensions_always": LIMIT},
+    "reconciliation": {"max_changes_always": LIMIT, "at": "04:00"},
+    "surges": {"max_completions_always": LIMIT, "max_completions_factor": 0, "max_updates_always": LIMIT},
+}
+BEFORE_RECONCILIATION, AFTER_RECONCILIATION = 3, 5
+"""Hours of the day."""
+DECISIONS = {"approve": approvals.APPROVE_HOLD, "reject": approvals.REJECT_HOLD}
+RECALL_DECISIONS = {"approve": recalls.APPROVE_HOLD, "reject": recalls.REJECT_HOLD}
 
 
-class Nights(RuleBasedStateMachine):
-    def __init__(self):
-        super().__init__()
-        self.lms, self.esr = Lms(), Esr()
-        self.bridge = Bridge(self.lms, self.esr)
-        self.completions, self.achievements, self.revision = {}, defaultdict(lambda: ("", set())), 0
-        self.backup, self.shown, self.allowance = self.lms.back_up(), [], 0
-        self.blocked, self.approved, self.listed = {}, set(), set()
-        self.closed_by_hand, self.unverified = set(), set()
-        """People whose records may have come or gone since they were compared. A plan or rollback does not look."""
+class Nights:
+    def __init__(self, esr, lms, services, clock):
+        self.esr, self.lms, self.site, self.services, self.clock = esr, lms, lms.site, services, clock
+        self.truth = Truth(esr)
+        self.oracle = Oracle(self.truth, lms, clock)
+        self.counts = Counter()
+        self._backup, self._shown = "", []
+        self._has_unread_training = self._has_unread_restore = False
 
-    @initialize(trained=st.sampled_from(["1234", "12"]))
-    def go_live(self, trained):
+    def play(self, steps):
+        for name, *arguments in steps:
+            getattr(self, name)(*arguments)
+            self.oracle.notice_changes()
+
+    def go_live(self):
         self.hire("1234")
-        self.train_in_esr(trained, "FIRE", "2026-01-05", "a")
+        self.train_in_esr("1234", "FIRE", DAY, "a")
+        self.train_in_esr("12", EVIDENCE, DAY, "a")
         self.run_night()
-        self.train_in_lms(trained, "2026-01-05")
+        self.services.call(mappings.SAVE_DRAFT, content={"mappings": MAPPINGS, "on_removal": "withdraw"})
+        self.services.call(mappings.APPLY_DRAFT)
+        self.train_in_lms("4", DAY)  # a trust's first file for ESR is its history, and has no limit
+        self.run_night()
         self.back_up()
 
-    @rule(people=PEOPLE)
+    # In ESR
+
     def hire(self, people):
         for person in people:
-            new = Employee("Sampleton", f"{person}@trust.example", f"{person}a")
-            self._publish(person, replace(self.esr.people.get(person, new), last_day=""))
+            manager = MANAGERS.get(person, "")
+            new = Employee(f"2900000{person}", "Sampleton", f"{person}@trust.example", f"80{person}", manager)
+            self.esr.save(person, replace(self.esr.people.get(person, new), last_day=None))
 
-    @rule(people=PEOPLE, notice=st.sampled_from([-1, -2, 1]))
-    def leave(self, people, notice):
-        for person in self._known(people):
-            self._publish(person, replace(self.esr.people[person], last_day=str(self.bridge.day + timedelta(notice))))
+    def leave(self, people, notice_days):
+        last_day = self.clock.today() + timedelta(notice_days)
+        for person in self._list_known(people):
+            self.esr.save(person, replace(self.esr.people[person], last_day=last_day))
 
-    @rule(people=PEOPLE, name=DETAILS, variant=VARIANTS)
     def correct_details(self, people, name, variant):
-        for person in self._known(people):
-            value = person + variant + "@trust.example" * (name == "email")
-            self._publish(person, replace(self.esr.people[person], **{name: value}))
+        number = "abc".index(variant)
+        for person in self._list_known(people):
+            values = {
+                "assignment": f"8{number}{person}",
+                "email": f"{person}{variant}@trust.example",
+                "manager": ("3", "4", "")[number] if person in MANAGERS else "",
+                "middle_names": ("Ivy", "Rose", "")[number],
+            }
+            value = values.get(name, f"New{variant}")
+            self.esr.save(person, replace(self.esr.people[person], **{name: value}))
 
-    @rule(pair=st.sampled_from(PAIRS))
-    def merge_or_undo(self, pair):
-        record = self.esr.people[pair[0]]
-        self._publish(pair[0], replace(record, same_as="" if record.same_as else pair[1]))
-        self.approved |= {(person, "account") for person in pair}
-        self._unblock(pair, ("FIRE", "RESUS", OWN))  # a record's own training waits while it is merged
+    def train_in_esr(self, people, name, day, variant):
+        for person in self._list_known(people):
+            self.esr.train(Topic(person, name), day, f"2027-12-1{'abc'.index(variant)}")
+            self.oracle.unblock([Topic(person, name)])
 
-    @rule(people=PEOPLE, certification=CERTIFICATIONS, day=DAYS, variant=VARIANTS)
-    def train_in_esr(self, people, certification, day, variant):
-        for person in self._known(people):
-            self.revision += 1
-            if (person, certification) not in self.esr.training:
-                self.achievements[person, certification] = (str(self.revision), set())
-            key, versions = self.achievements[person, certification]
-            expires_on, copy = f"2027-01-1{'abc'.index(variant)}", TrainingCopy(certification, day)
-            self.esr.training[person, certification] = (day, expires_on)
-            details = {"expires_on": expires_on, "replaces": tuple(sorted(versions - {copy}))}
-            self.bridge.receive_training(achieve(person, key, self.revision, certification, day, **details))
-            versions.add(copy)
-            self.blocked.pop((person, certification), None)
+    def remove_in_esr(self, people, name):
+        for person in people:
+            if Topic(person, name) in self.esr.training:
+                self.esr.delete(self.esr.training.pop(Topic(person, name)).element)
+            for copies in self.truth.recalls.values():  # entering it again makes another record
+                copies -= {fact for fact in copies if fact.topic == (person, name)}
 
-    @rule(people=PEOPLE, certification=CERTIFICATIONS)
-    def remove_in_esr(self, people, certification):
-        for person in (person for person in people if self.esr.training.pop((person, certification), None)):
-            self.revision += 1
-            key, versions = self.achievements[person, certification]
-            values = {"person_id": person, "key": key, "revision": self.revision, "copies": tuple(sorted(versions))}
-            self.bridge.receive_training(events.CompetenceWithdrawn(vpd="999", cause=NO_CAUSE, withdraw=True, **values))
+    # In the LMS
 
-    @rule(people=PEOPLE, day=st.none() | DAYS)
     def train_in_lms(self, people, day):
         """Complete or correct the LMS's own certification, or without a day remove it."""
-        for person in (person for person in people if person in self.lms.accounts):
-            if (old := self.completions.get(person, "")) and (person, OWN, old) not in self.lms.list_facts():
-                continue
-            if old:
-                self.lms.record(person, OWN, self.completions.pop(person), is_removed=True)
+        for person, account in self._list_learners(people).items():
+            old = self.truth.completions.pop(person, None)
+            if old and day:
+                self.site.redate(account.id, OWN, date.fromisoformat(old), date.fromisoformat(day))
+            elif old:
+                self.site.remove(account.id, OWN, date.fromisoformat(old))
+            elif day:
+                self.site.complete(account.id, OWN, date.fromisoformat(day))
             if day:
-                self.lms.record(person, OWN, day, replaces=old * (old != day))
-                self.completions[person] = day
-            if day or old:
-                self.bridge.receive_completion(person, day or old, is_active=bool(day))
+                self.truth.completions[person] = day
+            self.truth.mistyped.discard(person)
 
-    @rule(people=PEOPLE, name=st.sampled_from(["last_name", "email", "job", "suspended", "deleted"]), variant=VARIANTS)
+    def mistype_expiry(self, people):
+        for person, account in self._list_learners(people).items():
+            if person not in self.truth.completions:
+                self.train_in_lms(person, DAY)
+            self.site.edit_expiry(account.id, OWN, world.MISTYPED_EXPIRY)
+            self.truth.mistyped.add(person)
+
     def edit_account(self, people, name, variant):
-        self.unverified |= set(people) if name == "deleted" or (name, variant) == ("job", "c") else set()
-        for person in (person for person in people if person in self.lms.accounts):
-            if name == "deleted":
-                self.lms.delete(person)
-            elif name == "suspended":
-                self.lms.edit(person, suspended=not self.lms.accounts[person].suspended)
-                self.closed_by_hand |= {person} if self.lms.accounts[person].suspended else set()
-            elif name != "job":
-                self.lms.edit(person, **{name: f"edited-{person}{variant}@lms.example"})
-            for key in [key for key in self.lms.jobs if (key[0], name) == (person, "job")]:
-                job = self.lms.jobs.pop(key)
-                self.lms.jobs |= {key: replace(job, full_name=f"edited-{variant}")} if variant != "c" else {}
+        for person, account in self._list_accounts(people).items():
+            domain = "@lms.example" if name == "email" else ""
+            self.site.edit_account(account.id, **{name: f"edited-{variant}{person}{domain}"})
+        if name == "idnumber":
+            self.oracle.unverified.update(people)
 
-    @rule(people=PEOPLE, edit=st.sampled_from(["expiry", "remove", "redate"]))
+    def toggle_suspension(self, people):
+        for person, account in self._list_accounts(people).items():
+            self.site.edit_account(account.id, suspended=not account.suspended)
+            if not account.suspended:
+                self.oracle.closed_by_hand.add(person)
+
+    def delete_account(self, people):
+        if self._has_unread_training:
+            self.run_night()
+        for account in self._list_accounts(people).values():
+            self.remove_jobs(to_person(account.idnumber))
+            self.site.delete_account(account.id)
+
+    def edit_jobs(self, people, variant):
+        for account in self._list_accounts(people).values():
+            for job in self.site.jobs(account.id):
+                self.site.edit_job(account.id, job.idnumber, name=f"edited-{variant}")
+
+    def remove_jobs(self, people):
+        self.oracle.unverified.update(people)
+        for account in self._list_accounts(people).values():
+            for job in self.site.jobs(account.id):
+                self.site.remove_job(account.id, job.idnumber)
+
     def edit_copies(self, people, edit):
-        self.unverified |= set(people) if edit != "expiry" else set()
-        for key, record in list(self.lms.training.items()):
-            if key[0] in people and key[1] != OWN and record.origin == "bridge" and not record.is_removed:
-                values = {"expires_on": "2030-01-01"} if edit == "expiry" else {"is_removed": True}
-                self.lms.training[key] = replace(record, **values)
-                if edit == "redate" and not record.replaces:
-                    day = key[2].replace("-01-", "-02-")
-                    self.lms.record(*key[:2], day, record.expires_on, "bridge", replaces=key[2])
+        """Remove or redate the certification that came from ESR."""
+        self.oracle.unverified.update(people)
+        for account in self._list_accounts(people).values():
+            for day in sorted(self.site.completions(account.id, "FIRE")):
+                if edit == "remove":
+                    self.site.remove(account.id, "FIRE", day)
+                else:
+                    self.site.redate(account.id, "FIRE", day, day.replace(month=2))
 
-    @rule()
+    def edit_expiry(self, people):
+        users = {account.id for account in self._list_accounts(people).values()}
+        for row in self.site.totara.evidence():
+            if row["userid"] in users:
+                self.site.edit_evidence_expiry(row["userid"], row["idnumber"].removeprefix("ESR-"), date(2030, 1, 1))
+
     def back_up(self):
-        self.backup = self.lms.back_up()
+        self._backup = self.site.back_up()
 
-    @rule()
     def restore(self):
-        self.lms.restore(self.backup)
-        self.unverified |= set(self.esr.people)
-
-    @rule()
-    def recreate_deleted_accounts(self):
-        for person, item in self.bridge.people.items():
-            if item.row.matched == "asked" and person not in self.lms.accounts:
-                self.bridge.forget(person)
-                self._unblock(person)
-
-    @rule(age=st.integers(1, 4), verdict=st.sampled_from(["approved", "rejected"]), people=st.just("") | PEOPLE)
-    def decide(self, age, verdict, people):
-        """Decide on a list that was shown after this night or an earlier entry."""
-        for hold in self.shown[-age:][:1]:
-            waiting = {as_shown(change) for change in self.bridge.show(hold.kind).changes}
-            covered = [change for change in hold.changes if as_shown(change) in waiting]
-            covered = [change for change in covered if change.person_id in people] or covered
-            with suppress(DecisionError):
-                self.bridge.decide(hold.kind, hold.checksum, verdict, {entry.person_id for entry in covered if people})
-                COUNTS[f"{hold.kind} {verdict}"] += 1
-                if verdict == "approved":
-                    topics = {topic for change in covered for topic in list_topics(hold.kind, change)}
-                    self.approved |= topics
-                    self.blocked = {fact: value for fact, value in self.blocked.items() if fact[:2] not in topics}
-                elif hold.kind == "esr-withdrawals":
-                    kept = {entry.person_id for entry in covered} - {entry.person_id for entry in self._show(hold.kind)}
-                    self.completions |= {entry.person_id: entry.before for entry in covered if entry.person_id in kept}
-
-    @rule(is_in_esr=st.booleans(), people=PEOPLE, verdict=st.sampled_from(["approved", "rejected"]))
-    def remove_training_and_decide(self, is_in_esr, people, verdict):
-        """The separate steps seldom come in this order."""
-        if is_in_esr:
-            self.remove_in_esr("1234", "FIRE")
-        else:
-            self.train_in_lms("1234", None)
-        self.run_night()
-        self.decide(1, verdict, people)
-
-    @rule(edit=st.sampled_from(["last_name", "email"]), news=DETAILS, variant=VARIANTS)
-    def correct_edited_accounts(self, edit, news, variant):
-        self.edit_account("23", edit, variant)
-        self.run_night()
-        self.correct_details("12", news, variant)
-        self.run_night()
-
-    @rule(others=PEOPLE, people=st.just("") | PEOPLE)
-    def approve_an_outdated_list(self, others, people):
-        self.leave("34", -1)
-        self.run_night()
-        self.leave(others, -1)
-        self.run_night()
-        self.decide(2, "approved", people)
-        self.run_night()
-        self.hire("34")
-
-    @rule(calls=st.integers(0, 4), loses_reply=st.booleans())
-    def run_night_with_outage(self, calls, loses_reply):
-        self.lms.calls_left, self.lms.loses_reply = calls, loses_reply
-        try:
+        if self._has_unread_training:  # nobody could know of it afterwards
             self.run_night()
-        except OutageError:
-            COUNTS["outages"] += 1
-            self.unverified |= {person for person, _ in self.lms.calls[-1:]}
-        self.lms.calls_left = None
+        self.site.restore(self._backup)
+        self.oracle.unverified.update(self.esr.people)
+        self._has_unread_restore = True
 
-    @rule(nights=st.integers(1, 2))
-    def run_nights(self, nights):
-        for _ in range(nights):
-            self.run_night()
+    # At the console
 
-    @rule()
-    def run_night(self):
-        self.bridge.now += timedelta(days=1)
-        self.allowance += LIMIT  # what was admitted before an outage is made later
-        self.bridge.retry_refusals()
-        self.drop_unneeded_blocks()
-        COUNTS["nights"] += 1
-        try:
-            self._sync_as_planned()
-            self.bridge.send_completions()
-            self.bridge.reconcile()
-        finally:
-            self._check_nothing_held_was_done()
-        self.lms.calls_left = None
-        self.allowance = 0
-        self._check_second_night()
-        self._check_attention()
-
-    @rule(people=st.just("") | PEOPLE, news=DETAILS)
-    def roll_back_a_night(self, people="", news=""):
-        """Write the accounts and training stages in plan mode, and take them back."""
-        self.correct_details(people, news, "b")
-        before, self.bridge.is_planning = self._facts(), True
-        self.bridge.sync()
-        self.bridge.is_planning, written = False, self._facts()
-        self.bridge.roll_back()
-        after = self._facts()
-        COUNTS["rollbacks"] += written != before
-        for fact in (fact for fact in before | after if fact[0] not in self.unverified and fact[1] != OWN):
-            if (fact[0], "account", "") not in before and fact[1] in ("account", *VALUES):
-                assert after[fact[0], "account", ""] == "suspended", f"rollback left a new account open: {fact}"
-            elif not (fact[2] and fact in before):  # ESR's corrections to training are never taken back
-                assert after.get(fact) == before.get(fact), f"rollback did not restore {fact}"
-        self.run_night()
-
-    @rule()
-    def undo_repairs(self):
-        self.run_night()
-        values = [value.drift for value in self.bridge.earlier.pop("repair", {}).values()]
-        for drift in (drift for drift in values[-1:] if drift.code in UNDOABLE_CODES):
-            before = self._facts()
-            self.bridge.undo(drift)
-            self._unblock(drift.person_id)
-            self.run_night()
-            for value in drift.values:
-                fact = (drift.person_id, drift.reference if drift.completed_on else value.name, drift.completed_on)
-                if before.get(fact) == value.written and self._expected().get(fact) == value.written:
-                    assert self._facts().get(fact) == value.in_lms, f"rollback did not restore the edit of {fact}"
-                    COUNTS["undone repairs"] += 1
-
-    @invariant()
-    def drop_unneeded_blocks(self):
-        """A held change may go ahead once either side has changed what it is about."""
-        if self.blocked:
-            facts, expected = self._facts(), self._expected()
-            self.blocked = {key: old for key, old in self.blocked.items() if old == select(key, facts, expected)}
-
-    def _sync_as_planned(self):
-        planned, before = list(self.bridge.plan()), self._facts()
-        self.lms.calls.clear()
-        self.bridge.sync()
-        facts = self._facts()
-        waiting = []
-        for person, _, kind, key, _ in (item for item in planned if item[1] == "over-limit"):
-            if kind == "suspensions":
-                waiting.append((person, "", ""))
+    def merge_or_undo(self, pair):
+        is_merged = pair[0] in self.truth.merges
+        decision = "undo" if is_merged else "same"
+        self.services.call(DECIDE_DUPLICATE, *map(to_id, pair), decision=decision, confirmed=not is_merged)
+        for person in pair:
+            if is_merged:
+                del self.truth.merges[person]
             else:
-                copies = self.bridge.people[person].deliveries[key].delivery.withdrawals
-                waiting += [(person, copy.certification, copy.completed_on) for copy in copies]
-        predicted = apply_plan(before, planned, waiting)
-        for fact in predicted | facts:
-            if fact[0] in self.lms.accounts.keys() - self.unverified:
-                actual, wanted = (fact in side if fact[2] else side.get(fact) for side in (facts, predicted))
-                assert actual == wanted, f"the night did not follow the plan for {fact}: {planned}"
-        closed = [call for call in self.lms.calls if call[1] == "suspend" and (call[0], "account") not in self.approved]
-        assert len(closed) <= self.allowance, f"a change that should be held was made: {closed}"
+                self.truth.merges[person] = Merge(pair[0], pair[0])
+            self.oracle.once_merged.add(person)
+            self.oracle.approve(list_topics(person, ("account", *world.IN_ESR, *CONTENTS)))
 
-    def _check_nothing_held_was_done(self):
-        facts = self._facts()
-        for topic, (old, _) in self.blocked.items():
-            assert select(topic, facts) == [old], f"a held change was made: {topic}"
+    def recreate_deleted_accounts(self):
+        for question in self.services.call(accounts.LIST_MATCHES):
+            if not self._list_accounts(to_person(question.person_id)):
+                self.services.call(accounts.DECIDE_MATCH, question.person_id, decision="new")
+                self.oracle.approve(list_topics(question.person_id, ("account", *CONTENTS)))
 
-    def _check_second_night(self):
-        self.lms.calls.clear()
-        self.esr.calls.clear()
-        self.bridge.sync()
-        self.bridge.send_completions()
-        self.bridge.reconcile()
-        assert not self.lms.calls + self.esr.calls, "a second night made changes"
+    def decide(self, kind, verdict, people="", age=1):
+        """Decide on the last list that was shown of a kind, or of any. A greater ``age`` takes an earlier one."""
+        lists = [hold for hold in self._shown if kind in ("", hold.kind)]
+        if not lists:
+            return
+        hold = lists[-age:][0]
+        try:
+            current = self.services.call(approvals.GET_HOLD, hold.id, reveal=True)
+            unchanged = [_as_shown(change) for change in current.changes]
+            covered = [change for change in hold.changes if _as_shown(change) in unchanged]
+            named = [change for change in covered if to_person(change.person_id) in people]
+            only = [change.key for change in named]
+            self.services.call(DECISIONS[verdict], hold.id, checksum=hold.checksum, only=only)
+        except RefusedError:
+            self.counts["outdated decisions refused"] += 1
+            return
+        self.counts[f"{hold.kind}: {verdict}"] += 1
+        for change in named or covered:
+            self._follow_decision(hold.kind, verdict, change, is_named=bool(named))
+        if hold.kind == "upcoming-suspensions":  # what is left out is held on its day
+            for change in current.changes:
+                topics = list_held_topics(hold.kind, change) - self.oracle.approved - self.oracle.blocks.keys()
+                self.oracle.block(topics, "held", hold.kind)
+        self._shown.append(self.services.call(approvals.GET_HOLD, hold.id, reveal=True))
 
-    def _check_attention(self):
-        holds = [hold for hold in map(self.bridge.show, KINDS) if hold.changes]
-        self.shown += holds
-        held = {topic for hold in holds for change in hold.changes for topic in list_topics(hold.kind, change)}
-        facts, expected, self.listed = self._facts(), self._expected(), held | set(self.bridge.list_attention())
-        self.blocked |= {topic: select(topic, facts, expected) for topic in held}
-        closed = [person for person in self.esr.people if person not in self.lms.accounts]
-        closed += [person for person in self.esr.people if expected[person, "account", ""] != "open"]
-        self._unblock(closed, CONTENTS)  # a leaver's account needs no repair
-        for fact in (fact for fact in facts | expected if facts.get(fact) != expected.get(fact)):
-            assert fact[:2] in self.listed or not self._matters(fact, facts, expected), f"{fact} needs no attention"
-        compared = {person for person in self.lms.accounts if self._is_open(person, facts, expected)}
-        self.unverified -= compared - {person for person, topic in self.listed if topic not in VALUES}
+    def approve_everything(self):
+        for kind in sorted({hold.kind for hold in self._shown}):
+            self.decide(kind, "approve", "12345")
 
-    def _matters(self, fact, facts, expected):
-        """Administrators may suspend anyone. Only an open account's contents count, and a leaver needs none."""
-        person, topic, _ = fact
-        if topic == "account":
-            is_locked = facts.get(fact) == "suspended" and person in self.closed_by_hand
-            return not (is_locked or (fact not in facts and expected[fact] == "suspended"))
-        if topic.startswith("999-") and any(record.last_day for record in self._list_records(person)):
-            return False
-        if topic.startswith("999-") and fact not in expected and facts[fact][1]:
-            return False  # an ended job is history
-        return topic == "sent" or self._is_open(person, facts, expected)
+    def undo_repair(self):
+        self.run_night()
+        repairs = [entry for entry in self._list_overwritten() if entry.can_undo]
+        if not repairs:
+            return
+        repair, before = repairs[-1], self.oracle.facts
+        topics = list_differing_topics(repair.person_id, repair.subject)
+        self.services.call(reconciliation.UNDO_REPAIRS, only=repair.key)
+        self.services.run()
+        self.oracle.look()
+        self.oracle.unblock(topics)
+        for fact, value in before.items():
+            is_as_repaired = fact.topic in topics and value and f": {value};" in f"{repair.after};"
+            is_current = fact.detail in repair.subject and value == self.oracle.expected.get(fact)
+            if is_as_repaired and is_current and self.oracle.is_open(fact.person, before):
+                assert f": {self.oracle.facts.get(fact)};" in f"{repair.before};", f"an undo did not restore: {fact}"
+        restored = topics & {fact.topic for fact in list_differences(before, self.oracle.facts) if fact in before}
+        self.oracle.block(restored, "undone", "repairs")
+        self.counts["undone repairs"] += bool(restored)
+        self.oracle.note_edits(before)
 
-    def _unblock(self, people, prefix=""):
-        self.blocked = {
-            key: old for key, old in self.blocked.items() if not (key[0] in people and key[1].startswith(prefix))
-        }
+    def recall(self, origin, verdict, people=""):
+        """Recall all training that began on one side. Nothing may change until that is approved."""
+        self.run_night()
+        names = ("sent",) if origin == "lms" else ("FIRE", EVIDENCE)
+        copies = {fact for fact in self.oracle.expected if fact.name in names}
+        if not copies:
+            return
+        recall = self.services.call(recalls.OPEN_RECALL, origin=origin, since=FIRST_DAY)
+        self._check_second_run()
+        hold = self.services.call(recalls.GET_HOLD, recall.hold_id)
+        unlisted = {fact.person for fact in copies} - {to_person(change.person_id) for change in hold.changes}
+        assert not unlisted, f"a recall left people out: {unlisted}"
+        named = {fact for fact in copies if fact.person in people}
+        only = sorted({to_id(fact.person) for fact in named})
+        self.services.call(RECALL_DECISIONS[verdict], hold.id, checksum=hold.checksum, only=only)
+        self.counts[f"recalls: {verdict}"] += 1
+        if verdict == "approve":
+            self.truth.recalls[recall.number] = named or copies
+            for person in only or self.esr.people:
+                self.oracle.approve(list_topics(person, names))
+            self._check_one_approval_is_enough(named or copies)
 
-    def _list_records(self, person):
-        record = self.esr.people[person]
-        return [record, *(self.esr.people[key] for key in record.same_as)]
+    def undo_recall(self):
+        if self.truth.recalls:
+            number, copies = self.truth.recalls.popitem()
+            self.services.call(recalls.UNDO_RECALL, number)
+            self.oracle.approve({fact.topic for fact in copies})
+            self.counts["undone recalls"] += 1
 
-    def _is_open(self, person, facts, expected):
-        return facts.get((person, "account", "")) == expected[person, "account", ""] == "open"
+    # Nights
 
-    def _facts(self):
-        return self.lms.list_facts() | self.esr.list_facts()
+    def run_night(self):
+        self._finish_night(self._begin_night())
 
-    def _expected(self):
-        holders = {person: "holder" for person, item in self.bridge.people.items() if item.row.holder[4:] == person}
-        return list_expected(self.esr, self.completions, holders, str(self.bridge.day))
+    def run_night_with_outage(self, writes, loses_reply):
+        self.lms.fail_after(writes, loses_reply=loses_reply)
+        self.run_night()
 
-    def _show(self, kind):
-        return self.bridge.show(kind).changes
+    def run_planned_night(self):
+        before = self._begin_night()
+        with self.services.in_plan_mode():
+            items = self._make_plan()
+        assert self.oracle.facts == before, "a plan made changes"
+        self._run()
+        self.oracle.check_plan(before, items)
+        self.counts["plans"] += 1
+        self._finish_night(before)
 
-    def _known(self, people):
+    def roll_back_a_night(self):
+        """Write the accounts and training stages in plan mode, take them back, and then run the night."""
+        before = self._begin_night()
+        with self.services.in_plan_mode():
+            for stage in ("accounts", "training"):
+                for item in self._make_plan():  # what an approved plan listed is no surge
+                    if item.kind in ("value", "job"):
+                        self.oracle.approved |= list_topics(item.person_id, (*world.VALUES, *world.JOB))
+                self.services.call(plan.APPROVE_STAGE, stage=stage)
+                self._run()
+            self.counts["rollbacks"] += self.oracle.facts != before
+            for stage in ("training", "accounts"):
+                self.services.call(plan.ROLL_BACK_STAGE, stage=stage)
+                self._run()
+        self.oracle.check_rollback(before)
+        self._finish_night(before)
+
+    def _begin_night(self):
+        self.clock.set(self.clock.now().replace(hour=BEFORE_RECONCILIATION) + timedelta(days=1))
+        self.counts["nights"] += 1
+        self.oracle.notice_changes()
+        self.lms.writes.clear()
+        self.esr.write_file()
+        self.services.make_feed_due()
+        return self.oracle.facts
+
+    def _finish_night(self, before):
+        self.clock.set(self.clock.now().replace(hour=AFTER_RECONCILIATION))
+        self._run()
+        self.oracle.check_writes(before)
+        was_down = self.lms.is_down
+        self.lms.recover()
+        if was_down:
+            self.counts["outages"] += 1
+            self.oracle.unverified.update(self.esr.people)
+            self.services.end_backoff()
+            return
+        self._has_unread_training = self._has_unread_restore = False
+        self._check_edits_are_kept(before)
+        if self.lms.writes or self.oracle.facts != before:
+            self._check_second_run()
+        self.oracle.check_morning(before, self._read_screens())
+
+    def _run(self):
+        self.services.run()
+        while self.esr.load_files():
+            self.services.run()
+        for person in self.truth.merges:
+            account = self.services.call(accounts.GET_ACCOUNT, to_id(person))
+            record = self.services.call(SEARCH_PEOPLE, q=to_id(person))[0]
+            holder, current = account.uses_account or person, record.same_as or record.person_id
+            self.truth.merges[person] = Merge(to_person(holder), to_person(current))
+        self.oracle.look()
+
+    def _make_plan(self):
+        number = self.services.call(plan.REQUEST_PLAN).number
+        self._run()
+        return self.services.call(plan.LIST_PLAN_ITEMS, number, reveal=True)
+
+    def _check_edits_are_kept(self, before):
+        for fact, value in self.oracle.list_lost_edits(before).items():
+            kept = [entry.before for entry in self._list_overwritten() if entry.person_id == to_id(fact.person)]
+            assert value in "".join(kept), f"an overwritten value was not kept: {fact}"
+
+    def _check_one_approval_is_enough(self, copies):
+        self.run_night()
+        for fact in copies & self.oracle.facts.keys():
+            is_reachable = fact.name == "sent" or self.oracle.is_open(fact.person, self.oracle.facts)
+            assert not is_reachable or fact.person in self.oracle.once_merged, f"a recalled copy remains: {fact}"
+
+    def _check_second_run(self):
+        self.lms.writes.clear()
+        self.services.call(reconciliation.START_RUN)
+        self.services.run()
+        assert not self.lms.writes, f"a second run wrote to the LMS: {self.lms.writes}"
+        assert not self.esr.load_files(), "a second run wrote to ESR"
+
+    def _read_screens(self):
+        call, issues, listed = self.services.call, Counter(), set()
+        holds = [call(approvals.GET_HOLD, hold.id, reveal=True) for hold in call(approvals.LIST_HOLDS).holds]
+        self._shown += holds
+        for issue in call(LIST_ISSUES.on("outbound")):
+            issues[issue.what] += issue.number
+        differences = []
+        for view in ("attention", "accepted", "repairs"):
+            for entry in call(reconciliation.LIST_DIFFERENCES, view=view):
+                topics = list_differing_topics(entry.person_id, f"{entry.code} {entry.reference}")
+                if view == "attention":
+                    differences.append(topics)
+                if view != "repairs" or entry.state == "watched":  # for a day at most
+                    listed |= topics
+        if issues["matches"]:
+            for question in call(accounts.LIST_MATCHES):
+                listed |= list_topics(question.person_id, ("account", "idnumber", *CONTENTS))
+        if issues["accounts-refused"]:
+            for account in call(accounts.LIST_ACCOUNTS):
+                if account.refused:
+                    listed |= list_topics(account.person_id, ("account", *world.VALUES))
+        return Screens(holds, issues, differences, listed)
+
+    def _follow_decision(self, kind, verdict, change, *, is_named):
+        topics = list_held_topics(kind, change)
+        if verdict == "approve":
+            if is_named or not self.oracle.is_rejected(kind, change):
+                self.oracle.approve(topics)
+        elif (
+            kind == "esr-withdrawals" and Topic(to_person(change.person_id), "sent") in topics
+        ):  # the completion counts again
+            self.truth.completions.setdefault(to_person(change.person_id), change.before)
+            self.oracle.approve(list_topics(change.person_id, [OWN]))
+        else:
+            self.oracle.reject(topics, kind)
+        if verdict == "reject" and kind.endswith("withdrawals"):
+            self.oracle.kept |= {Fact(*topic, change.before) for topic in topics}
+
+    def _list_overwritten(self):
+        return self.services.call(reconciliation.LIST_OVERWRITTEN, reveal=True)
+
+    def _list_known(self, people):
         return [person for person in people if person in self.esr.people]
 
-    def _publish(self, person, record):
-        self.esr.people[person] = record
-        job = Job(record.assignment, primary=True, position_name=record.title)
-        values = {name: getattr(record, name) for name in ("last_name", "email", "same_as")}
-        values |= {"employee_number": f"2900000{person}", "first_name": "Fern", "termination_date": record.last_day}
-        self.bridge.receive_person(Person(person, "leaver" if record.last_day else "employee", jobs=(job,), **values))
+    def _list_accounts(self, people):
+        return {person: account for person, account in self.lms.list_accounts().items() if person in people}
+
+    def _list_learners(self, people):
+        """Return the accounts that show their owner's completion, and no other."""
+        if self._has_unread_restore:  # as the manual asks
+            self.run_night()
+        self._has_unread_training = True
+        learners = {}
+        for person, account in self._list_accounts(people).items():
+            topic = Topic(person, OWN)
+            if select(topic, self.oracle.facts) == select(topic, self.oracle.expected):
+                learners[person] = account
+        return learners
 
 
-def as_shown(change):
+def _as_shown(change):
     return change.key, change.subject, change.before, change.after, change.state
 
 
-def select(topic, *sides):
-    return [{fact: value for fact, value in side.items() if fact[:2] == topic} for side in sides]
-
-
-def list_topics(kind, change):
-    """Return what a held change is about, going by the text that an operator sees."""
-    words = change.subject.replace(",", "").split()[kind == "repairs" :]
-    return [(change.person_id, word) for word in words or ["account"]]
-
-
-def apply_plan(facts, planned, waiting):
-    """Return the facts that a plan predicts. ``waiting`` has what it says is over a limit."""
-    facts = dict(facts)
-    for person, kind, subject, before, after in planned:
-        if kind == "new-account":
-            name, username, email = after.split(", ")
-            values = {"account": "open", "username": username, "last_name": name.split()[1], "email": email}
-            facts |= {(person, topic, ""): value for topic, value in values.items()}
-        elif kind in ("suspension", "reactivation") and not after and (person, "", "") not in waiting:
-            facts[person, "account", ""] = "suspended" if kind == "suspension" else "open"
-        elif kind == "value" and (person, "", "") not in waiting:
-            facts[person, subject, ""] = after
-        elif kind == "job":
-            facts[person, subject, ""] = (
-                (after.split(";")[0], "".join(re.findall(r"end (\S+)", after))) if after else None
-            )
-        elif kind == "certification":
-            facts[person, subject, after] = ""
-        elif kind == "withdrawal" and not after and (person, subject, before) in waiting:
-            waiting.remove((person, subject, before))  # ESR may have had two records of that day
-        elif kind == "withdrawal" and not after:
-            facts.pop((person, subject, before), None)
-    return facts
-
-
-@pytest.mark.system
-@pytest.mark.timeout(600 + NIGHTS / 10)
-def test_random_histories_keep_the_promises():
-    options = settings(max_examples=100, stateful_step_count=30, suppress_health_check=list(HealthCheck))
-    options = settings(options, derandomize=options.derandomize and not NIGHTS, report_multiple_bugs=False)
-    while True:
-        run_state_machine_as_test(Nights, settings=options)
-        if COUNTS["nights"] >= NIGHTS:
-            break
-    print(dict(sorted(COUNTS.items())))  # noqa: T201
+@contextmanager
+def open_nights(folder):
+    """Yield a trust of four people that has had two nights."""
+    clock = FixedClock(datetime.combine(FIRST_DAY, time(12), LONDON))
+    with open_simulated_site(folder, clock) as site:
+        esr, lms = world.Esr(folder, clock), world.Lms(site)
+        with open_services(folder, clock, SETTINGS | {"lms": UNTHROTTLED | site.lms_settings}) as services:
+            nights = Nights(esr, lms, services, clock)
+            nights.go_live()
+            yield nights

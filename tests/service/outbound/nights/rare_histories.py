@@ -1,26 +1,92 @@
-"""Histories that random ones seldom reach."""
+"""Histories that random ones seldom reach. Each begins after two nights, and ends with another."""
 
-import pytest
-from tests.unit.services.outbound.nights.test_nights import Nights
+NIGHT = ("run_night",)
+
+ACCIDENTS = {
+    "a surge of completions waits": [("train_in_lms", "1234", "2026-01-05")],
+    "a mistyped expiry waits": [("mistype_expiry", "1")],
+    "a mass update of accounts waits": [("correct_details", "1234", "last_name", "a")],
+    "a mass update of jobs waits": [("correct_details", "1234", "title", "a")],
+    "the mass emptying of a field waits": [("correct_details", "1234", "middle_names", "c")],
+    "rejected leavers keep their jobs and teams": [("leave", "34", -1), NIGHT, ("decide", "suspensions", "reject")],
+    "rejected repairs settle": [
+        ("edit_account", "12", "last_name", "a"),
+        NIGHT,
+        ("decide", "repairs", "reject"),
+        ("edit_account", "3", "last_name", "a"),
+        NIGHT,
+        ("edit_account", "34", "email", "a"),
+        NIGHT,
+        ("decide", "repairs", "approve"),
+    ],
+    "a rejection survives unrelated news": [
+        ("edit_account", "12", "last_name", "a"),
+        NIGHT,
+        ("decide", "repairs", "reject"),
+        ("correct_details", "1", "email", "a"),
+        NIGHT,
+        ("correct_details", "1", "middle_names", "b"),
+    ],
+    "an undo survives unrelated news": [
+        ("edit_account", "1", "last_name", "a"),
+        ("undo_repair",),
+        ("correct_details", "1", "email", "a"),
+        NIGHT,
+        ("correct_details", "1", "middle_names", "b"),
+    ],
+    "a leaver who was rejected in advance is not approved with the rest": [
+        ("leave", "123", 1),
+        NIGHT,
+        ("decide", "upcoming-suspensions", "reject", "1"),
+        ("decide", "upcoming-suspensions", "approve"),
+    ],
+    "changed ID numbers are held, listed and reversible": [
+        ("edit_account", "1234", "idnumber", "a"),
+        ("correct_details", "1", "email", "a"),
+        ("train_in_esr", "23", "FIRE", "2026-01-06", "a"),
+        NIGHT,
+        ("decide", "repairs", "approve"),
+        ("undo_repair",),
+    ],
+    "a recall withdraws the copies on both sides, and its undo brings them back": [
+        ("train_in_lms", "123", "2026-01-05"),
+        NIGHT,
+        ("decide", "esr-completions", "approve"),
+        ("recall", "lms", "approve"),
+        ("recall", "esr", "approve", "12"),
+        ("undo_recall",),
+        ("undo_recall",),
+    ],
+}
 
 RARE_HISTORIES = {
-    "a plan applies the daily limit": [("leave", "12", -1)],
+    "a manager and their team leave on one day": [
+        ("leave", "123", 1),
+        NIGHT,
+        ("decide", "upcoming-suspensions", "approve"),
+    ],
+    "a correction while the ID number is changed leaves no old copy": [
+        ("edit_account", "1", "idnumber", "a"),
+        ("train_in_esr", "1", "FIRE", "2026-01-06", "a"),
+    ],
+    "a plan applies the daily limit": [("leave", "12", -1), ("run_planned_night",)],
     "a plan shows an edit that no reconciliation has seen and that an update overwrites": [
         ("edit_account", "1", "last_name", "a"),
         ("correct_details", "1", "email", "a"),
+        ("run_planned_night",),
     ],
     "a rollback restores an edit whose repair is on hold": [
         ("edit_account", "12", "email", "a"),
-        ("run_night",),
+        NIGHT,
         ("correct_details", "1", "email", "b"),
         ("roll_back_a_night",),
     ],
     "after a rollback, a rehire whom a restore suspends is noticed": [
         ("leave", "1", -1),
-        ("run_night",),
+        NIGHT,
         ("back_up",),
         ("hire", "1"),
-        ("run_night",),
+        NIGHT,
         ("correct_details", "1", "email", "a"),
         ("roll_back_a_night",),
         ("restore",),
@@ -36,36 +102,36 @@ RARE_HISTORIES = {
     ],
     "a rollback restores an address that was entered in place of a stand-in": [
         ("merge_or_undo", "12"),
-        ("run_night",),
+        NIGHT,
         ("merge_or_undo", "12"),
         ("edit_account", "1", "email", "a"),
         ("roll_back_a_night",),
     ],
     "a rejected repair outlasts a suspension by hand": [
         ("edit_account", "12", "email", "a"),
-        ("run_night",),
-        ("decide", 1, "rejected", ""),
-        ("edit_account", "12", "suspended", "a"),
-        ("run_night",),
-        ("edit_account", "1", "suspended", "a"),
+        NIGHT,
+        ("decide", "repairs", "reject"),
+        ("toggle_suspension", "12"),
+        NIGHT,
+        ("toggle_suspension", "1"),
     ],
     "a job that a restore brought back is noticed": [
         ("correct_details", "1", "assignment", "b"),
-        ("run_night",),
+        NIGHT,
         ("restore",),
     ],
     "a job that an undo brought back is noticed": [
-        ("edit_account", "1", "job", "a"),
-        ("run_night",),
-        ("decide", 1, "approved", ""),
-        ("run_night",),
+        ("edit_jobs", "1", "a"),
+        NIGHT,
+        ("decide", "repairs", "approve"),
+        NIGHT,
         ("correct_details", "1", "assignment", "b"),
-        ("undo_repairs",),
+        ("undo_repair",),
     ],
     "a leaver's account that a restore brought back is noticed": [
         ("leave", "1", -1),
-        ("edit_account", "1", "deleted", "a"),
-        ("run_night",),
+        ("delete_account", "1"),
+        NIGHT,
         ("restore",),
     ],
     "a leaver's account whose creation was not confirmed is noticed": [
@@ -73,23 +139,9 @@ RARE_HISTORIES = {
         ("run_night_with_outage", 0, True),
         ("leave", "5", -1),
     ],
+    "news about a job keeps an edit whose repair is on hold": [
+        ("edit_jobs", "12", "a"),
+        NIGHT,
+        ("correct_details", "1", "manager", "b"),
+    ],
 }
-
-
-def play(steps):
-    machine = Nights()
-    for name, *arguments in (("go_live", "12"), *steps, ("run_night",)):
-        getattr(machine, name)(*arguments)
-    return machine
-
-
-@pytest.mark.parametrize("name", RARE_HISTORIES)
-def test_rare_history_keeps_the_promises(name):
-    play(RARE_HISTORIES[name])
-
-
-def test_news_about_a_job_keeps_an_edit_whose_repair_is_on_hold():
-    machine = play([("edit_account", "12", "job", "a"), ("run_night",), ("leave", "1", -1)])
-    assert [(job.full_name, bool(job.end)) for job in machine.lms.jobs.values() if job.account == "999-1"] == [
-        ("edited-a", True)
-    ]

@@ -1,132 +1,240 @@
-"""An in-memory LMS and ESR, and the oracle. Nothing here imports the service.
+"""The simulated ESR and Totara of a small trust, with what each holds as a flat mapping of facts.
 
-What a side holds is a flat mapping of facts, each keyed by person, topic and detail. The topic is ``account``, one of
-its values, a job's idnumber or a certification. A completion that ESR has from the LMS has the topic ``sent``.
+A person is one digit. Nothing here imports a service.
 """
 
-from dataclasses import dataclass, replace
-from itertools import count
+import re
+from dataclasses import dataclass
+from datetime import date
+from typing import NamedTuple
 
-from shared.lms.writer_port import Candidate, ObservedTraining, OperationResult
+from sandbox import database
+from sandbox.esr.format import END_OF_TIME, format_day, parse_day
+from tests.acceptance.esr import ScriptedEsr
+from tests.acceptance.site_interface import to_day
 
-VALUES = ("username", "last_name", "email")
-OWN = "SAFEGUARDING"
-"""The certification that people complete in the LMS. The others come from ESR."""
+VPD = "999"
+OWN = "SGA"
+"""The certification that people complete in the LMS. The other training comes from ESR."""
+EVIDENCE = "GASES"
+"""It has no mapping. Totara calculates a certification's expiry, so only evidence has one to compare."""
+COMPETENCES = {"FIRE": "3100001", OWN: "3100002", EVIDENCE: "3190001"}
+CERTIFICATION_YEARS = {"FIRE": 2, OWN: 3}
+MISTYPED_EXPIRY = date(2082, 1, 5)
+
+COLUMNS = {"username": "username", "last_name": "lastname", "middle_names": "middlename", "email": "email"}
+VALUES = tuple(COLUMNS)
+JOB = ("title", "end", "manager")
+TRAINING = tuple(COMPETENCES)
+IN_ESR = ("sent", "returned")
+"""What the bridge gave ESR: the LMS's completions, and ESR's own training, which only a merge may pass on."""
+
+_SLICE = {"effective_start": "20160104", "effective_end": END_OF_TIME}
+_WRITE = re.compile(r"\s*mutation")
+_JOBS = "select job.*, boss.userid as manager from job left join job boss on boss.id = job.managerjaid"
+_COMPLETIONS = """
+select userid, idnumber, completed from (
+    select userid, certifid, completed from certif_completion
+    union select userid, certifid, completed from certif_history
+) join certif on certif.id = certifid where completed
+"""
 
 
-class OutageError(Exception):
-    pass
+class Topic(NamedTuple):
+    """In the LMS, ``name`` is account, idnumber, or one of VALUES, JOB or TRAINING. In ESR, it is one of IN_ESR."""
+
+    person: str
+    name: str
 
 
-class Lms:
-    def __init__(self):
-        self.accounts, self.jobs, self.training, self.deleted = {}, {}, {}, set()
-        self.calls, self.calls_left, self.loses_reply, self._ids = [], None, False, count(1)
+class Fact(NamedTuple):
+    """``detail`` is a job's ID number or the day of some training."""
 
-    def back_up(self):
-        return [part.copy() for part in (self.accounts, self.jobs, self.training, self.deleted)]
+    person: str
+    name: str
+    detail: str = ""
 
-    def restore(self, backup):
-        self.accounts, self.jobs, self.training, self.deleted = (part.copy() for part in backup)
-
-    def edit(self, person, **values):
-        self.accounts[person] = replace(self.accounts[person], **values)
-
-    def delete(self, person):
-        self.deleted.add(self.accounts.pop(person).lms_id)
-        self.jobs = {key: job for key, job in self.jobs.items() if key[0] != person}
-        self.training = {key: record for key, record in self.training.items() if key[0] != person}
-
-    def record(self, person, certification, day, expires_on="", origin="lms", **details):
-        record = ObservedTraining(f"999-{person}", "certification", certification, day, expires_on, origin, **details)
-        self.training[person, certification, day] = record
-
-    def check_is_up(self):
-        if self.calls_left == 0:
-            raise OutageError
-        self.calls_left = self.calls_left and self.calls_left - 1
-
-    def execute(self, person, operation, value):
-        if self.calls_left == 0 and self.loses_reply:
-            self._apply(person, operation, value)
-        self.check_is_up()
-        return self._apply(person, operation, value)
-
-    def _apply(self, person, operation, value):
-        if person not in self.accounts and operation != "ensure_account":
-            return OperationResult("rejected", "unknown-account")
-        self.calls.append((person, operation))
-        match operation:
-            case "ensure_account" | "update_account":
-                if person not in self.accounts:
-                    self.accounts[person] = Candidate(str(next(self._ids)), value.idnumber, "")
-                self.edit(person, first_name=value.first_name, **{name: getattr(value, name) for name in VALUES})
-            case "suspend" | "reactivate":
-                self.edit(person, suspended=operation == "suspend")
-            case "put_job_assignment" | "restore_jobs":
-                job = getattr(value, "job", value)
-                self.jobs[person, job.idnumber] = job
-            case "remove_job_assignment":
-                self.jobs.pop((person, value.idnumber), None)
-            case "record_completion":
-                self.record(person, value.certification, value.completed_on, value.expires_on, "bridge")
-            case "withdraw_completion":
-                self.training.pop((person, value.certification, value.completed_on), None)
-            case _:
-                raise NotImplementedError(operation)
-        return OperationResult("applied", lms_id=self.accounts[person].lms_id)
-
-    def list_facts(self):
-        facts = {(*key, ""): (job.full_name, job.end) for key, job in self.jobs.items()}
-        for person, account in self.accounts.items():
-            facts[person, "account", ""] = "suspended" if account.suspended else "open"
-            facts |= {(person, name, ""): getattr(account, name) for name in VALUES}
-        return facts | {key: record.expires_on for key, record in self.training.items() if not record.is_removed}
+    @property
+    def topic(self):
+        return Topic(self.person, self.name)
 
 
 @dataclass(frozen=True)
 class Employee:
+    username: str
     last_name: str
     email: str
     assignment: str
+    manager: str
+    middle_names: str = "Ivy"
     title: str = "Porter"
-    last_day: str = ""
-    same_as: str = ""
+    last_day: date | None = None
 
 
-class Esr:
-    def __init__(self):
-        self.people, self.training, self.loaded, self.calls = {}, {}, {}, []
+class Achievement(NamedTuple):
+    element: str
+    day: str
+    expires_on: str
 
-    def load(self, person, reference, change, day, replaces):
-        self.calls.append((person, change))
-        self.loaded.pop(reference if change == "withdrawal" else replaces, None)
-        if change != "withdrawal":
-            self.loaded[reference] = (person, "sent", day)
+
+def to_id(person):
+    return f"900000{person}"
+
+
+def to_person(identifier):
+    """Every person ID and ID number ends with the person's digit."""
+    return identifier[-1:]
+
+
+class Esr(ScriptedEsr):
+    def __init__(self, folder, clock):
+        super().__init__(folder / "esr.sqlite", VPD, clock)
+        self.people, self.training = {}, {}
+        self._from_esr, self._to_esr = folder / VPD / "from-esr", folder / VPD / "to-esr"
+        self._from_esr.mkdir(parents=True)
+        self._to_esr.mkdir()
+
+    def save(self, person, record):
+        old = self.people.get(person, record)
+        self.people[person] = record
+        with self._open() as stores:
+            if old.assignment != record.assignment:
+                stores.ledger.remove("ASA", old.assignment)
+            stores.ledger.put("PRA", _build_person(person, record))
+            stores.ledger.put("ASA", _build_assignment(person, record))
+
+    def train(self, topic, day, expires_on):
+        """Enter an achievement, or correct the one that the person has."""
+        first, last = date.fromisoformat(day), date.fromisoformat(expires_on)
+        if topic in self.training:
+            element = self.training[topic].element
+            self.edit(element, date_from=first, date_to=last)
+        else:
+            element = self.add(to_id(topic.person), COMPETENCES[topic.name], first, last)
+        self.training[topic] = Achievement(element, day, expires_on)
+
+    def write_file(self):
+        """An empty file would only cost time."""
+        with self._open() as stores:
+            has_news = bool(stores.ledger.format_lines(("PRA", "ASA", "CMA"), changed_only=True))
+        if not self.has_written_file():
+            self.write_full(self._from_esr, self._clock.today())
+        elif has_news:
+            self.write_changes(self._from_esr, self._clock.today(), with_faults=False)
+
+    def load_files(self):
+        """Load and answer the bridge's completion files. Return whether there were any."""
+        answers = self.confirm_completions(self._to_esr, self._from_esr, self._clock.now())
+        for path in self._to_esr.glob("*.DAT"):
+            path.unlink()
+        return bool(answers)
 
     def list_facts(self):
-        return dict.fromkeys(self.loaded.values(), "")
+        with self._open() as stores:
+            rows = stores.ledger.list_records("CMA")
+        entered = {achievement.element for achievement in self.training.values()}
+        facts = {}
+        for row in rows:
+            if row["competency_element_id"] in entered or row["competency_type"] != "PERSONAL":
+                continue
+            name = "sent" if row["competence_id"] == COMPETENCES[OWN] else "returned"
+            fact = Fact(to_person(row["person_id"]), name, str(parse_day(row["date_from"])))
+            assert fact not in facts, f"ESR has a completion twice: {fact}"
+            facts[fact] = "mistyped" if row.get("date_to") == format_day(MISTYPED_EXPIRY) else ""
+        return facts
 
 
-def list_expected(esr, completions, accounts, today):
-    """Return the facts that should hold. ``completions`` has the day on which each person last trained in the LMS.
+class Lms:
+    """Counts the bridge's writes to a site, and can fail in the middle of them."""
 
-    Merged records share one account, which may be either's. A closed account's details are left unspecified.
-    """
-    facts = {(person, "sent", day): "" for person, day in completions.items()}
-    shown = {person: person for person, record in esr.people.items() if not record.same_as}
-    for person, record in esr.people.items():
-        if record.same_as and accounts.get(record.same_as, "") < accounts.get(person, ""):
-            shown[person] = shown.pop(record.same_as)
-    for person in esr.people:
-        record = esr.people.get(shown.get(person))
-        if record is None or "" < record.last_day < today:
-            facts[person, "account", ""] = "suspended"
-            continue
-        values = {"account": "open", "username": f"2900000{shown[person]}", "last_name": record.last_name}
-        values |= {"email": record.email} | (
-            {} if record.last_day else {f"999-{record.assignment}": (record.title, "")}
-        )
-        facts |= {(person, topic, ""): value for topic, value in values.items()}
-    facts |= {(*key, day): expires_on for key, (day, expires_on) in esr.training.items()}
-    return facts | {(person, OWN, day): "" for person, day in completions.items()}
+    def __init__(self, site):
+        self.site, self.writes = site, []
+        self._settings = site.totara.settings
+        self._settings.points_per_minute = 10**9  # the clock stands still during a run
+        self._writes_left, self._loses_reply = None, False
+        self._answer, site.totara.call = site.totara.call, self._call
+        for name, years in CERTIFICATION_YEARS.items():
+            site.add_certification(name, years)
+
+    @property
+    def is_down(self):
+        return self._settings.out
+
+    def fail_after(self, writes, *, loses_reply):
+        self._writes_left, self._loses_reply = writes, loses_reply
+
+    def recover(self):
+        self._writes_left, self._settings.out = None, False
+
+    def list_accounts(self):
+        return {to_person(account.idnumber): account for account in self.site.accounts() if account.idnumber}
+
+    def list_facts(self):
+        with database.transaction(self.site.totara.path) as db:
+            users = db.execute("select * from user where idnumber <> '' and not deleted").fetchall()
+            jobs = db.execute(_JOBS).fetchall()
+            completions = db.execute(_COMPLETIONS).fetchall()
+            evidence = db.execute("select * from cert_evidence").fetchall()
+        owners = {user["id"]: to_person(user["idnumber"]) for user in users}
+        assert len(set(owners.values())) == len(owners), "someone has two accounts"
+        facts = {}
+        for user in users:
+            person = owners[user["id"]]
+            facts[Fact(person, "account")] = "suspended" if user["suspended"] else "open"
+            facts[Fact(person, "idnumber")] = user["idnumber"]
+            facts |= {Fact(person, name): user[column] for name, column in COLUMNS.items()}
+        for job in jobs:
+            person = owners.get(job["userid"])
+            facts[Fact(person, "title", job["idnumber"])] = job["fullname"]
+            facts[Fact(person, "end", job["idnumber"])] = str(to_day(job["enddate"]) or "")
+            facts[Fact(person, "manager", job["idnumber"])] = owners.get(job["manager"], "")
+        for row in completions:
+            facts[Fact(owners.get(row["userid"]), row["idnumber"], str(to_day(row["completed"])))] = ""
+        for row in evidence:
+            expires_on = row["shortname"].partition("(until ")[2].rstrip(")")
+            facts[Fact(owners.get(row["userid"]), EVIDENCE, str(to_day(row["completiondate"])))] = expires_on
+        return {fact: value for fact, value in facts.items() if fact.person}
+
+    def _call(self, authorization, body):
+        documents = body if isinstance(body, list) else [body]
+        writes = [document for document in documents if _WRITE.match(document["query"])]
+        self.writes += writes
+        if writes and self._writes_left == 0:
+            self._settings.out, self._settings.lose_replies = True, 1
+            if not self._loses_reply:
+                return {}
+        elif writes and self._writes_left:
+            self._writes_left -= 1
+        return self._answer(authorization, body)
+
+
+def _build_person(person, record):
+    return _SLICE | {
+        "person_id": to_id(person),
+        "employee_number": record.username,
+        "first_name": "Fern",
+        "middle_names": record.middle_names,
+        "last_name": record.last_name,
+        "date_of_birth": f"199{person}0201",
+        "office_email": record.email,
+        "hire_date": _SLICE["effective_start"],
+        "actual_termination_date": record.last_day and format_day(record.last_day),
+        "employee_status_flag": "E",
+        "system_person_type": "EMP",
+        "user_person_type": "Employee",
+    }
+
+
+def _build_assignment(person, record):
+    return _SLICE | {
+        "person_id": to_id(person),
+        "assignment_id": record.assignment,
+        "assignment_number": record.username,
+        "assignment_type": "E",
+        "earliest_assignment_start": _SLICE["effective_start"],
+        "system_assignment_status": "ACTIVE_ASSIGN",
+        "user_assignment_status": "Active Assignment",
+        "primary_assignment": "Y",
+        "position_name": record.title,
+        "supervisor_person_id": record.manager and to_id(record.manager),
+    }

@@ -1,0 +1,316 @@
+"""The promises that every night must keep, judged by what ESR and the LMS hold and by what an operator is shown."""
+
+from collections import defaultdict
+from typing import NamedTuple
+
+from tests.service.outbound.nights.screens import CONTENTS, apply_plan, list_held_topics, list_topics
+from tests.service.outbound.nights.truth import PARTNERS
+from tests.service.outbound.nights.world import IN_ESR, JOB, OWN, TRAINING, VALUES, Fact, Topic, to_person
+
+LIMIT = 1
+"""How many changes of each kind a day need no approval."""
+
+
+class Block(NamedTuple):
+    """Why a topic must stay as it is: held, rejected or undone. It lasts until either side changes that topic."""
+
+    state: str
+    kind: str
+    actual: dict
+    wanted: object
+
+
+class Oracle:
+    def __init__(self, truth, lms, clock):
+        self._truth, self._lms, self._clock = truth, lms, clock
+        self.facts, self.expected = {}, {}
+        self.blocks: dict[Topic, Block] = {}
+        self.approved: set[Topic] = set()
+        self.kept: set[Fact] = set()
+        """Copies whose withdrawal was rejected."""
+        self.closed_by_hand, self.once_merged = set(), set()
+        self.unverified = set()
+        """People whose records may have come or gone since they were compared. A plan or rollback does not look."""
+        self._edited: set[Topic] = set()
+        """What has changed in the LMS behind the bridge's back."""
+        self._with_news = set()
+        self._waiting: set[Topic] = set()
+        self._allowance = 0
+
+    # By day
+
+    def notice_changes(self):
+        """Take in what people have done to either side."""
+        before, expected = self.facts, self.expected
+        self.look()
+        self.note_edits(before)
+        self._with_news |= {fact.person for fact in list_differences(expected, self.expected)}
+        for topic, block in list(self.blocks.items()):
+            if block != self._build_block(topic, block.state, block.kind):
+                del self.blocks[topic]
+
+    def note_edits(self, before):
+        self._edited |= {fact.topic for fact in list_differences(before, self.facts)}
+
+    def look(self):
+        self.facts = self._lms.list_facts() | self._truth.esr.list_facts()
+        self.expected = self._truth.list_facts(self._clock.today())
+
+    def block(self, topics, state, kind):
+        for topic in topics:
+            if topic.name == "account" or select(topic, self.facts) != select(topic, self.expected):
+                self.blocks[topic] = self._build_block(topic, state, kind)
+
+    def unblock(self, topics):
+        for topic in topics:
+            self.blocks.pop(topic, None)
+
+    def approve(self, topics):
+        self.approved |= topics
+        self.unblock(topics)
+
+    def reject(self, topics, kind):
+        """Only what is still as it was shown is settled: either side may have moved on since the night."""
+        if kind == "upcoming-suspensions":
+            self.block(topics, "rejected", kind)
+        for topic in topics & self.blocks.keys():
+            self.blocks[topic] = self.blocks[topic]._replace(state="rejected")
+
+    def is_rejected(self, kind, change):
+        block = self.blocks.get(Topic(to_person(change.person_id), "account"))
+        if "suspensions" in kind and block and block.state == "rejected":
+            return True
+        return change.state == "rejected"
+
+    def is_open(self, person, facts):
+        account = Fact(person, "account")
+        return facts.get(account) == self.expected[account] == "open" and not _is_renamed(person, facts)
+
+    # By night
+
+    def check_writes(self, before):
+        """Check what a night did, even if it was cut short."""
+        self._allowance += LIMIT  # what was admitted before an outage is made later
+        for topic, block in list(self.blocks.items()):
+            if select(topic, self.facts) != block.actual:
+                assert self._came_with_job(topic, before), f"a change that was {block.state} was made: {topic}"
+                del self.blocks[topic]
+        unapproved = defaultdict(set)
+        for fact in list_differences(before, self.facts):
+            if fact.topic not in self.approved:
+                assert self.facts.get(fact) != "mistyped", f"an implausible expiry was sent: {fact}"
+                unapproved[self._find_limit(fact, before)].add(fact.person)
+        unapproved.pop(None, None)
+        for kind, people in unapproved.items():
+            assert len(people) <= self._allowance, f"{kind} over the limit were made: {sorted(people)}"
+
+    def list_lost_edits(self, before):
+        """Return the values that someone typed into the LMS and that the night overwrote."""
+        changed = list_differences(before, self.facts)
+        return {fact: before[fact] for fact in changed if fact in self.facts and "edited" in before.get(fact, "")}
+
+    def check_plan(self, before, items):
+        predicted = apply_plan(before, items)
+        for fact in list_differences(predicted, self.facts):
+            if fact.person in self.unverified or fact.name in IN_ESR:
+                continue
+            if fact.name in TRAINING and fact in predicted and fact in self.facts:
+                continue  # a plan shows no expiry
+            if fact.name in ("idnumber", "middle_names") and fact not in before:
+                continue  # nor these values of a new account
+            lines = [(item.person_id, item.kind, item.subject, item.before, item.after) for item in items]
+            raise AssertionError(f"the night did not follow the plan: {fact} is {self.facts.get(fact)!r}. {lines}")
+
+    def check_rollback(self, before):
+        for fact in list_differences(before, self.facts):
+            account = Fact(fact.person, "account")
+            if fact.person in self.unverified or fact.name == OWN:
+                continue
+            if account not in before and fact.name in ("account", "idnumber", *VALUES):
+                assert self.facts[account] == "suspended", f"a rollback left a new account open: {fact}"
+            else:
+                is_correction = fact.name in TRAINING and fact in before  # ESR's are never taken back
+                assert is_correction, f"a rollback did not restore a value: {fact}"
+
+    def check_morning(self, before, screens):
+        """Check what an operator sees after a whole night."""
+        waiting = set()
+        for hold in screens.holds:
+            if hold.kind != "upcoming-suspensions":
+                self._check_rejections(hold, screens, before)
+                waiting |= self._block_hold(hold)
+        self._check_consequences(before)
+        settled = self._list_settled("repairs")
+        for topics in screens.differences:
+            assert not topics <= settled, f"a settled difference needs attention: {topics}"
+        listed = waiting | screens.listed | self.blocks.keys()
+        differences = list_differences(self.facts, self.expected)
+        for fact in differences:
+            if fact.topic not in listed and self._matters(fact):
+                actual, wanted = self.facts.get(fact), self.expected.get(fact)
+                raise AssertionError(f"a difference needs no attention: {fact} is {actual!r}, not {wanted!r}")
+        for topic, block in self.blocks.items():
+            if block.state == "held" and topic not in waiting | screens.listed:
+                is_needed = any(self._matters(fact) for fact in differences if fact.topic == topic)
+                assert not is_needed, f"a change left its hold undecided: {topic}"
+        self._start_day(waiting, listed, {fact.topic for fact in differences})
+
+    def _came_with_job(self, topic, before):
+        """News about a job or its manager writes the whole job. Only an edited title or date can be repeated."""
+        if topic.name not in JOB or self.blocks[topic].kind != "repairs":
+            return False
+        was_missing = select(topic, before).keys() != select(topic, self.facts).keys()
+        manager = self._truth.get_merge(self._truth.get_record(topic.person).manager).holder
+        changed = {fact.person for fact in list_differences(before, self.facts)}
+        has_news = self._with_news & {topic.person, manager} or manager in changed
+        return has_news and (was_missing or topic.name == "manager")
+
+    def _start_day(self, waiting, listed, differing):
+        for person in self._truth.esr.people:
+            if Fact(person, "account") not in self.facts or self.expected[Fact(person, "account")] != "open":
+                self.unblock(list_topics(person, CONTENTS))  # a leaver's account needs no repair
+            elif self._is_open(person) and not listed & list_topics(person, ("account", *JOB, *TRAINING)):
+                self.unverified.discard(person)
+        self.approved &= differing
+        self._edited &= differing
+        self._with_news &= {topic.person for topic in differing - self._edited}
+        self._waiting, self._allowance = waiting, 0
+
+    def _block_hold(self, hold):
+        waiting = set()
+        for change in hold.changes:
+            topics = list_held_topics(hold.kind, change)
+            self.block(topics - self.blocks.keys(), "held", hold.kind)
+            waiting |= topics
+        return waiting
+
+    def _check_rejections(self, hold, screens, before):
+        """A rejection settles: it needs no attention, is not asked about again, and counts towards no limit."""
+        held = [change for change in hold.changes if change.state == "held"]
+        number = screens.issues.get(hold.kind, 0)
+        assert number <= len(held), f"rejected changes need attention: {hold.kind}"
+        assert number == len(held), f"held changes need no attention: {hold.kind}"
+        settled = self._list_settled(hold.kind)
+        differing = {fact.topic for fact in list_differences(self.facts, self.expected)}
+        topics = set()
+        for change in held:
+            asked = list_held_topics(hold.kind, change) & differing
+            assert not asked or asked - settled, f"a settled change waits again: {asked}"
+            topics |= asked
+        is_new = topics and not topics & (self._waiting | self.blocks.keys())
+        is_quiet = before == self.facts and self._allowance == LIMIT
+        if settled and is_new and is_quiet and hold.kind in ("suspensions", "repairs"):
+            assert len(held) > LIMIT, f"rejected changes held another back: {topics}"
+
+    def _list_settled(self, kind):
+        return {topic for topic, block in self.blocks.items() if block.state != "held" and kind in block.kind}
+
+    def _check_consequences(self, before):
+        """While a suspension waits, the leaver keeps their job, and their team keeps its manager."""
+        for fact in list_differences(before, self.facts):
+            if fact not in before or fact.topic in self._edited:
+                continue
+            if fact.name == "end" and self._awaits_suspension(fact.person):
+                raise AssertionError(f"a job ended although the suspension waits: {fact}")
+            if fact.name == "manager" and self.facts.get(fact) == "" and self._awaits_suspension(before[fact]):
+                is_same = self._truth.get_record(fact.person).manager == before[fact] and self._is_open(fact.person)
+                assert not is_same, f"a team lost its manager although the suspension waits: {fact}"
+
+    def _awaits_suspension(self, person):
+        block = self.blocks.get(Topic(person, "account"))
+        return bool(block) and "suspensions" in block.kind and self._truth.has_left(person, self._clock.today())
+
+    def _find_limit(self, fact, before):
+        """Return the kind of hold whose limit a change counts towards, if any."""
+        if fact.name == "idnumber" and fact in before:
+            return "repairs"
+        if fact.name == "account" and self.facts[fact] == "suspended" and fact.topic not in self._edited:
+            return "suspensions"
+        account = Fact(fact.person, "account")
+        if fact.person in self.once_merged or not before.get(account) == self.facts.get(account) == "open":
+            return None
+        if fact.topic in self._edited:
+            is_repair = fact.name != "manager" and fact.person not in self._with_news
+            return "repairs" if is_repair else None
+        return _find_limit_of_news(fact, before, self.facts)
+
+    def _matters(self, fact):
+        """Administrators may suspend anyone. Only an open account's contents count, and a leaver needs none."""
+        if (fact in self.kept and fact in self.facts) or self._is_shared(fact):
+            return False
+        if fact.name == OWN and self._truth.is_recalled(fact._replace(name="sent")):
+            return False  # a false completion is the administrator's to remove, and is never written back
+        if fact.name in IN_ESR:
+            return True
+        if fact.name == "idnumber":
+            return self.facts.get(Fact(fact.person, "account")) == "open"
+        if fact.name == "account":
+            is_locked = self.facts.get(fact) == "suspended" and fact.person in self.closed_by_hand
+            is_unneeded = fact not in self.facts and self.expected[fact] == "suspended"
+            return not (is_locked or is_unneeded or _is_renamed(fact.person, self.facts))
+        if fact.name in JOB and not self._is_job_specified(fact):
+            return False
+        is_compared = fact.name != "middle_names" or self.expected.get(fact) or fact.topic not in self._edited
+        return is_compared and self._is_open(fact.person)
+
+    def _is_job_specified(self, fact):
+        record = self._truth.get_record(fact.person)
+        if fact not in self.expected:
+            return not self.facts[fact._replace(name="end")]  # an ended job is history
+        if fact.name != "manager" or not record.manager:
+            return True
+        manager = self._truth.get_merge(record.manager).holder
+        if self.expected[fact]:
+            title = Topic(manager, "title")
+            return self._is_open(manager) and select(title, self.facts).keys() == select(title, self.expected).keys()
+        return self.facts.get(Fact(manager, "account")) != "open"
+
+    def _is_shared(self, fact):
+        """Merged records pool their training: either's may be copied, and only the newest is needed."""
+        if fact.person not in self._truth.merges or fact.name not in (*IN_ESR, *TRAINING):
+            return False
+        partner = fact._replace(person=PARTNERS[fact.person])
+        if fact.name == "returned":
+            partner = partner._replace(name="FIRE")
+        if fact in self.facts:
+            return partner in self.expected
+        held = select(fact.topic, self.facts)
+        if fact.name == "sent":
+            held |= select(partner.topic, self.facts)
+        return any(other.detail >= fact.detail for other in held)
+
+    def _is_open(self, person):
+        return self.is_open(person, self.facts)
+
+    def _build_block(self, topic, state, kind):
+        wanted = select(topic, self.expected)
+        if "suspensions" in kind:  # a new leaving date is fresh news
+            wanted = self._truth.get_record(topic.person).last_day
+        return Block(state, kind, select(topic, self.facts), wanted)
+
+
+def _find_limit_of_news(fact, before, after):
+    if fact.name in VALUES:
+        if not before[fact]:
+            return None  # filling a field destroys nothing
+        return f"updates of {fact.name}" if after[fact] else f"emptyings of {fact.name}"
+    if fact.name == "title" and fact in before and fact in after:
+        return "job-updates"
+    if fact.name == "sent" and not select(fact.topic, before):
+        return "esr-completions"
+    if fact.name in JOB or select(fact.topic, after):
+        return None
+    return "esr-withdrawals" if fact.name == "sent" else "lms-withdrawals"
+
+
+def _is_renamed(person, facts):
+    """Nothing can be written to an account until it has its ID number back."""
+    return "edited" in facts.get(Fact(person, "idnumber"), "")
+
+
+def select(topic, facts):
+    return {fact: value for fact, value in facts.items() if fact.topic == topic}
+
+
+def list_differences(one, other):
+    return sorted(fact for fact in one | other if one.get(fact) != other.get(fact))
