@@ -293,11 +293,14 @@ SELECT d.* FROM {_PEOPLE} CROSS JOIN LATERAL (
 ORDER BY d.person_id, d.achieved_on, d.key
 """)
 
-_REQUEUE: Final = text(
-    "UPDATE outbound.deliveries d SET state = 'wanted', code = '' WHERE d.vpd = :vpd "
-    "AND d.state = 'refused' AND d.code IN ('account-suspended', 'unknown-account') "
-    "AND d.person_id = ANY(CAST(:owners AS text[]))"
-)
+_REQUEUE: Final = text("""
+UPDATE outbound.deliveries d SET state = 'wanted', code = '', withdrawals = (
+    SELECT COALESCE(jsonb_agg(c), '[]') FROM jsonb_array_elements(d.retired) c
+    WHERE (d.written || d.withdrawals) @> jsonb_build_array(c))
+WHERE d.vpd = :vpd AND d.state = 'refused' AND d.code IN ('account-suspended', 'unknown-account')
+    AND d.person_id = ANY(CAST(:owners AS text[]))
+""")
+"""If the write was a correction, the withdrawal of the old copy was refused with it."""
 
 _MANAGED: Final = text(f"""
 SELECT a.seen->>'idnumber' FROM outbound.accounts a
