@@ -297,6 +297,8 @@ class PersonRecords(msgspec.Struct, array_like=True, gc=False):
     removed: list[LmsCompletion]
     observed_account: Candidate | None
     observed_training: list[ObservedTraining]
+    is_handed_over: bool = False
+    """Whether the account came from another trust in a merger, so that it may hold that trust's copies."""
 
 
 DifferenceState = Literal[

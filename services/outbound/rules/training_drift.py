@@ -37,6 +37,8 @@ class TrainingComparison:
                     yield replace(self._build_drift(Code.COPY_RETIRED, key, delivery), expires_on="")
             if self._has_moves:
                 yield from self._find_left_overs(delivery)
+        if not self._records.is_handed_over:
+            yield from self._find_unexplained_copies()
 
     def compare_completions(self) -> Iterator[Drift]:
         """Yield the differences in the LMS's own completions."""
@@ -103,6 +105,29 @@ class TrainingComparison:
             moved = (*key[:2], self._find_new_day(key))
             if moved in self._present and self._present[moved].origin != "lms" and moved not in self._needed:
                 yield replace(self._build_drift(Code.COPY_LEFT_OVER, moved, delivery), expires_on="")
+
+    def _find_unexplained_copies(self) -> Iterator[Drift]:
+        """Yield the copies on a day that the bridge never wrote.
+
+        Totara's plugin forgets that a person moved a copy once the original day is written again.
+        """
+        deliveries = self._records.deliveries
+        known = {delivery.copy for delivery in deliveries}
+        unknown = []
+        for key, record in self._present.items():
+            if key not in known and record.origin == "bridge" and not record.replaces:
+                unknown.append(key)
+        if not unknown:
+            return
+        known |= self._needed
+        known |= {("certification", own.certification, own.completed_on) for own in self._records.removed}
+        for delivery in deliveries:
+            known.update(map(delivery.get_key, (*(delivery.withdrawn or ()), *(delivery.unwanted or ()))))
+        for key in unknown:
+            related = [delivery for delivery in deliveries if ("certification", delivery.certification) == key[:2]]
+            # An earlier day may be a renewed record's history, and certifies nobody for longer.
+            if key not in known and related and all(delivery.completed_on < key[2] for delivery in related):
+                yield replace(self._build_drift(Code.COPY_LEFT_OVER, key, related[0]), expires_on="")
 
     def _is_purged(self, key: TrainingKey) -> bool:
         """Whether a purge explains a missing record: it has no marker of its own, and its certification has one."""
