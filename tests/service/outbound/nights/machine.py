@@ -186,6 +186,7 @@ class Nights:
         self.site.restore(self._backup)
         self.oracle.unverified.update(self.esr.people)
         self._has_unread_restore = True
+        self.oracle.unblock(Topic(person, "sent") for person in self.truth.mistyped)  # it may undo the mistake
 
     # At the console
 
@@ -233,7 +234,7 @@ class Nights:
         self._shown.append(self.services.call(approvals.GET_HOLD, hold.id, reveal=True))
 
     def approve_everything(self):
-        for kind in sorted({hold.kind for hold in self._shown}):
+        for kind in sorted({hold.kind for hold in self.services.call(approvals.LIST_HOLDS).holds}):
             self.decide(kind, "approve", "12345")
 
     def undo_repair(self):
@@ -396,6 +397,10 @@ class Nights:
                     differences.append(topics)
                 if view != "repairs" or entry.state == "watched":  # for a day at most
                     listed |= topics
+        return Screens(holds, issues, differences, listed | self._list_stuck_accounts(issues))
+
+    def _list_stuck_accounts(self, issues):
+        call, listed = self.services.call, set()
         if issues["matches"]:
             for question in call(accounts.LIST_MATCHES):
                 listed |= list_topics(question.person_id, ("account", "idnumber", *CONTENTS))
@@ -403,7 +408,7 @@ class Nights:
             for account in call(accounts.LIST_ACCOUNTS):
                 if account.refused:
                     listed |= list_topics(account.person_id, ("account", *world.VALUES))
-        return Screens(holds, issues, differences, listed)
+        return listed
 
     def _follow_decision(self, kind, verdict, change, *, is_named):
         topics = list_held_topics(kind, change)

@@ -235,13 +235,17 @@ class Oracle:
         return _find_limit_of_news(fact, before, self.facts)
 
     def _matters(self, fact):
-        """Administrators may suspend anyone. Only an open account's contents count, and a leaver needs none."""
         if (fact in self.kept and fact in self.facts) or self._is_shared(fact):
             return False
         if fact.name == OWN and self._truth.is_recalled(fact._replace(name="sent")):
             return False  # a false completion is the administrator's to remove, and is never written back
         if fact.name in IN_ESR:
-            return True
+            is_right_already = fact in self.facts and self.expected.get(fact) == "mistyped"
+            return not is_right_already
+        return self._matters_in_lms(fact)
+
+    def _matters_in_lms(self, fact):
+        """Administrators may suspend anyone. Only an open account's contents count, and a leaver needs none."""
         if fact.name == "idnumber":
             return self.facts.get(Fact(fact.person, "account")) == "open"
         if fact.name == "account":

@@ -89,8 +89,7 @@ def draw_history(seed):
     random, steps = Random(seed), []
     choices = SEQUENCES + [[step] for step in STEPS]
     while _count_nights(steps) < NIGHTS_PER_HISTORY:
-        for template in random.choice(choices):
-            steps.append(tuple(_choose(random, part) for part in template))
+        steps += [_draw_step(random, template) for template in random.choice(choices)]
     return steps
 
 
@@ -99,5 +98,5 @@ def _count_nights(steps):
     return 3 + sum("night" in name or name in ("recall", "undo_repair") for name, *_ in steps)
 
 
-def _choose(random, part):
-    return random.choice(part) if isinstance(part, list) else part
+def _draw_step(random, template):
+    return tuple(random.choice(part) if isinstance(part, list) else part for part in template)

@@ -44,7 +44,7 @@ def list_differing_topics(person_id, subject):
         names = ["idnumber"]
     elif code.startswith(("account", "rehire")):
         names = ["account"]
-    elif code == "still-in-esr":
+    elif code in ("still-in-esr", "impossible-date"):
         names = IN_ESR
     elif code.startswith("job"):
         names = JOB

@@ -12,7 +12,7 @@ from tests.service.outbound.nights.rare_histories import ACCIDENTS, NIGHT, RARE_
 
 def list_seeds():
     seeds = []
-    for part in os.environ.get("ESRBRIDGE_TEST_NIGHT_SEEDS", "0,1").split(","):
+    for part in os.environ.get("ESRBRIDGE_TEST_NIGHT_SEEDS", "3,5").split(","):
         first, _, last = part.partition("-")
         seeds += range(int(first), int(last or first) + 1)
     return seeds
