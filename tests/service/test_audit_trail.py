@@ -33,6 +33,7 @@ CONFIG = BridgeConfig.model_validate({"trusts": [{"vpd": "991"}]})
 REASON = {"who": "anna", "why": "ticket 7"}
 UNAUDITED_POSTS = {"ingest.SEND_COMPLETIONS", "ingest.SEND_NON_STAFF", "approvals.ADMIT_ERASURES"}
 """Data from an LMS, a trust's list or the retention step, not an operator's action. Each has its own record."""
+UNAUDITED_POSTS |= {"recalls.LIST_SENT", "recalls.LIST_COPIES", "recalls.LIST_FILE_NUMBERS"}  # reads between services
 
 
 def test_every_action_and_reveal_declares_its_audit():

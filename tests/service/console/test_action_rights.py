@@ -271,7 +271,7 @@ def make_arguments(name, command, url, folder):
 
 async def test_a_command_needs_the_same_right_and_is_audited_under_the_tokens_name(site, tmp_path):
     roles = {command.name: choose_role(command.operation) for command in list_declared_commands()}
-    roles |= {"dead approve": "approver"}
+    roles |= {"dead approve": "approver", "completions recall undo": "approver"}
     actions = {
         name: command
         for name, command in list_commands().items()

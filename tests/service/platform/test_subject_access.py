@@ -39,7 +39,7 @@ IMPERSONAL_TABLES: Final = {
     "people": {"hierarchy", "restrictions", "told"},
     "competency": {
         "mapping_versions", "mapping_state", "mapping_actions", "missing", "comparisons", "listings", "told", "gates",
-        "waiting", "heard", "organisations", "month_ends", "figure_imports", "competence_names",
+        "waiting", "heard", "organisations", "month_ends", "figure_imports", "recalls", "competence_names",
         "requirement_versions", "requirement_state", "requirement_actions",
     },
     "outbound": {
