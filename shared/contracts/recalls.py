@@ -76,7 +76,8 @@ class Recall(ResponseModel):
     """A recall, with who opened it and the number of its records in each state."""
 
     number: int
-    selection: Selection
+    selection: dict[str, str | None]
+    """The fields of ``Selection``."""
     description: str
     who: str
     why: str

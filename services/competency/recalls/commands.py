@@ -1,19 +1,17 @@
 """Opens, decides and undoes recalls. A decision only changes marks and queues their people to be derived again."""
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from dataclasses import replace
-from datetime import date
 from typing import Literal
 
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency import queue
 from services.competency.recalls import store
-from services.competency.recalls.entries import choose_entries, compute_checksum
+from services.competency.recalls.entries import RecallEntry, choose_entries, compute_checksum
 from services.competency.recalls.opening import PEOPLE_PER_PAGE, find_competence_ids, save_recall, select_entries
-from services.competency.recalls.selection import CompletionKey, Criteria
-from services.competency.store import load_catalogue
-from services.competency.translation.catalogue import Catalogue
+from services.competency.recalls.selection import CompletionKey, Criteria, is_still_mapped
+from services.competency.store import load_catalogue, load_definitions
 from services.competency.versioning.mappings import load_active_mappings
 from services.competency.versioning.store import MAPPINGS
 from shared.config import BridgeConfig
@@ -47,6 +45,7 @@ class RecallCommands:
             )
         now = self._work.clock.now()
         async with self._work.engine.begin() as connection:
+            await self._check_mapping_ended(connection, vpd, request, entries)
             number = await save_recall(connection, vpd, request, entries, who=request.who, why=request.why, at=now)
             return await store.require_recall(connection, vpd, number)
 
@@ -62,8 +61,7 @@ class RecallCommands:
             if decision.checksum != compute_checksum(number, entries):
                 raise DecisionError("the records that wait have another checksum. Review them again before you decide")
             if verdict == "approve":
-                catalogue = await self._load_catalogue(connection, vpd)
-                _check_mapping_ended(recall.selection, catalogue, self._work.clock.today())
+                await self._check_mapping_ended(connection, vpd, Selection.model_validate(recall.selection), chosen)
                 await store.set_state(connection, vpd, number, chosen, "approved")
                 await queue.enqueue_people(connection, {(vpd, entry.person_id) for entry in chosen})
             else:
@@ -81,16 +79,23 @@ class RecallCommands:
             await queue.enqueue_people(connection, {(vpd, entry.person_id) for entry in chosen})
             return await store.require_recall(connection, vpd, number)
 
-    async def _load_catalogue(self, connection: AsyncConnection, vpd: str) -> Catalogue:
-        return await load_catalogue(connection, vpd, await load_active_mappings(connection, vpd, self._config))
+    async def _check_mapping_ended(
+        self, connection: AsyncConnection, vpd: str, selection: Selection, entries: Sequence[RecallEntry]
+    ) -> None:
+        """Refuse to recall the whole of a mapping that is in force, because it would go on making false records."""
+        if not selection.competence or selection.course or selection.file or selection.since:
+            return
+        catalogue = await load_catalogue(connection, vpd, await load_active_mappings(connection, vpd, self._config))
+        today = self._work.clock.today()
+        if any(is_still_mapped(entry.record, catalogue, today) for entry in entries):
+            raise DecisionError("this mapping is still in force. Correct or remove it first, and then recall it")
 
     async def _resolve(self, vpd: str, selection: Selection) -> Criteria:
         criteria = Criteria(course=selection.course or "", origin=selection.origin or "")
         if selection.competence and selection.certification:
             async with self._work.reading() as connection:
-                catalogue = await self._load_catalogue(connection, vpd)
-            _check_mapping_ended(selection, catalogue, self._work.clock.today())
-            competence_ids = find_competence_ids(selection.competence, catalogue.definitions)
+                definitions = await load_definitions(connection, vpd)
+            competence_ids = find_competence_ids(selection.competence, definitions)
             criteria = replace(criteria, competence_ids=competence_ids, certification=selection.certification)
         name = selection.file
         if name:
@@ -122,18 +127,3 @@ def _check_selection(selection: Selection) -> None:
         raise DecisionError("a period needs a first day, which is not after its last")
     if not (selection.competence or selection.course or selection.file or selection.since):
         raise DecisionError("select the training by a mapping, a course, a file or a period of arrival")
-
-
-def _check_mapping_ended(selection: Selection, catalogue: Catalogue, today: date) -> None:
-    """Refuse to recall the whole of a mapping that is in force, because it would go on making false records."""
-    if not selection.competence or selection.course or selection.file or selection.since:
-        return
-    competence_ids = find_competence_ids(selection.competence, catalogue.definitions)
-    for row in catalogue.mapping_set.mappings:
-        definition = catalogue.definition_for(row)
-        is_same = (
-            row.certification == selection.certification and definition and definition.competence_id in competence_ids
-        )
-        has_direction = {"esr": row.to_lms, "lms": row.to_esr, None: True}[selection.origin]
-        if is_same and has_direction and row.covers(today):
-            raise DecisionError("this mapping is still in force. Correct or remove it first, and then recall it")

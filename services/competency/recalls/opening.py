@@ -11,40 +11,16 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.competency.recalls import store
 from services.competency.recalls.entries import RecallEntry
 from services.competency.recalls.selection import Criteria, select_records, select_shared_copies
-from services.competency.store import load_decisions, load_definitions, load_people
+from services.competency.store import load_decisions, load_people
 from services.competency.translation.acceptance import PersonState
 from services.competency.translation.catalogue import Definition
 from services.competency.translation.decision import Decision
 from services.competency.translation.legacy import add_missing_provenance
 from services.competency.translation.recall_marks import RecalledRecord
 from services.competency.versioning.store import MAPPINGS
-from shared.contracts.recalls import Origin, Selection
+from shared.contracts.recalls import Selection
 
 PEOPLE_PER_PAGE: Final = 500
-
-
-async def open_mapping_recall(
-    connection: AsyncConnection,
-    vpd: str,
-    competence: str,
-    certification: str,
-    *,
-    who: str,
-    why: str,
-    at: datetime,
-    origin: Origin | None = None,
-) -> int | None:
-    """Open a recall of a wrong mapping, as hold ``recall-<number>``. Return None if no training came under it.
-
-    Call it in the transaction that takes the mapping out of force, because nothing joins a recall later.
-    ``competence`` is an ID or a name. If only one direction was wrong, ``origin`` is where that direction starts.
-    """
-    competence_ids = find_competence_ids(competence, await load_definitions(connection, vpd))
-    entries = await select_entries(connection, vpd, Criteria(competence_ids, certification, origin=origin or ""))
-    if not entries:
-        return None
-    selection = Selection(competence=competence, certification=certification, origin=origin)
-    return await save_recall(connection, vpd, selection, entries, who=who, why=why, at=at)
 
 
 def find_competence_ids(competence: str, definitions: Mapping[str, Definition]) -> set[str]:

@@ -2,8 +2,10 @@
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
+from datetime import date
 
 from services.competency.translation.arrival import get_arrival, identify_origin
+from services.competency.translation.catalogue import Catalogue
 from services.competency.translation.decision import Decision
 from services.competency.translation.provenance import LmsCopy
 from services.competency.translation.recall_marks import RECALLED, RecalledCopy, RecalledRecord
@@ -64,6 +66,20 @@ def select_shared_copies(
             record = _select_completion(decision, decisions, Criteria())
         if record is not None:
             yield record
+
+
+def is_still_mapped(record: RecalledRecord, catalogue: Catalogue, today: date) -> bool:
+    """Whether the record's mapping is in force in its direction, both for its own day and for new training."""
+    return _is_mapped_on(date.fromisoformat(record.day), record, catalogue) and _is_mapped_on(today, record, catalogue)
+
+
+def _is_mapped_on(day: date, record: RecalledRecord, catalogue: Catalogue) -> bool:
+    definition = catalogue.definitions.get(record.competence_id)
+    if definition is None:
+        return False
+    if record.source == "esr":
+        return any(row.certification == record.certification for row in catalogue.certifications_for(definition, day))
+    return any(mapped == definition for _, mapped in catalogue.competences_for(record.certification, day))
 
 
 def _is_shared_as(origin: RecalledRecord, decision: Decision) -> bool:

@@ -2,12 +2,13 @@
 
 from msgspec.structs import replace
 
-from services.competency.domain import PersonState, decide
-from services.competency.recalls.selection import Criteria, select_records
+from services.competency.domain import Catalogue, PersonState, decide
+from services.competency.recalls.selection import Criteria, is_still_mapped, select_records
 from services.competency.translation.arrival import keep_arrivals
 from services.competency.translation.provenance import Provenance
 from services.competency.translation.recall_effects import is_caused_by_recall
 from services.competency.translation.recall_marks import NO_MARKS, RecallMark, RecallMarks
+from shared.config.mappings import mappings_from_json
 from tests.unit.services.competency.test_domain import MAPPED
 from tests.unit.services.competency.test_provenance import FIRST, SECOND, TODAY, row
 
@@ -63,3 +64,11 @@ def test_an_approval_covers_neither_other_training_nor_later_changes():
     assert is_caused_by_recall(DECISION, recalls)
     assert not is_caused_by_recall(replace(DECISION, competence_id="2", certification="SGA"), recalls)
     assert not is_caused_by_recall(DECISION, RecallMarks((RecallMark(recalls.marks[0].record),)))
+
+
+def test_a_mapping_that_was_only_narrowed_is_out_of_force_for_what_it_left_behind():
+    [record] = select(SENT, **MAPPING)
+    for change in ({}, {"direction": "to-lms"}, {"from": str(FIRST)}, {"until": str(FIRST)}):
+        mapping = {"competence_id": record.competence_id, "certification": "FIRE"} | change
+        catalogue = Catalogue(MAPPED.definitions, mappings_from_json({"mappings": [mapping]}))
+        assert is_still_mapped(record, catalogue, TODAY) == (not change)
