@@ -399,6 +399,17 @@ groups:
           summary: "Trust {{ $labels.vpd }}: no competences are mapped, so training does not count between ESR and the LMS ({{ $value }} in total)"
           description: "Map competences to certifications."
           runbook_url: docs/runbook.md#nothingmapped
+      - alert: RecallWaits
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="recall-waiting"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: a recall of false training needs approval ({{ $value }} in total)"
+          description: "Check whose training it covers, then approve or reject it."
+          runbook_url: docs/runbook.md#recallwaits
       - alert: MappingDraftWaits
         expr: >-
           max by (vpd) (esrbridge_attention{what="mapping-draft"}
@@ -418,9 +429,31 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: a mapping in bridge.yaml joins different subjects, so untrained people may count as trained ({{ $value }} in total)"
+          summary: "Trust {{ $labels.vpd }}: a mapping joins different subjects, levels or topics, so untrained people may count as trained ({{ $value }} in total)"
           description: "Correct the mapping, or acknowledge this issue if it is intended."
           runbook_url: docs/runbook.md#subjectsdiffer
+      - alert: MappingReplaced
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="mapping-replaced"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1d
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: a mapping was changed or removed, and the training that was copied under it may be false ({{ $value }} in total)"
+          description: "Say whether it ended or was wrong."
+          runbook_url: docs/runbook.md#mappingreplaced
+      - alert: MappingsInvalid
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="mappings-invalid"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: the mappings in bridge.yaml have an error or need a confirmation, so an edit may not be active ({{ $value }} in total)"
+          description: "Correct them, or add 'confirmed: true' to a mapping whose names differ on purpose."
+          runbook_url: docs/runbook.md#mappingsinvalid
       - alert: RequirementsDraftWaits
         expr: >-
           max by (vpd) (esrbridge_attention{what="requirements-draft"}
@@ -509,6 +542,39 @@ groups:
           summary: "Trust {{ $labels.vpd }}: the LMS could not be read, so it has not been checked ({{ $value }} in total)"
           description: "Fix the problem shown by the error code, then run `esrbridge reconcile`."
           runbook_url: docs/runbook.md#lmsunchecked
+      - alert: EsrCompletionsHeld
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="esr-completions"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: completions for ESR need approval, because there are unusually many or an expiry looks mistyped ({{ $value }} in total)"
+          description: "Ask the course's owner whether the training took place. Then approve or reject the completions."
+          runbook_url: docs/runbook.md#esrcompletionsheld
+      - alert: AccountUpdatesHeld
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="account-updates"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: one field would be changed or emptied in unusually many accounts ({{ $value }} in total)"
+          description: "Check ESR's last file and any change to the settings. Then approve or reject the updates."
+          runbook_url: docs/runbook.md#accountupdatesheld
+      - alert: JobUpdatesHeld
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="job-updates"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: unusually many job assignments would be removed, or have one field changed or emptied ({{ $value }} in total)"
+          description: "Ask HR whether there has been a reorganisation. Then approve or reject the updates."
+          runbook_url: docs/runbook.md#jobupdatesheld
       - alert: EsrWithdrawalsHeld
         expr: >-
           max by (vpd) (esrbridge_attention{what="esr-withdrawals"}

@@ -16,6 +16,9 @@ from services.outbound.store.to_esr.completion_store import IS_SENDABLE
 from shared.config import TrustConfig
 from shared.db.bulk import build_unnest, execute_bulk
 
+FIRST_LOAD_DAYS: Final = 30
+"""How long after go-live the LMS's history may arrive."""
+
 
 async def list_unadmitted(connection: AsyncConnection, trust: TrustConfig, day: date) -> dict[CompletionKey, bool]:
     """Return the completions that are on hold or due for a decision, and whether each may go into a file yet."""
@@ -32,8 +35,8 @@ async def requeue_completions(
 
 
 async def approve_first_load(connection: AsyncConnection, vpd: str, today: date) -> None:
-    """Admit the completions from before go-live, up to the day of a trust's first file."""
-    await connection.execute(_APPROVE_FIRST_LOAD, {"vpd": vpd, "today": today})
+    """Admit the completions from before go-live, up to the day of the first file of a new trust without a plan."""
+    await connection.execute(_APPROVE_FIRST_LOAD, {"vpd": vpd, "today": today, "days": FIRST_LOAD_DAYS})
 
 
 async def approve_stage(
@@ -96,7 +99,9 @@ _LAST_SENT_ON: Final = """(SELECT CAST(current_run AS date) FROM outbound.outfil
 _APPROVE_FIRST_LOAD: Final = text(
     _APPROVE_ALL.format(
         condition=f"""{_LAST_SENT_ON} IS NULL AND replace(c.content->>'achieved_on', '-', '') <= (
-    SELECT CAST(value AS text) FROM outbound.counters WHERE vpd = :vpd AND name = 'go_live')"""
+    SELECT CAST(value AS text) FROM outbound.counters WHERE vpd = :vpd AND name = 'go_live'
+        AND to_date(CAST(value AS text), 'YYYYMMDD') + CAST(:days AS integer) >= :today)
+    AND NOT EXISTS (SELECT FROM outbound.stages WHERE vpd = :vpd AND stage = 'completions')"""
     )
 )
 _PLANNED_PEOPLE: Final = """SELECT person_id FROM outbound.plan_items WHERE (vpd, plan, stage) = (:vpd, :plan, :stage)

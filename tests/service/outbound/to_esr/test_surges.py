@@ -80,3 +80,13 @@ async def test_doubtful_completion_waits_until_it_is_corrected(bench):
     assert (await run_night(bench), await count_issues(bench)) == ([], {"esr-completions": 1})
     await bench.send_completion(achieved_on=TODAY, expires_on="2028-03-05")
     assert (await run_night(bench), await count_issues(bench)) == ([STAFF[0]], {})
+
+
+async def test_history_that_arrives_long_after_go_live_is_a_surge(database, passwords, tmp_path):
+    async with completion_bench(database, passwords, tmp_path, surges={"max_completions_always": 2}) as bench:
+        await bench.run_night()
+        await bench.run_night(days=30)
+        for person in STAFF:
+            await bench.send_person(person)
+            await bench.send_completion(person, achieved_on="2025-06-01")
+        assert await run_night(bench) == []
