@@ -11,9 +11,9 @@ from services.outbound.holds.trust_holds import TrustHolds
 from services.outbound.model.drift import DifferenceCode
 from services.outbound.model.holds import HeldChange, Hold, HoldKind, Verdict
 from services.outbound.model.plans import ADVISORY_KINDS
+from services.outbound.store import decision_store
+from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.store.go_live import plan_store, stage_store
-from services.outbound.store.holds import decision_store
-from services.outbound.store.holds.decision_store import AuditedDecision
 from services.outbound.store.reports import report_store
 from shared.config import TrustConfig
 from shared.contracts import approvals as contract

@@ -12,12 +12,12 @@ from services.outbound.model.drift import OUTSTANDING_STATES, Difference, Differ
 from services.outbound.model.holds import HoldKind
 from services.outbound.modes.all_trusts import SyncScheduler
 from services.outbound.rules.repairs import UNDOABLE_CODES
+from services.outbound.store import decision_store
+from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.store.go_live import earlier_store
-from services.outbound.store.holds import decision_store
-from services.outbound.store.holds.decision_store import AuditedDecision
 from services.outbound.store.reconciliation import difference_store, run_store
-from services.outbound.store.reconciliation.reconciliation_report import describe_run
 from services.outbound.store.reports import entry_store, view_store
+from services.outbound.store.reports.reconciliation_report import describe_run
 from services.outbound.store.to_lms import site_store
 from shared.common.clock import LONDON, find_day_end
 from shared.contracts import month_ends

@@ -11,11 +11,10 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.outbound.matching.matcher import explain_candidates, get_link_settings
 from services.outbound.model.keys import make_idnumber
 from services.outbound.model.matches import CONFLICT_REASONS, DOUBTFUL_LINK, SECOND_ACCOUNT, MatchSubject, StoredMatch
-from services.outbound.store import desired_store
+from services.outbound.store import decision_store, desired_store
 from services.outbound.store.accounts import match_store, people_store
+from services.outbound.store.decision_store import AuditedDecision, MatchVerdict
 from services.outbound.store.desired_store import Policies
-from services.outbound.store.holds import decision_store
-from services.outbound.store.holds.decision_store import AuditedDecision, MatchVerdict
 from shared.common.json_types import Json
 from shared.config import BridgeConfig
 from shared.config.accounts import AccountPolicy

@@ -11,10 +11,11 @@ import msgspec
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.plans import ADVISORY_KINDS, Approval, PlanGaps, Scope, Stage, StoredStage
+from services.outbound.store import decision_store
+from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.store.go_live import plan_store, stage_store
 from services.outbound.store.go_live.plan_store import SHOWN_STATES
-from services.outbound.store.holds import decision_store, surge_store
-from services.outbound.store.holds.decision_store import AuditedDecision
+from services.outbound.store.holds import surge_store
 from services.outbound.store.locks import WRITE_LOCK, trust_lock
 from services.outbound.store.to_esr import completion_store
 from shared.config import TrustConfig

@@ -8,8 +8,9 @@ from services.outbound.holds.kinds.base import HoldSource
 from services.outbound.holds.open_hold import SOURCES, OpenHold
 from services.outbound.model.holds import SURGE_KINDS, WAITING_STATES, HeldChange, Hold, HoldKind, Verdict
 from services.outbound.rules.admission import apply_verdict, choose_changes
-from services.outbound.store.holds import decision_store, hold_store, suspension_store
-from services.outbound.store.holds.decision_store import AuditedDecision
+from services.outbound.store import decision_store
+from services.outbound.store.decision_store import AuditedDecision
+from services.outbound.store.holds import hold_store, suspension_store
 from shared.common.json_types import Json
 from shared.config import TrustConfig
 from shared.contracts.base import Reason

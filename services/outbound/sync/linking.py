@@ -23,11 +23,11 @@ from services.outbound.model.matches import (
     StoredMatch,
 )
 from services.outbound.rules.accounts import AccountOutcome
+from services.outbound.store import decision_store
 from services.outbound.store.accounts import account_store, match_store, people_store
 from services.outbound.store.accounts.account_store import Transition
 from services.outbound.store.accounts.people_store import AccountSelection
-from services.outbound.store.holds import decision_store
-from services.outbound.store.holds.decision_store import AuditedDecision
+from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.sync.context import SyncContext, SyncWorker
 from services.outbound.sync.execute import admit_and_execute
 from services.outbound.sync.survey import SiteSurvey, build_criteria, publish_match

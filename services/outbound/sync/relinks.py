@@ -4,10 +4,10 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from services.outbound.model.matches import StoredMatch
+from services.outbound.store import decision_store
 from services.outbound.store.accounts import account_store, match_store, people_store
 from services.outbound.store.accounts.account_store import Transition
-from services.outbound.store.holds import decision_store
-from services.outbound.store.holds.decision_store import AuditedDecision
+from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.store.to_lms import refusal_store
 from services.outbound.sync.context import SyncContext
 from services.outbound.sync.linking import has_unconfirmed

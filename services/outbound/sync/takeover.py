@@ -23,10 +23,10 @@ from services.outbound.rules.accounts import decide_takeover
 from services.outbound.rules.desired_state import desired_jobs
 from services.outbound.rules.job_adoption import decide_carry_over
 from services.outbound.rules.ownership import list_lms_owned
+from services.outbound.store import decision_store
 from services.outbound.store.accounts import handover_store, match_store
+from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.store.go_live import earlier_store
-from services.outbound.store.holds import decision_store
-from services.outbound.store.holds.decision_store import AuditedDecision
 from services.outbound.store.locks import SYNC_LOCK
 from services.outbound.store.to_lms import loss_store
 from services.outbound.sync.context import SyncWorker

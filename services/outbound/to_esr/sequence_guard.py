@@ -10,9 +10,8 @@ from typing import Final
 import structlog
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.store import counter_store
-from services.outbound.store.holds import decision_store
-from services.outbound.store.holds.decision_store import AuditedDecision
+from services.outbound.store import counter_store, decision_store
+from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.store.locks import WRITE_LOCK, trust_lock
 from services.outbound.store.to_esr import outfile_store
 from shared.config import TrustConfig

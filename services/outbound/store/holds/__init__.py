@@ -1,1 +1,1 @@
-"""Changes that wait for a decision, and the decisions."""
+"""Changes that wait for a decision, and their limits."""

@@ -17,10 +17,10 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.copies import Delivery
 from services.outbound.model.drift import DifferenceCode
+from services.outbound.store import decision_store
 from services.outbound.store.accounts.handover_store import IS_HANDED_OVER
 from services.outbound.store.conditions import IS_LIVE, IS_REJECTED_REPAIR, UNWANTED_COPIES
-from services.outbound.store.holds import decision_store
-from services.outbound.store.holds.decision_store import AuditedDecision
+from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.store.reconciliation import difference_store, run_store
 from services.outbound.store.schema import UNWANTED_IN_LMS
 from services.outbound.store.to_lms import delivery_store

@@ -9,7 +9,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.store.conditions import ACCOUNT_BARRIER, IS_UNDECIDED, build_stage_condition
 from services.outbound.store.holds import suspension_store
-from services.outbound.store.reconciliation.reconciliation_report import RECONCILIATION_ISSUES
+from services.outbound.store.reports.reconciliation_report import RECONCILIATION_ISSUES
 from services.outbound.store.schema import (
     CANNOT_SIGN_IN,
     COMPLETION_CASES,

@@ -9,7 +9,7 @@ from typing import Any, Final
 from sqlalchemy import Row, and_, exists, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.store.holds.decision_store import VERDICTS
+from services.outbound.store.decision_store import VERDICTS
 from services.outbound.store.reports import report_store
 from services.outbound.store.reports.report_store import OWN_ROWS, count_pending_decisions
 from services.outbound.store.schema import DECISIONS, GUARDS

@@ -6,8 +6,8 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.esr_records import FREE_TEXT_COLUMNS
-from services.outbound.store.holds import decision_store
-from services.outbound.store.holds.decision_store import AuditedDecision
+from services.outbound.store import decision_store
+from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.store.schema import COMPLETION_CASES
 from shared.common.json_types import Json
 from shared.contracts.choices import MAX_ROWS

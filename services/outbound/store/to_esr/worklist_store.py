@@ -8,8 +8,8 @@ from sqlalchemy import Row, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.completions import EsrTask
-from services.outbound.store.holds import decision_store
-from services.outbound.store.holds.decision_store import AuditedDecision
+from services.outbound.store import decision_store
+from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.store.schema import HAS_TASKS
 from services.outbound.store.to_esr.completion_store import EMPLOYEE_NUMBER
 from shared.contracts.confirmation_codes.descriptions import describe_code

@@ -13,8 +13,8 @@ from sandbox.lms.operations import Adopt, EnsureAccount, Reactivate, Suspend
 from sandbox.lms.site import SandboxLms
 from services.outbound.api.matches import list_open_matches
 from services.outbound.lms.directory import Directory
-from services.outbound.store.holds import decision_store
-from services.outbound.store.holds.decision_store import AuditedDecision
+from services.outbound.store import decision_store
+from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.store.reports import view_store
 from shared import events
 from shared.config.accounts import DirectorySettings
