@@ -167,6 +167,7 @@ _UNRELEASED: Final = text(f"""
 SELECT * FROM (
     SELECT a.person_id, a.person->>'state' AS state, a.closes_on AS day, {_FINGERPRINT} AS fingerprint, CASE
         WHEN {_DECISION} IN ('held', 'rejected') THEN h.state
+        WHEN {AWAITS_ADMISSION} AND h.state IN ('held', 'rejected') THEN 'held'  -- with another date, it waits again
         WHEN {AWAITS_ADMISSION} AND {ACCOUNT_BARRIER} AND {build_stage_condition("accounts", "a")} THEN 'new'
         WHEN {AWAITS_ADMISSION} THEN 'held'
         WHEN a.closes_on > :day AND {_DECISION} <> 'scheduled' THEN 'upcoming' END AS proposed

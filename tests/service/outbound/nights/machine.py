@@ -302,7 +302,7 @@ class Nights:
             items = self._make_plan()
         assert self.oracle.facts == before, "a plan made changes"
         self._run()
-        self.oracle.check_plan(before, items)
+        self.oracle.check_plan(before, items, self._read_holds())
         self.counts["plans"] += 1
         self._finish_night(before)
 
@@ -383,9 +383,13 @@ class Nights:
         assert not self.lms.writes, f"a second run wrote to the LMS: {self.lms.writes}"
         assert not self.esr.load_files(), "a second run wrote to ESR"
 
+    def _read_holds(self):
+        holds = self.services.call(approvals.LIST_HOLDS).holds
+        return [self.services.call(approvals.GET_HOLD, hold.id, reveal=True) for hold in holds]
+
     def _read_screens(self):
         call, issues, listed = self.services.call, Counter(), set()
-        holds = [call(approvals.GET_HOLD, hold.id, reveal=True) for hold in call(approvals.LIST_HOLDS).holds]
+        holds = self._read_holds()
         self._shown += holds
         for issue in call(LIST_ISSUES.on("outbound")):
             issues[issue.what] += issue.number
@@ -404,10 +408,12 @@ class Nights:
         if issues["matches"]:
             for question in call(accounts.LIST_MATCHES):
                 listed |= list_topics(question.person_id, ("account", "idnumber", *CONTENTS))
-        if issues["accounts-refused"]:
+        if issues["accounts-refused"] or issues["jobs-refused"]:
             for account in call(accounts.LIST_ACCOUNTS):
                 if account.refused:
                     listed |= list_topics(account.person_id, ("account", *world.VALUES))
+                if account.jobs_refused:
+                    listed |= list_topics(account.person_id, world.JOB)
         return listed
 
     def _follow_decision(self, kind, verdict, change, *, is_named):

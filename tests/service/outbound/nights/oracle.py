@@ -109,10 +109,16 @@ class Oracle:
         changed = list_differences(before, self.facts)
         return {fact: before[fact] for fact in changed if fact in self.facts and "edited" in before.get(fact, "")}
 
-    def check_plan(self, before, items):
+    def check_plan(self, before, items, holds):
         predicted = apply_plan(before, items)
+        surges = set()  # approving the plan would have covered these, but this night was live
+        for hold in holds:
+            for change in hold.changes if hold.kind.endswith("updates") else ():
+                surges |= list_held_topics(hold.kind, change) - self.blocks.keys()
         for fact in list_differences(predicted, self.facts):
-            if fact.person in self.unverified or fact.name in IN_ESR:
+            if fact.person in self.unverified or fact.name in IN_ESR or fact.topic in surges:
+                continue
+            if fact.name == "manager" and self.unverified & {predicted.get(fact), before.get(fact)}:
                 continue
             if fact.name in TRAINING and fact in predicted and fact in self.facts:
                 continue  # a plan shows no expiry
@@ -232,6 +238,8 @@ class Oracle:
         if fact.topic in self._edited:
             is_repair = fact.name != "manager" and fact.person not in self._with_news
             return "repairs" if is_repair else None
+        if fact not in self.facts and select(fact.topic, self.expected):
+            return None  # half of a correction
         return _find_limit_of_news(fact, before, self.facts)
 
     def _matters(self, fact):

@@ -69,6 +69,23 @@ RARE_HISTORIES = {
         ("edit_account", "1", "idnumber", "a"),
         ("train_in_esr", "1", "FIRE", "2026-01-06", "a"),
     ],
+    "a leaver's account that is reopened under another ID number is noticed": [
+        ("leave", "1", -1),
+        NIGHT,
+        ("toggle_suspension", "1"),
+        ("edit_account", "1", "idnumber", "a"),
+    ],
+    "a plan keeps the jobs of a held leaver who gets another date": [
+        ("leave", "34", -1),
+        NIGHT,
+        ("leave", "3", -1),
+        ("run_planned_night",),
+    ],
+    "a completion under another ID number is sent after the repair": [
+        ("edit_account", "1", "idnumber", "a"),
+        ("train_in_lms", "1", "2026-01-05"),
+    ],
+    "a mistyped expiry waits for a person's other record too": [("mistype_expiry", "2"), ("merge_or_undo", "12")],
     "a plan applies the daily limit": [("leave", "12", -1), ("run_planned_night",)],
     "a plan shows an edit that no reconciliation has seen and that an update overwrites": [
         ("edit_account", "1", "last_name", "a"),
