@@ -100,7 +100,7 @@ def _list_limited_fields(row: JobsRow, written: JobAssignment, references: JobRe
         return names
     if _has_left(row) or row.person_id in references.held_leavers:
         names.remove("end")
-    if written.manager not in references.managers:
+    if _has_left(row) or written.manager not in references.managers:
         names.remove("manager")
     return names
 

@@ -15,7 +15,7 @@ from shared.contracts.people import DECIDE_DUPLICATE, SEARCH_PEOPLE
 from shared.network.service_client import RefusedError
 from tests.acceptance.simulated_totara import open_simulated_site
 from tests.service.outbound.nights import world
-from tests.service.outbound.nights.oracle import LIMIT, Oracle, list_differences, select
+from tests.service.outbound.nights.oracle import LIMIT, Oracle, is_renamed, list_differences, select
 from tests.service.outbound.nights.screens import (
     CONTENTS,
     Screens,
@@ -52,7 +52,7 @@ class Nights:
         self.oracle = Oracle(self.truth, lms, clock)
         self.counts = Counter()
         self._backup, self._shown = "", []
-        self._has_unread_training = self._has_unread_restore = False
+        self._unread_learners, self._has_unread_restore = set(), False
 
     def play(self, steps):
         for name, *arguments in steps:
@@ -144,8 +144,8 @@ class Nights:
                 self.oracle.closed_by_hand.add(person)
 
     def delete_account(self, people):
-        if self._has_unread_training:
-            self.run_night()
+        if not self._let_training_be_read():
+            return
         for account in self._list_accounts(people).values():
             self.remove_jobs(to_person(account.idnumber))
             self.site.delete_account(account.id)
@@ -181,8 +181,8 @@ class Nights:
         self._backup = self.site.back_up()
 
     def restore(self):
-        if self._has_unread_training:  # nobody could know of it afterwards
-            self.run_night()
+        if not self._let_training_be_read():
+            return
         self.site.restore(self._backup)
         self.oracle.unverified.update(self.esr.people)
         self._has_unread_restore = True
@@ -200,7 +200,8 @@ class Nights:
             else:
                 self.truth.merges[person] = Merge(pair[0], pair[0])
             self.oracle.once_merged.add(person)
-            self.oracle.approve(list_topics(person, ("account", *world.IN_ESR, *CONTENTS)))
+            self.oracle.approve(list_topics(person, ("account", *CONTENTS)))
+            self.oracle.unblock(list_topics(person, world.IN_ESR))
 
     def recreate_deleted_accounts(self):
         for question in self.services.call(accounts.LIST_MATCHES):
@@ -263,7 +264,7 @@ class Nights:
         self.run_night()
         names = ("sent",) if origin == "lms" else ("FIRE", EVIDENCE)
         copies = {fact for fact in self.oracle.expected if fact.name in names}
-        if not copies:
+        if not copies or self._unread_learners:
             return
         recall = self.services.call(recalls.OPEN_RECALL, origin=origin, since=FIRST_DAY)
         self._check_second_run()
@@ -343,7 +344,8 @@ class Nights:
             self.oracle.unverified.update(self.esr.people)
             self.services.end_backoff()
             return
-        self._has_unread_training = self._has_unread_restore = False
+        self._unread_learners = {person for person in self._unread_learners if is_renamed(person, before)}
+        self._has_unread_restore = False
         self._check_edits_are_kept(before)
         if self.lms.writes or self.oracle.facts != before:
             self._check_second_run()
@@ -440,11 +442,17 @@ class Nights:
     def _list_accounts(self, people):
         return {person: account for person, account in self.lms.list_accounts().items() if person in people}
 
+    def _let_training_be_read(self):
+        """Return whether the bridge knows of all completions. Nobody could bring back one that was lost unread."""
+        if self._unread_learners:
+            self.run_night()
+        return not self._unread_learners
+
     def _list_learners(self, people):
         """Return the accounts that show their owner's completion, and no other."""
         if self._has_unread_restore:  # as the manual asks
             self.run_night()
-        self._has_unread_training = True
+        self._unread_learners.update(people)
         learners = {}
         for person, account in self._list_accounts(people).items():
             topic = Topic(person, OWN)

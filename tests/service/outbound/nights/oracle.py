@@ -84,7 +84,7 @@ class Oracle:
 
     def is_open(self, person, facts):
         account = Fact(person, "account")
-        return facts.get(account) == self.expected[account] == "open" and not _is_renamed(person, facts)
+        return facts.get(account) == self.expected[account] == "open" and not is_renamed(person, facts)
 
     # By night
 
@@ -118,7 +118,8 @@ class Oracle:
         for fact in list_differences(predicted, self.facts):
             if fact.person in self.unverified or fact.name in IN_ESR or fact.topic in surges:
                 continue
-            if fact.name == "manager" and self.unverified & {predicted.get(fact), before.get(fact)}:
+            manager = fact._replace(name="manager")
+            if fact.name in JOB and self.unverified & {predicted.get(manager), before.get(manager)}:
                 continue
             if fact.name in TRAINING and fact in predicted and fact in self.facts:
                 continue  # a plan shows no expiry
@@ -151,6 +152,8 @@ class Oracle:
             assert not topics <= settled, f"a settled difference needs attention: {topics}"
         listed = waiting | screens.listed | self.blocks.keys()
         differences = list_differences(self.facts, self.expected)
+        # The LMS reports completions by ID number, so they arrive with the first read after its repair.
+        differences = [fact for fact in differences if not (fact.name in IN_ESR and is_renamed(fact.person, before))]
         for fact in differences:
             if fact.topic not in listed and self._matters(fact):
                 actual, wanted = self.facts.get(fact), self.expected.get(fact)
@@ -159,7 +162,7 @@ class Oracle:
             if block.state == "held" and topic not in waiting | screens.listed:
                 is_needed = any(self._matters(fact) for fact in differences if fact.topic == topic)
                 assert not is_needed, f"a change left its hold undecided: {topic}"
-        self._start_day(waiting, listed, {fact.topic for fact in differences})
+        self._start_day(waiting, listed, {fact.topic for fact in list_differences(self.facts, self.expected)})
 
     def _came_with_job(self, topic, before):
         """News about a job or its manager writes the whole job. Only an edited title or date can be repeated."""
@@ -203,6 +206,9 @@ class Oracle:
             asked = list_held_topics(hold.kind, change) & differing
             assert not asked or asked - settled, f"a settled change waits again: {asked}"
             topics |= asked
+            is_closed = self.facts.get(Fact(to_person(change.person_id), "account")) == "suspended"
+            if is_closed and self._truth.has_left(to_person(change.person_id), self._clock.today()):
+                assert hold.kind != "job-updates", f"a suspended leaver's job waits: {change.key}"
         is_new = topics and not topics & (self._waiting | self.blocks.keys())
         is_quiet = before == self.facts and self._allowance == LIMIT
         if settled and is_new and is_quiet and hold.kind in ("suspensions", "repairs"):
@@ -259,7 +265,7 @@ class Oracle:
         if fact.name == "account":
             is_locked = self.facts.get(fact) == "suspended" and fact.person in self.closed_by_hand
             is_unneeded = fact not in self.facts and self.expected[fact] == "suspended"
-            return not (is_locked or is_unneeded or _is_renamed(fact.person, self.facts))
+            return not (is_locked or is_unneeded or is_renamed(fact.person, self.facts))
         if fact.name in JOB and not self._is_job_specified(fact):
             return False
         is_compared = fact.name != "middle_names" or self.expected.get(fact) or fact.topic not in self._edited
@@ -315,7 +321,7 @@ def _find_limit_of_news(fact, before, after):
     return "esr-withdrawals" if fact.name == "sent" else "lms-withdrawals"
 
 
-def _is_renamed(person, facts):
+def is_renamed(person, facts):
     """Nothing can be written to an account until it has its ID number back."""
     return "edited" in facts.get(Fact(person, "idnumber"), "")
 

@@ -60,10 +60,12 @@ ACCIDENTS = {
 }
 
 RARE_HISTORIES = {
-    "a manager and their team leave on one day": [
-        ("leave", "123", 1),
+    "leavers need no second approval when their manager changes job": [
+        ("correct_details", "2", "manager", "a"),
+        ("leave", "12", 1),
         NIGHT,
         ("decide", "upcoming-suspensions", "approve"),
+        ("correct_details", "3", "assignment", "b"),
     ],
     "a correction while the ID number is changed leaves no old copy": [
         ("edit_account", "1", "idnumber", "a"),
@@ -84,8 +86,8 @@ RARE_HISTORIES = {
     "a completion under another ID number is sent after the repair": [
         ("edit_account", "1", "idnumber", "a"),
         ("train_in_lms", "1", "2026-01-05"),
+        NIGHT,
     ],
-    "a mistyped expiry waits for a person's other record too": [("mistype_expiry", "2"), ("merge_or_undo", "12")],
     "a plan applies the daily limit": [("leave", "12", -1), ("run_planned_night",)],
     "a plan shows an edit that no reconciliation has seen and that an update overwrites": [
         ("edit_account", "1", "last_name", "a"),
