@@ -27,7 +27,7 @@ from services.ingest.arrival import calendar_monitor
 from services.ingest.checking import roster
 from services.ingest.lms import finding_store
 from services.ingest.to_esr import full_file_requests
-from services.outbound.store.reconciliation import reconciliation_report as reconciliation
+from services.outbound.store.reports import reconciliation_report as reconciliation
 from services.outbound.store.reports import report_store
 from services.outbound.store.to_lms import site_store
 from services.people import store as people
