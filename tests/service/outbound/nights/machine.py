@@ -411,7 +411,8 @@ class Nights:
             for question in call(accounts.LIST_MATCHES):
                 listed |= list_topics(question.person_id, ("account", "idnumber", *CONTENTS))
         if issues["accounts-refused"] or issues["jobs-refused"]:
-            for account in call(accounts.LIST_ACCOUNTS):
+            for person in self.esr.people:
+                account = call(accounts.GET_ACCOUNT, to_id(person))
                 if account.refused:
                     listed |= list_topics(account.person_id, ("account", *world.VALUES))
                 if account.jobs_refused:
