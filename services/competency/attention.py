@@ -9,6 +9,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.mappings.active import count_settings_faults, load_active
 from services.competency.mappings.questions import UNANSWERED
+from services.competency.recalls.store import FALSE_ORIGINALS
 from services.competency.renewal.renewal_warnings import MAX_WRITE_ATTEMPTS, NOT_SHOWN_WARNING
 from services.competency.versioning.store import BRIDGE_YAML
 from shared.config import TrustConfig
@@ -46,6 +47,8 @@ UNION ALL
 SELECT r.vpd, '{IssueKind.RECALL_WAITING}', count(*), min(r.at)
 FROM competency.recalls r WHERE r.vpd = ANY(CAST(:vpd AS text[])) AND (SELECT true FROM competency.recalled_records e
     WHERE (e.vpd, e.state, e.number) = (r.vpd, 'waiting', r.number) LIMIT 1) GROUP BY r.vpd
+UNION ALL
+SELECT vpd, '{IssueKind.RECALL_ORIGINS}', count(*), NULL FROM ({FALSE_ORIGINALS}) originals GROUP BY vpd
 UNION ALL
 SELECT v.vpd, '{IssueKind.MAPPING_REPLACED}', count(*), max(v.at) FROM competency.mapping_versions v
 WHERE v.vpd = ANY(CAST(:vpd AS text[])) AND v.state = '{UNANSWERED}' GROUP BY v.vpd

@@ -752,6 +752,21 @@ class IssueKind(StrEnum):
         """,
         since="0.4.0",
     )
+    RECALL_ORIGINS = Declaration(
+        "recall-origins",
+        meaning="recalled training is still in the system where it was entered, which shows those people as trained",
+        advice="Remove the records on the recall's list of origins there.",
+        page="recalls",
+        section="mappings",
+        command=Command("completions recall list"),
+        alert=Alert("RecalledOriginsRemain", after="1d"),
+        topic=Topic.TRAINING,
+        runbook="""
+        A recall withdraws copies, and never deletes an original. Until the LMS's or ESR's administrator removes the
+        records on [the list `origins`](recall.md#follow-it), that system does not ask these people to train.
+        """,
+        since="0.4.0",
+    )
     MAPPING_DRAFT = Declaration(
         "mapping-draft",
         meaning="a draft of the mappings needs approval",

@@ -111,6 +111,7 @@ def test_a_night_s_false_renewals_give_way_to_earlier_training_and_stay_away(tru
     assert [trust.lms.certified_on(account(person), "FIRE") for person in (in_esr, deleted)] == [old, None]
     assert {key: until for key, until in trust.compliance().items() if key[0] != genuine} == before
     assert show(trust, number, "origins") == {in_lms: ("withdrawn", "origin"), in_esr: ("origin", "nothing")}
+    assert "recall-origins" in str(trust.report)
     assert (show(trust, number, "untrained").keys(), list_holds(trust)) == ({deleted}, [])
 
     trust.lms.complete(account(in_lms), "FIRE", later)

@@ -82,6 +82,11 @@ STOP_STATES = {
     "completion: `rejected` with any other code": "completions",
     "completion: `overdue` at an ESR that cannot detect a repeat": "completions",
     "completion: `worklist`": "esr-worklist",
+    "recall: a false original remains": "recall-origins",
+    "surge: of completions": "esr-completions",
+    "surge: of account updates": "account-updates",
+    "surge: of job updates": "job-updates",
+    "hold: rejected": "policy",  # an operator's decision
     "recall: waits for approval": "recall-waiting",
     "completion: its answer fits nothing": "answers-odd",
     "completion: confirmed, and missing from ESR's next full file": "missing-in-esr",

@@ -63,7 +63,7 @@ def decision(verdict, **columns):
 
 
 def held(kind):
-    return [[("outbound.held_changes", {"kind": kind, "state": state})] for state in ("held", "rejected")]
+    return [[("outbound.held_changes", {"kind": kind, "state": "held"})]]
 
 
 def erasure(requested, **task):
@@ -80,6 +80,8 @@ FIRE_AS_GOVERNANCE = {"competence": "NHS|CSTF|Fire Safety - 2 Years|", "certific
 OTHER_REFUSALS = [code for code in RecordCode if code not in ("B206", "B208", "B209", "B211", "B213")]
 
 # For each row of the page: cases, each a list of table rows, that put a trust into the state.
+FALSE_RECORD = {"source": "esr", "key": "1", "day": "2026-03-01", "is_mapping": False}
+
 EXAMPLES = {
     "file: not arrived on its day": [[("ingest.alarms", {"kind": "late", "subject": "2026-03-19"})]],
     "file: none for days": [[("ingest.alarms", {"kind": "silent", "subject": "2026-03-13T06:00:00"})]],
@@ -192,6 +194,19 @@ EXAMPLES = {
         [completion("overdue", "O204", waits_for="operator")]
     ],
     "completion: `worklist`": [[completion("worklist", "O301", tasks=[{"action": "delete"}])]],
+    "recall: a false original remains": [
+        [
+            ("competency.recalled_records", {"state": "approved", "record": FALSE_RECORD}),
+            ("competency.decisions", {"source": "esr", "key": "1", "decision": {"achieved_on": "2026-03-01"}}),
+        ]
+    ],
+    "surge: of completions": [[("outbound.held_surges", {"kind": "esr-completions", "state": "held"})]],
+    "surge: of account updates": [[("outbound.held_surges", {"kind": "account-updates", "state": "held"})]],
+    "surge: of job updates": [[("outbound.held_surges", {"kind": "job-updates", "state": "held"})]],
+    "hold: rejected": [
+        [("outbound.held_changes", {"kind": "repairs", "state": "rejected"})],
+        [("outbound.held_surges", {"kind": "esr-completions", "state": "rejected"})],
+    ],
     "recall: waits for approval": [
         [("competency.recalls", {"number": 1}), ("competency.recalled_records", {"number": 1, "state": "waiting"})]
     ],

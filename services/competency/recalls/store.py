@@ -117,15 +117,27 @@ SELECT DISTINCT person_id FROM competency.decisions WHERE vpd = :vpd
 ORDER BY 1
 """)
 
+_IS_AT_ORIGIN: Final = """COALESCE((
+    SELECT bool_or(d.verdict NOT IN ('removed', 'withdrawn') AND CASE WHEN t.source = 'esr'
+        THEN split_part(d.key, '|', 1) = split_part(t.key, '|', 1) AND d.decision ->> 'achieved_on' = t.day
+        ELSE (d.decision ->> 'certification', d.decision -> 'provenance' ->> 'day') = (t.certification, t.day) END)
+        FROM competency.decisions d WHERE (d.vpd, d.person_id, d.source) = ({vpd}, t.person_id, t.source)
+    ), false)"""
+
+FALSE_ORIGINALS: Final = f"""
+SELECT t.vpd FROM (
+    SELECT DISTINCT e.vpd, e.person_id, r.* FROM competency.recalled_records e,
+        jsonb_to_record(e.record) AS r(source text, key text, certification text, day text, is_mapping boolean)
+    WHERE e.vpd = ANY(CAST(:vpd AS text[])) AND e.state = 'approved' AND NOT r.is_mapping
+) t WHERE {_IS_AT_ORIGIN.format(vpd="t.vpd")}
+"""
+"""SQL: a row for each recalled record that is still where it was entered."""
+
 _STANDINGS: Final = text(f"""
 SELECT t.position, COALESCE(CASE WHEN :reveal THEN s.name END, '') AS name,
     COALESCE(CASE WHEN :reveal THEN s.employee_number END, '') AS employee_number,
     COALESCE(s.organisation_name, '') AS ward,
-    COALESCE((SELECT bool_or(d.verdict NOT IN ('removed', 'withdrawn') AND CASE WHEN t.source = 'esr'
-        THEN split_part(d.key, '|', 1) = split_part(t.key, '|', 1) AND d.decision ->> 'achieved_on' = t.day
-        ELSE (d.decision ->> 'certification', d.decision -> 'provenance' ->> 'day') = (t.certification, t.day) END)
-        FROM competency.decisions d WHERE (d.vpd, d.person_id, d.source) = (:vpd, t.person_id, t.source)
-    ), false) AS is_at_origin,
+    {_IS_AT_ORIGIN.format(vpd=":vpd")} AS is_at_origin,
     ARRAY(SELECT h.competence_id FROM competency.holdings h
         WHERE (h.vpd, h.person_id) = (:vpd, COALESCE(NULLIF(s.human, ''), t.person_id))
         AND :today BETWEEN h.achieved_on AND COALESCE(h.expires_on, 'infinity')) AS valid_competences

@@ -32,11 +32,14 @@ def apply_limits(changes: Collection[HeldChange], limits: Limits, used: Counter[
     """Return the new changes, each approved or held. ``used`` counts those that have gone ahead today.
 
     A group goes ahead together or waits together. Those already held count too, so that a mass change cannot trickle
-    through in parts. A group that waits is left out of the total, so that it holds no other group back.
+    through in parts. The total leaves out the largest group that waits, so that an accident in one group holds no
+    other back. One that is spread over several does.
     """
     undecided = [change for change in changes if change.state in ("new", "held")]
     over_limit = _find_groups_over_limit(undecided, limits, used) - {ALL_GROUPS}
-    others = [change for change in undecided if change.group not in over_limit]
+    sizes = count_by_group(undecided)
+    largest = max(sorted(over_limit), key=lambda group: sizes[group], default=None)
+    others = [change for change in undecided if change.group != largest]
     over_limit |= _find_groups_over_limit(others, limits, used)
     sorted_changes = []
     for change in undecided:

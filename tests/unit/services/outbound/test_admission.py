@@ -62,6 +62,11 @@ def test_group_over_its_limit_holds_no_other_back():
     assert list_states(proposed, {}, 9, {"resus": 1}, fire=3, resus=2) == ["approved"] * 3 + ["held"] * 2
 
 
+def test_accident_in_several_groups_also_holds_the_group_with_a_high_limit():
+    proposed = make_group("fire", "abc") + make_group("resus", "def") + make_group("data", "ghi")
+    assert set(list_states(proposed, {}, 5, fire=2, resus=2, data=3)) == {"held"}
+
+
 def test_uncounted_changes_use_no_limit_but_wait_with_their_group():
     starters = make_group("fire", "xyz", is_counted=False)
     assert set(list_states(make_group("fire", "ab") + starters, {}, fire=2)) == {"approved"}
