@@ -20,6 +20,7 @@ from services.outbound.rules.repairs import decide_idnumber_repair
 from services.outbound.store.accounts import account_store, people_store
 from services.outbound.store.accounts.account_store import Transition
 from services.outbound.store.reconciliation import difference_store
+from services.outbound.store.to_lms import delivery_store
 from services.outbound.sync.context import SyncWorker
 from services.outbound.sync.execute import execute
 from services.outbound.sync.linking import AccountLinker
@@ -121,10 +122,11 @@ class LostAccountFinder(SyncWorker):
     async def _restore(self, admitted: Admitted[Change[Any]]) -> set[str]:
         """Return the people whose idnumber has been restored."""
         outcomes = await execute(self._context, admitted)
+        restored = {outcome.change.person_id for outcome in outcomes if outcome.result.is_successful}
         attempted = [change.overwrites for change in admitted.changes if change.overwrites]
         async with self._work.engine.begin() as connection:
             await difference_store.delete_drifts(connection, self._vpd, attempted)
-        restored = {outcome.change.person_id for outcome in outcomes if outcome.result.is_successful}
+            await delivery_store.requeue_for_accounts(connection, self._vpd, sorted(restored))
         if restored:
             log.warning("account idnumber was changed in LMS, restored", vpd=self._vpd, count=len(restored))
         return restored

@@ -158,6 +158,13 @@ RARE_HISTORIES = {
         ("run_night_with_outage", 0, True),
         ("leave", "5", -1),
     ],
+    "refused training is written once an update has restored the ID number": [
+        ("edit_account", "12", "idnumber", "a"),
+        ("train_in_esr", "2", "FIRE", "2026-01-06", "a"),
+        NIGHT,
+        ("decide", "repairs", "approve"),
+        ("correct_details", "2", "last_name", "a"),
+    ],
     "news about a job keeps an edit whose repair is on hold": [
         ("edit_jobs", "12", "a"),
         NIGHT,
