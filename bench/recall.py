@@ -10,10 +10,11 @@ import tempfile
 import time
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, cast
 
 import psutil
 
+from tests.acceptance.simulated_totara import SimulatedSite
 from tests.acceptance.trust import FIRE, SAFEGUARDING, Trust, account, open_totara
 from tests.support.embedded import keep_database_running
 
@@ -30,7 +31,9 @@ class TimedTrust(Trust):
     def run(self, command: str, *options: object, code: int | None = 0) -> Any:  # noqa: ANN401 - JSON
         started = self._read_cpu_seconds()
         output = super().run(command, *options, code=code)
-        self.cpu_seconds += self._read_cpu_seconds() - started
+        seconds = self._read_cpu_seconds() - started
+        self.cpu_seconds += seconds
+        print(f"  {command}: {seconds:.1f} CPU s", flush=True)
         return output
 
     def _read_cpu_seconds(self) -> float:
@@ -94,7 +97,8 @@ def measure(trust: TimedTrust, records: int) -> bool:
         return sum(len(trust.esr.days(person, FIRE)) for person in people)
 
     def count_in_lms() -> int:
-        return sum(len(trust.lms.completions(account(person), "SGA")) for person in people)
+        totara = cast("SimulatedSite", trust.lms).totara
+        return sum(bool(row["completed"]) for row in totara.completions("SGA") + totara.history("SGA"))
 
     def train_in_lms() -> None:
         for person in people:
@@ -104,8 +108,8 @@ def measure(trust: TimedTrust, records: int) -> bool:
         for person in people:
             trust.esr.add(person, SAFEGUARDING, day)
 
-    is_met = compare(trust, "to ESR", train_in_lms, count_in_esr, records)
-    return compare(trust, "to the LMS", train_in_esr, count_in_lms, records) and is_met
+    is_met = compare(trust, "to the LMS", train_in_esr, count_in_lms, records)
+    return compare(trust, "to ESR", train_in_lms, count_in_esr, records) and is_met
 
 
 def main() -> None:

@@ -169,7 +169,9 @@ class _Publisher:
     def publish(self, decision: Decision | None, before: Decision | None, revision: int, cause: Cause) -> None:
         subject = decision or before
         is_approved = False
-        if subject and is_caused_by_recall(subject, self.recalls):
+        # Retiring an LMS copy is a correction, which has no limit.
+        has_limit = decision is None or decision.source == "lms"
+        if subject and has_limit and is_caused_by_recall(subject, self.recalls):
             is_approved = True
             self.changes.approved.append((self.key, subject))
         publish_decision(self.uow, self.key, decision, before, revision, cause, self.withdraws, is_approved=is_approved)

@@ -36,7 +36,7 @@ class RecallCommands:
         _check_selection(request)
         criteria = await self._resolve(vpd, request)
         if criteria.files and criteria.files["lms"]:
-            criteria = replace(criteria, published_from=await self._fetch_publications(vpd, criteria))
+            criteria = replace(criteria, published_from=await self._fetch_publications(vpd))
         async with self._work.reading() as connection:
             entries = await select_entries(connection, vpd, criteria)
         if not entries:
@@ -109,9 +109,9 @@ class RecallCommands:
             criteria = replace(criteria, files={source: set(found) for source, found in numbers.items()})
         return criteria
 
-    async def _fetch_publications(self, vpd: str, criteria: Criteria) -> dict[CompletionKey, int]:
+    async def _fetch_publications(self, vpd: str) -> dict[CompletionKey, int]:
         async with self._work.reading() as connection:
-            people = await store.list_candidates(connection, vpd, criteria.certification or criteria.course)
+            people = await store.list_with_completions(connection, vpd)
         published_from: dict[CompletionKey, int] = {}
         for start in range(0, len(people), PEOPLE_PER_PAGE):
             page = people[start : start + PEOPLE_PER_PAGE]

@@ -10,7 +10,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.recalls.entries import RecallEntry
 from services.competency.recalls.progress import Standing
-from services.competency.schema import PEOPLE, RECALLED_RECORDS, RECALLS
+from services.competency.schema import DECISIONS, PEOPLE, RECALLED_RECORDS, RECALLS
 from services.competency.translation.recall_marks import RecalledRecord
 from shared.contracts.recalls import Recall, RecordState, Selection
 from shared.db.bulk import build_bulk_insert, build_unnest, execute_bulk, to_json
@@ -80,6 +80,12 @@ async def set_state(
 async def list_candidates(connection: AsyncConnection, vpd: str, name: str) -> list[str]:
     """Return the people with training in this certification or course, or with any if it is empty."""
     return list(await connection.scalars(_CANDIDATES, {"vpd": vpd, "name": name}))
+
+
+async def list_with_completions(connection: AsyncConnection, vpd: str) -> list[str]:
+    """Return the people with a completion that was published for ESR."""
+    query = select(DECISIONS.c.person_id).where(DECISIONS.c.vpd == vpd, DECISIONS.c.verdict == "to_esr")
+    return list(await connection.scalars(query.distinct()))
 
 
 async def list_linked(connection: AsyncConnection, vpd: str) -> list[str]:
