@@ -40,6 +40,7 @@ _TEXT: Final[Text] = (
             "Recall": "{state}",
             "In ESR": "{in_esr}",
             "In the LMS": "{in_lms}",
+            "Lacks": "{lacks!c}",
             "Left": "{left_on}",
         },
         of="rows",
@@ -47,7 +48,7 @@ _TEXT: Final[Text] = (
     ),
     *(f"[{label} (--list {name}): {{counts.{name}:,}}]" for name, label in LIST_LABELS.items()),
     "[Waiting for approval as recall-{number}: {waiting:record}, checksum {checksum}]",
-    "[{is_clear!x}Neither side has a copy any more.]",
+    "[{is_clear!x}Neither side has a copy of the recalled records any more.]",
 )
 
 
@@ -97,6 +98,8 @@ def undo(
 ) -> None:
     """Let recalled training count again, and write its copies back."""
     chosen = [part.strip() for value in only or () for part in value.split(",")]
+    if not all(chosen):
+        raise typer.BadParameter("give a person ID or a key, not an empty value", param_hint="--only")
     destination = create_target(target, trust, now)
 
     async def work(session: "Session") -> None:

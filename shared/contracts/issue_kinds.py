@@ -1054,7 +1054,7 @@ class IssueKind(StrEnum):
     UPCOMING_SUSPENSIONS = Declaration(
         "upcoming-suspensions",
         meaning="the number of accounts to suspend on a coming day is over the trust's daily limit",
-        advice="Check the leavers with HR, then approve that day in advance.",
+        advice="Check the leavers with HR, then approve or reject them in advance.",
         severity=Severity.ADVANCE,
         page="guards",
         command=Command("approvals list"),

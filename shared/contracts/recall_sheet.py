@@ -17,6 +17,7 @@ _FIELDS_BY_HEADING: Final = {
     "Recall": "state",
     "In ESR": "in_esr",
     "In the LMS": "in_lms",
+    "Lacks": "lacks",
     "Left with it on": "left_on",
     "Key": "key",
 }

@@ -125,6 +125,8 @@ class RecallRow(PersonLabel):
     in_esr: Presence
     in_lms: Presence
     left_on: DayOrEmpty
+    lacks: str = ""
+    """The competence that an untrained person has lost. Under a wrong mapping it may differ from the record's."""
     lists: list[RowList]
 
 

@@ -55,7 +55,11 @@ def test_a_mapping_that_was_corrected_earlier_is_recalled_on_both_sides_and_undo
 
     number = open_recall(trust, *mapping)
     trust.run_nights()
-    assert (list_holds(trust), "recall-waiting" in str(trust.report), look()) == (["recall-1"], True, [{day}] * 3)
+    assert (list_holds(trust), "recall-waiting" in str(trust.report), look()) == (
+        ["recall-1"],
+        True,
+        [{day}] * 3,
+    )
     assert show(trust, number)[expert] == ("origin", "copy")
 
     decide(trust, "approve", number)
@@ -65,13 +69,27 @@ def test_a_mapping_that_was_corrected_earlier_is_recalled_on_both_sides_and_undo
     assert (trust.esr.days(learner, FIRE), trust.lms.completions(account(expert), "SGA")) == ([day], {day})
     assert trust.compliance().keys() == {(learner, FIRE), (expert, SAFEGUARDING)}
     assert (show(trust, number, "untrained").keys(), show(trust, number, "outstanding")) == ({learner, expert}, {})
+    lacks = {row["person_id"]: row["lacks"] for row in trust.run("completions recall show", number, "--json")["rows"]}
+    assert ("Safeguarding" in lacks[learner], "Fire" in lacks[expert]) == (True, True)
     run_cli("completions", "recall", "show", trust.folder, number, "--list", "left", "--output", tmp_path / "left.csv")
     rows = csv.DictReader((tmp_path / "left.csv").read_text("utf-8-sig").splitlines())
     assert [(row["Person ID"], row["Name"]) for row in rows] == [(leaver, "")]
 
     trust.run("completions recall undo", number, "--why", "it was right")
     trust.run_nights(2)
-    assert (look(), trust.people_needing_attention()) == ([{day}] * 3, set())
+    assert (look(), trust.people_needing_attention()) == ([{day}, set(), {day}], set())
+
+
+def test_correcting_a_mapping_certifies_nobody_through_esr_s_echo(trust):
+    right = trust.settings["mappings"]
+    trust.settings["mappings"] = [{"competence_id": SAFEGUARDING, "certification": "FIRE"}]
+    learner, day = trust.employ(), trust.ago(20)
+    trust.run_nights()
+    trust.lms.complete(account(learner), "FIRE", day)
+    trust.run_nights(2)
+    trust.settings["mappings"] = right
+    trust.run_nights()
+    assert (trust.esr.days(learner, SAFEGUARDING), trust.lms.completions(account(learner), "SGA")) == ([day], set())
 
 
 def test_a_night_s_false_renewals_give_way_to_earlier_training_and_stay_away(trust):

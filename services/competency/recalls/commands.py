@@ -41,7 +41,8 @@ class RecallCommands:
             entries = await select_entries(connection, vpd, criteria)
         if not entries:
             raise DecisionError(
-                "no training matches the selection, or it has been recalled already. Check the spelling and the dates"
+                "no training matches the selection, or it has been recalled already. Check the dates, the spelling "
+                "and the capitals, and give a file's name without its folder"
             )
         now = self._work.clock.now()
         async with self._work.engine.begin() as connection:

@@ -45,7 +45,7 @@ def choose_entries(entries: Sequence[RecallEntry], state: RecordState, only: Col
     unknown = names - {entry.person_id for entry in eligible} - {entry.key for entry in eligible}
     if unknown:
         raise DecisionError(
-            f"this recall has no {state} record for {len(unknown)} of the person IDs or keys given, so nothing was "
+            f"this recall has no {state} record for {', '.join(sorted(unknown))}, so nothing was "
             "changed. Check them against its list"
         )
     return [entry for entry in eligible if entry.person_id in names or entry.key in names]

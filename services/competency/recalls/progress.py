@@ -47,11 +47,12 @@ class ProgressReader:
         is_recalled = entry.state == "approved"
         is_staff = entry.person_id not in self._left_on
         has_copy = any(side in _STILL_COPIED for side in presence.values())
+        lacks = self._find_lost_training(record, standing) if is_recalled and is_staff else ""
         memberships: dict[RowList, bool] = {
             "all": True,
             "outstanding": is_recalled and (entry.is_due or has_copy),
             "origins": is_recalled and standing.is_at_origin and not record.is_mapping,
-            "untrained": is_recalled and is_staff and self._is_untrained(record, standing),
+            "untrained": bool(lacks),
             "left": bool(left_on) and entry.state in ("waiting", "approved"),
         }
         return RecallRow(
@@ -67,6 +68,7 @@ class ProgressReader:
             in_esr=presence["esr"],
             in_lms=presence["lms"],
             left_on=left_on,
+            lacks=lacks,
             lists=[name for name, is_member in memberships.items() if is_member],
         )
 
@@ -100,8 +102,8 @@ class ProgressReader:
             had_record = not sent.withdrawn_on or left_on <= sent.withdrawn_on
         return left_on if had_record else ""
 
-    def _is_untrained(self, record: RecalledRecord, standing: Standing) -> bool:
-        """Whether the person has no valid training of the kind that the record gave them."""
+    def _find_lost_training(self, record: RecalledRecord, standing: Standing) -> str:
+        """Return the competence that the record gave the person, if they have no other valid training of that kind."""
         definitions = self._catalogue.definitions
         lost = [definitions.get(record.competence_id)]
         if not record.competence_id or (record.is_mapping and record.source == "esr"):
@@ -109,4 +111,6 @@ class ProgressReader:
             lost = [self._catalogue.definition_for(row) for row in rows if row.certification == record.certification]
         families = {version_family(definition) for definition in lost if definition}
         held = {version_family(definitions[key]) for key in standing.valid_competences if key in definitions}
-        return bool(families) and families.isdisjoint(held)
+        if families & held:
+            return ""
+        return next((definition.competence_name for definition in lost if definition), "")

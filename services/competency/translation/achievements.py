@@ -15,7 +15,7 @@ from services.competency.translation.acceptance import (
     choose_basis,
     determine_origin,
 )
-from services.competency.translation.catalogue import Catalogue, Definition
+from services.competency.translation.catalogue import Catalogue, Definition, version_family
 from services.competency.translation.decision import Decision, Verdict
 from services.competency.translation.lineage import Lineage
 from services.competency.translation.lms_records import LmsRecord
@@ -78,6 +78,17 @@ class PersonContext:
             ):
                 return True
         return False
+
+    def was_remapped(self, definition: Definition, day: date) -> bool:
+        """Whether the completions that were sent as this competence all stand for other training by now."""
+        families = set()
+        for record in self.own_completions:
+            earlier = self.lineage.by_identity.get(self.identities[record.completion.key], {}).values()
+            was_sent = any(item.was_sent and item.competence_id == definition.competence_id for item in earlier)
+            if was_sent and record.day == day:
+                mapped = self.catalogue.competences_for(record.completion.certification_idnumber, day)
+                families |= {version_family(other) for _, other in mapped if other}
+        return bool(families) and version_family(definition) not in families
 
 
 class Achievement(msgspec.Struct, frozen=True, gc=False):
@@ -172,6 +183,10 @@ def build_achievement(
         catalogue.esr_expiry(definition, day)
     )  # fmt: skip
     rows = catalogue.certifications_for(definition, day)
+    if is_copy and context.was_remapped(definition, day):
+        # Correcting a wrong mapping must not certify its people through ESR's echo. What was written needs a recall.
+        written = {item.certification for item in previous.values() if item.verdict == "certification"}
+        rows = [row for row in rows if row.certification in written]
     accepted = [
         (row, determine_validity(day, expiry, definition, row, catalogue))
         for row in rows

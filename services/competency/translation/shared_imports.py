@@ -27,8 +27,8 @@ from services.competency.translation.to_esr import (
 )
 from services.competency.translation.to_lms import CertificationContext, decide_achievement
 from services.competency.translation.training_records import Element
-from services.competency.translation.validity import determine_validity
-from shared.events import NON_STAFF_PREFIX, RecordLink
+from services.competency.translation.validity import describe_mistyped_expiry, determine_validity, find_expiry_warnings
+from shared.events import NON_STAFF_PREFIX, ConflictCode, RecordLink
 from shared.facts import Fact
 from shared.formats.cstf import parse_core_skill
 
@@ -131,11 +131,24 @@ def decide_for_esr(
                 as_version = Import(item.fact, item.training, item.link, version)
                 expiry = _to_achievement(as_version, context).expiry
                 outgoing = _build_completion(as_version, replace(achieved, expiry=expiry), previous)
-            outgoing = track_versions(outgoing, previous, context)
+            outgoing = track_versions(_doubt_expiry(outgoing, item, achieved, context.catalogue), previous, context)
             decisions.append(check_esr_copy(outgoing, previous, in_esr.get(family, ()), context.day))
         elif is_due and not find_reason_not_to_send(item.day, in_esr.get(family, ()), context.catalogue)[0]:
-            decisions.append(outgoing)
+            decisions.append(_doubt_expiry(outgoing, item, achieved, context.catalogue))
     return decisions
+
+
+def _doubt_expiry(outgoing: Decision, item: Import, achieved: Achievement, catalogue: Catalogue) -> Decision:
+    """An expiry that was mistyped in the LMS waits for approval on each of the person's records."""
+    rows = achieved.rows or catalogue.rows_for(item.definition)
+    if not (item.training.completed_at and rows):
+        return outgoing
+    message = describe_mistyped_expiry(item.day, achieved.expiry, item.definition, rows[0], catalogue)
+    if not message:
+        return outgoing
+    warnings = find_expiry_warnings(item.day, achieved.expiry, item.definition, rows[0], catalogue, from_lms=True)
+    provenance = replace(outgoing.provenance, conflict=(ConflictCode.IMPOSSIBLE_DATE, message))
+    return replace(outgoing, warnings=warnings, provenance=provenance)
 
 
 def list_shared_days(imports: Sequence[Import], before: PreviousDecisions) -> set[tuple[str, date]]:

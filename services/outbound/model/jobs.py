@@ -87,6 +87,8 @@ class ManagerJobs:
 
     account: str
     jobs: tuple[str, ...]
+    has_left: bool = False
+    """Whether they are a manager only because their suspension is on hold. Their jobs then have no order."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -75,8 +75,10 @@ def _decide_put(row: JobsRow, desired: JobAssignment, references: JobReferences,
     leavers = []
     if _has_left(row) and row.person_id not in references.held_leavers:
         leavers.append(row.person_id)
-    if written.manager and not job.manager and written.manager not in references.managers:
-        manager_id = written.manager.partition("-")[2]
+    manager = references.managers.get(written.manager)
+    manager_id = written.manager.partition("-")[2]
+    is_manager_gone = manager is None or manager.has_left
+    if written.manager and is_manager_gone and job.manager in ("", written.manager):
         if manager_id in references.held_leavers:
             job = _keep_value(job, written, "manager")
         else:

@@ -20,6 +20,8 @@ _ASSUMED_DAILY_SHARE: Final = 0.01
 _TRUST_MULTIPLE: Final = 2
 """The minimum and the assumed rate of all courses together, as a multiple of one course's."""
 _MAX_BACKLOG_DAYS: Final = 31
+_DOUBTFUL: Final = "doubtful"
+"""A group of its own, so that approving a course's surge does not cover a mistyped expiry."""
 
 
 def describe_completion(case: CompletionCase, today: date) -> HeldChange:
@@ -43,7 +45,7 @@ def describe_completion(case: CompletionCase, today: date) -> HeldChange:
         before=before,
         after=after,
         state=state,
-        group=course,
+        group=_DOUBTFUL if doubt else course,
         is_counted=not doubt and not _is_induction(case, today),
         revision=case.revision,
     )

@@ -66,7 +66,8 @@ def list_job_updates(row: JobsRow, job: JobAssignment, fields: Collection[str]) 
         before = getattr(row.jobs[job.idnumber], name)
         after = getattr(job, name)
         if before != after and (before or name == "end"):
-            updates[name] = _describe_update(row.person_id, f"{job.idnumber}/{name}", name, before, after)
+            label = name.replace("full_name", "title")
+            updates[name] = _describe_update(row.person_id, f"{job.idnumber}/{label}", label, before, after)
     return updates
 
 

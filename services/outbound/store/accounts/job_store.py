@@ -64,7 +64,7 @@ async def load_references(
 ) -> JobReferences:
     """Return what these people's jobs can refer to now or, with ``is_forecast``, once pending changes have been made.
 
-    Leavers cannot be managers, although their jobs stay in the LMS.
+    Leavers cannot be managers, although their jobs stay in the LMS, unless their suspension is on hold.
     """
     vpd = trust.vpd
     jobs: list[JobAssignment] = []
@@ -74,25 +74,30 @@ async def load_references(
     names |= {f"position/{job.position}" for job in jobs if job.position}
     items = await find_existing_items(connection, vpd, names, is_forecast=is_forecast)
     manager_ids = {job.manager.removeprefix(f"{vpd}-") for job in jobs if job.manager}
-    managers = await _load_managers(connection, vpd, manager_ids, is_forecast=is_forecast)
     people = manager_ids | {row.person_id for row in rows}
     if is_forecast:
         trust = trust.model_copy(update={"mode": "live"})
     suspensions = await suspension_store.load_unreleased(connection, trust, today, people)
     held_leavers = {person_id: change for person_id, change in suspensions.items() if change.state != "new"}
+    managers = await _load_managers(connection, vpd, manager_ids, held_leavers, is_forecast=is_forecast)
     return JobReferences(items, managers, held_leavers)
 
 
 async def _load_managers(
-    connection: AsyncConnection, vpd: str, people: Collection[str], *, is_forecast: bool
+    connection: AsyncConnection, vpd: str, people: Collection[str], held_leavers: Collection[str], *, is_forecast: bool
 ) -> dict[str, ManagerJobs]:
     if not people:
         return {}
     managers = {}
-    for row in await connection.execute(_MANAGERS, {"vpd": vpd, "people": sorted(people), "is_forecast": is_forecast}):
+    params = {"vpd": vpd, "people": sorted(people), "held": sorted(held_leavers), "is_forecast": is_forecast}
+    for row in await connection.execute(_MANAGERS, params):
         desired = [make_idnumber(vpd, key) for key in row.assignments]
         written = tuple(key for key in desired if key in row.jobs or row.is_forecast)
-        managers[make_idnumber(vpd, row.person_id)] = ManagerJobs(make_idnumber(vpd, row.holder_id), written)
+        if row.has_left:
+            written = tuple(row.jobs)
+        managers[make_idnumber(vpd, row.person_id)] = ManagerJobs(
+            make_idnumber(vpd, row.holder_id), written, row.has_left
+        )
     return managers
 
 
@@ -262,10 +267,11 @@ WHERE h.vpd = :vpd AND (h.seen IS NOT NULL OR :is_forecast AND h.dirty AND h.sai
 _MANAGERS: Final = text("""
 SELECT m.person_id, a.person_id AS holder_id, ARRAY(SELECT jsonb_object_keys(a.jobs)) AS jobs,
     ARRAY(SELECT job->>'assignment_id' FROM jsonb_array_elements(a.person->'jobs') job) AS assignments,
-    :is_forecast AND a.jobs_dirty AS is_forecast
+    :is_forecast AND a.jobs_dirty AS is_forecast, a.person->>'state' <> 'employee' AS has_left
 FROM outbound.accounts m CROSS JOIN LATERAL (SELECT * FROM outbound.accounts a WHERE a.vpd = m.vpd
     AND a.person_id = COALESCE(NULLIF(m.person->>'same_as', ''), m.person_id) LIMIT 1) a
-WHERE m.vpd = :vpd AND m.person_id = ANY(CAST(:people AS text[])) AND a.person->>'state' = 'employee'
+WHERE m.vpd = :vpd AND m.person_id = ANY(CAST(:people AS text[]))
+    AND (a.person->>'state' = 'employee' OR a.person_id = ANY(CAST(:held AS text[])))
     AND (NOT CAST(a.seen->>'suspended' AS boolean)
         OR :is_forecast AND a.dirty AND a.matched IN ('new', 'own', 'linked'))
 """)

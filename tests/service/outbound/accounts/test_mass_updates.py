@@ -115,3 +115,17 @@ async def test_leaver_rejected_in_advance_keeps_account_job_and_team(bench):
         assert list_jobs(outbound, "ends", MANAGERS) == ["", "2026-03-09", "2026-03-09"]
         assert list_jobs(outbound, "manager", TEAM) == ["999-4", "", ""]
         assert await count_issues(outbound) == {}
+
+
+async def test_rejected_leaver_is_a_manager_like_any_other(bench):
+    async with bench(accounts=WITH_JOBS, surges=LIMIT_OF_2) as outbound:
+        await send(outbound, TEAM + MANAGERS + "7")
+        await send(outbound, MANAGERS, "leaver", termination_date="2026-03-02")
+        await settle(outbound, "suspensions", "reject")
+        moved = [make_person(key, revision=next(REVISIONS), jobs=(job(f"4{key}", "7"),)) for key in TEAM]
+        await outbound.sync_people(*moved)
+        assert await count_issues(outbound) == {"job-updates": 3}
+
+        await settle(outbound, "job-updates", "approve")
+        await send(outbound, "1")
+        assert list_jobs(outbound, "manager", TEAM) == ["999-4", "999-7", "999-7"]

@@ -88,6 +88,7 @@ RARE_HISTORIES = {
         ("train_in_lms", "1", "2026-01-05"),
         NIGHT,
     ],
+    "a mistyped expiry waits for a person's other record too": [("mistype_expiry", "2"), ("merge_or_undo", "12")],
     "a plan applies the daily limit": [("leave", "12", -1), ("run_planned_night",)],
     "a plan shows an edit that no reconciliation has seen and that an update overwrites": [
         ("edit_account", "1", "last_name", "a"),

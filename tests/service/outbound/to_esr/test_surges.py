@@ -2,6 +2,7 @@
 
 import pytest
 
+from shared.errors import DecisionError
 from tests.service.outbound.decisions import count_issues, decide
 from tests.service.outbound.to_esr.bench import completion_bench
 
@@ -78,6 +79,8 @@ async def test_induction_is_no_surge(bench):
 async def test_doubtful_completion_waits_until_it_is_corrected(bench):
     await bench.send_completion(achieved_on=TODAY, expires_on="2082-03-05", doubt="too late", approved=True)
     assert (await run_night(bench), await count_issues(bench)) == ([], {"esr-completions": 1})
+    with pytest.raises(DecisionError):
+        await decide(bench, "esr-completions", "approve", "F")
     await bench.send_completion(achieved_on=TODAY, expires_on="2028-03-05")
     assert (await run_night(bench), await count_issues(bench)) == ([STAFF[0]], {})
 
