@@ -410,6 +410,17 @@ groups:
           summary: "Trust {{ $labels.vpd }}: a recall of false training needs approval ({{ $value }} in total)"
           description: "Check whose training it covers, then approve or reject it."
           runbook_url: docs/runbook.md#recallwaits
+      - alert: RecalledOriginsRemain
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="recall-origins"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1d
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: recalled training is still in the system where it was entered, which shows those people as trained ({{ $value }} in total)"
+          description: "Remove the records on the recall's list of origins there."
+          runbook_url: docs/runbook.md#recalledoriginsremain
       - alert: MappingDraftWaits
         expr: >-
           max by (vpd) (esrbridge_attention{what="mapping-draft"}
@@ -617,7 +628,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: the number of accounts to suspend on a coming day is over the trust's daily limit ({{ $value }} in total)"
-          description: "Check the leavers with HR, then approve that day in advance."
+          description: "Check the leavers with HR, then approve or reject them in advance."
           runbook_url: docs/runbook.md#upcomingsuspensionsoverlimit
       - alert: ErasureUnfinished
         expr: >-
