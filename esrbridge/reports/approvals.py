@@ -66,7 +66,7 @@ def _describe_change(change: HeldChange, *, has_key: bool) -> str:
         subject = code
     if after.count(": ") == 1 and change.before.startswith(field := after.partition(": ")[0] + ": "):
         after = after.removeprefix(field)
-    if change.before and not after and has_key:
+    if change.subject.endswith(" emptied"):
         after = "empty"
     values = " -> ".join(filter(None, (change.before, after)))
     line = ": ".join(filter(None, (change.person_id and f"person {change.person_id}", subject, values)))

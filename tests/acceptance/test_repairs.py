@@ -95,7 +95,7 @@ def test_news_from_esr_does_not_execute_a_rejected_repair(trust):
     trust.esr.edit_person(person, last_name="Married")
     trust.run_nights(2)
     held = trust.lms.account(account(person))
-    assert (held.first_name, held.last_name, list_issues(trust)) == ("Known-As", "Married", {"repairs": 1})
+    assert (held.first_name, held.last_name, list_issues(trust)) == ("Known-As", "Married", {})
 
 
 def test_edit_that_news_from_esr_overwrites_before_any_check_can_be_put_back(trust):

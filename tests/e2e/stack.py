@@ -164,10 +164,11 @@ def running_stack(
     vpds: Sequence[str],
     processes: Sequence[str] = SERVICES,
     accounts: Mapping[str, Any] = MappingProxyType({}),
+    **sections: Any,
 ) -> Iterator[Stack]:
     """Start a database server and ``processes``, and prepare an LMS per trust, which its story will start.
 
-    ``accounts``: the trusts' settings for accounts.
+    ``accounts`` and any further keywords are sections of the trusts' settings.
     """
     passwords = {service: secrets.token_urlsafe(18) for service in SERVICES}
     names = [*processes, *(f"lms-{vpd}" for vpd in vpds)]
@@ -177,7 +178,7 @@ def running_stack(
     for vpd in vpds:
         story.prepare_lms(folder / f"lms-{vpd}.sqlite", vpd)
         lms = {"driver": "sandbox", "url": f"http://127.0.0.1:{ports[f'lms-{vpd}']}", "token_file": "lms-token"}
-        trusts.append(story.trust(vpd, lms) | {"accounts": dict(accounts)})
+        trusts.append(story.trust(vpd, lms) | {"accounts": dict(accounts)} | sections)
     peers = {name: f"http://127.0.0.1:{ports[name]}" for name in SERVICES if name in ports and name != "console"}
     (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": trusts, "console": {"services": peers}}))
     with postgres(cluster, prefer_wheel=True) as server:

@@ -57,6 +57,7 @@ def stack(tmp_path_factory: pytest.TempPathFactory, rabbitmq_url: str) -> Iterat
             [VPD],
             ["ingest", *OUTBOUND, *UPSTREAM_REPLICAS],
             {"fields": FIELDS},
+            surges={"max_updates_always": FILES * len(STAFF)},
         ) as running,
     ):
         yield running

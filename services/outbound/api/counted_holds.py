@@ -124,13 +124,14 @@ def _add_decisions(router: APIRouter, work: UnitOfWorkFactory, get_trust: TrustL
 
 
 async def describe_suspensions(work: UnitOfWorkFactory, trust: TrustConfig, limit: int) -> accounts.PendingSuspensions:
-    """Return the due suspensions. ``held`` is whether an operator must decide. If not, they go ahead by themselves."""
+    """Return the due suspensions, with the rejected ones. Unless they are ``held``, they go ahead by themselves."""
     holds = TrustHolds(work, trust)
     kind = HoldKind.SUSPENSIONS
     today = work.clock.today()
-    changes = (await holds.show(kind, includes_new=True, is_shown=bool(limit))).undecided
+    changes = (await holds.show(kind, includes_new=True, is_shown=bool(limit))).changes
     judged = await TrustHolds(work, trust, is_preview=True).apply_limits(kind)
-    is_held = any(change.state == "held" for change in judged)
+    due = {change.key for change in changes}
+    is_held = any(change.state in WAITING_STATES and change.key in due for change in judged)
     async with work.reading() as connection:
         accounts_today = await suspension_store.count_active(connection, trust.vpd, closed_on=today)
         rows = await people_store.load_accounts(connection, trust.vpd, [change.person_id for change in changes[:limit]])

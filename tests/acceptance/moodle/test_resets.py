@@ -169,7 +169,8 @@ def test_waiting_resets_are_approved_through_the_bridge(trust):
     trust.run_nights()
     trust.lms.run_cron()
     assert show(trust, *users) == [None] + [trust.ago(600)] * 10
-    assert decide(trust, "approve", list_holds(trust)["resets"])["decided"] == 10
+    assert decide(trust, "approve", list_holds(trust)["resets"])["decided"] == 9
+    decide(trust, "approve", list_holds(trust)["resets"], "--only", people[1])
     trust.lms.run_cron()
     trust.run_nights()
     assert (show(trust, *users), list_issues(trust), list_holds(trust)) == ([None] * 11, {}, {})

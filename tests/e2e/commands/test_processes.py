@@ -51,6 +51,7 @@ CASES = [
     ("nights show FOLDER", 0, "completion-file"),
     ("completions list FOLDER", 0, "[]"),
     ("completions worklist FOLDER --json", 0, "[]"),
+    ("completions recall show FOLDER 1", 2, "there is no recall 1"),
     ("notify test http://127.0.0.1:1 --trust 999", 2, "set ESRBRIDGE_API_TOKEN"),
 ]
 
@@ -75,5 +76,5 @@ def test_a_command_runs_in_a_new_process(folder, command, code, expected):
 def test_every_command_module_has_a_case():
     modules = {name: path.partition(".")[0] for name, path in (COMMANDS | GROUPS).items() if path}
     names = [ALIASES.get(word := command.split()[0], word) for command, _, _ in CASES]
-    names += [" ".join(command.split()[:2]) for command, _, _ in CASES]
+    names += [" ".join(command.split()[:words]) for command, _, _ in CASES for words in (2, 3)]
     assert {modules[name] for name in names if name in modules} == set(modules.values())

@@ -5,6 +5,7 @@ and stores records by its own rules. A crash stops everything at a commit, a pub
 writing a file; a new bridge then continues in the same folder.
 """
 
+import asyncio
 import csv
 import io
 from collections.abc import Iterator, Mapping, Sequence
@@ -218,7 +219,9 @@ class Simulation:
         """Run the bridge until it is idle, restarting it after each crash."""
         while True:
             try:
-                await (await self.open()).until_idle(at_once=False)
+                bridge = await self.open()
+                # In its own task, so that a crashed transaction's fence goes with it, as it would with its process.
+                await asyncio.create_task(bridge.until_idle(at_once=False))
             except* SimulatedCrash:
                 await self._clean_up_crash()
             else:

@@ -5,6 +5,7 @@ The services are replaced by examples made from the response models, so a new co
 
 import json
 import re
+from collections.abc import Sequence
 from datetime import date, datetime
 from enum import Enum
 from types import NoneType, UnionType
@@ -77,9 +78,9 @@ def build_example(kind, *, is_empty=False):
         return arguments[0]
     if origin in (Annotated, Union, UnionType):
         return None if is_empty and NoneType in arguments else build_example(arguments[0], is_empty=is_empty)
-    if origin in (list, dict):
+    if origin in (list, Sequence, dict):
         items = [] if is_empty else [build_example(arguments[-1])]
-        return items if origin is list else dict(zip(["applied"], items, strict=False))
+        return items if origin is not dict else dict(zip(["applied"], items, strict=False))
     if kind is not Any and issubclass(kind, BaseModel):
         kind.model_rebuild()
         return ModelJson(

@@ -140,7 +140,7 @@ async def count(connection: AsyncConnection, vpd: str, run: int) -> tuple[dict[s
     codes: dict[str, int] = {}
     for row in await connection.execute(_COUNT, {"vpd": vpd, "run": run}):
         states[row.state] = states.get(row.state, 0) + row.number
-        if row.state in ("found", "held", "queued", "repaired"):
+        if row.state in ("found", "held", "rejected", "queued", "repaired"):
             codes[row.code] = codes.get(row.code, 0) + row.number
     return states, codes
 

@@ -195,7 +195,8 @@ _ENTRIES: Final = f"""WITH entries AS (
 _PAGE: Final = text(f"""{_ENTRIES}
 SELECT e.*, (SELECT d.content->>'competence_name' FROM outbound.deliveries d
     WHERE (d.vpd, d.person_id, d.key) = (e.vpd, e.source_person_id, e.key)) AS name
-FROM entries e WHERE view = :view AND :code IN ('', code) AND (person_id, id) > (:person_id, :id)
+FROM entries e WHERE (view = :view OR state = 'held' AND :view = 'repairs')
+    AND :code IN ('', code) AND (person_id, id) > (:person_id, :id)
 ORDER BY person_id, id LIMIT :limit
 """)
 

@@ -106,11 +106,11 @@ async def test_held_suspensions_show_count_share_and_people(site: ConsoleRig) ->
     assert "sam: 200 rejected. half a file" in body
 
 
-async def test_rejection_is_shown_only_while_a_rejected_suspension_is_on_hold(site: ConsoleRig) -> None:
-    assert "sam rejected" not in await get_page(site, PAGE)
+async def test_rejected_suspensions_are_left_out_of_the_decision(site: ConsoleRig) -> None:
     site.responses |= stub_hold("suspensions", 212, SUSPENSION, rejected=199)
-    assert "sam rejected 200 suspensions on 4 March 2026, 7:00am: half a file." in await get_page(site, PAGE)
-    assert "This overrules the rejection of 199" in await get_page(site, PAGE)
+    assert "Approve all 13 undecided changes" in await get_page(site, PAGE)
+    site.responses |= stub_hold("suspensions", 212, SUSPENSION, rejected=212)
+    assert "Account suspensions: 212 rejected changes" in await get_page(site, PAGE)
 
 
 async def test_held_file_is_listed_however_many_files_followed(site: ConsoleRig) -> None:

@@ -47,10 +47,13 @@ async def test_page_shows_the_summary_the_held_repairs_and_each_difference(site:
 
 async def test_page_shows_a_rejection_and_the_name_of_evidence(site: ConsoleRig) -> None:
     rejection = {"decision": "reject", "who": "a.nother", "why": "It is the test site"}
-    site.responses["outbound/reconciliation"] = RESPONSES["outbound/reconciliation"] | {"rejection": rejection}
+    site.responses["outbound/reconciliation"] = RESPONSES["outbound/reconciliation"] | {
+        "rejection": rejection,
+        "held": 0,
+    }
     site.responses["outbound/reconciliation/differences"] = [ENTRY | {"kind": "evidence", "name": "Blood <b>"}]
     body = await get_page(site, PAGE)
-    for expected in ("a.nother rejected these repairs", "It is the test site", "Blood &lt;b&gt;"):
+    for expected in ("a.nother rejected <a", "It is the test site", "Blood &lt;b&gt;"):
         assert expected in body
 
 

@@ -144,7 +144,7 @@ async def test_held_suspensions_are_described_and_refusal_suspends_none(
         assert await outbound.decide_hold("suspensions", "reject", 9, "half a file") == 9
         await outbound.reconcile()
         assert count_suspended(outbound) == 0
-        assert not (await describe())["held"]
+        assert (await describe())["held"]
         async with outbound.work.engine.connect() as connection:
             decisions = (
                 await connection.execute(text("SELECT subject, decision, who, why FROM outbound.decisions"))
