@@ -1,5 +1,6 @@
 """The holds for mass updates. Each field of an account or job is a change of its own."""
 
+from abc import ABC, abstractmethod
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Final
@@ -17,7 +18,7 @@ from services.outbound.store.holds import suspension_store, update_store
 PAGE_SIZE: Final = 1_000
 
 
-class Updates(HoldSource):
+class Updates(HoldSource, ABC):
     """Decides everyone who is pending, so that a limit applies to the whole night before its first batch."""
 
     async def propose(self, stored: Mapping[str, HeldChange]) -> Iterable[HeldChange]:
@@ -36,8 +37,9 @@ class Updates(HoldSource):
         groups = wanted.keys() - {ALL_GROUPS}
         return {group: compute_update_limit(self.trust.surges, group, accounts) for group in groups}
 
+    @abstractmethod
     async def _decide_without_holds(self, people: Sequence[str]) -> Sequence[Change[Any]]:
-        raise NotImplementedError
+        """Return these people's changes as they would be if nothing were on hold."""
 
 
 class AccountUpdates(Updates):
