@@ -26,6 +26,7 @@ from services.competency.rules.commands import RequirementCommands
 from services.competency.sharing import store as sharing
 from services.competency.store import PersonKey
 from services.competency.translation.catalogue import competence_names
+from services.competency.translation.lms_records import is_removal
 from services.competency.uploads.verifier import UploadVerifier
 from services.competency.versioning.store import MAPPINGS, REQUIREMENTS
 from shared import events, records
@@ -197,6 +198,8 @@ class CompetencyHandlers:
         A new or changed definition affects everyone who holds the competence. An unchanged definition is ignored.
         """
         affected = {(fact.vpd, fact.owner): NO_CAUSE for _, fact in changed_facts if fact.owner}
+        # A removal is the same row each time, although the completion may have been entered again in between.
+        affected |= {(fact.vpd, fact.owner): NO_CAUSE for _, fact in batch.facts if fact.owner and is_removal(fact)}
         # An unchanged row matters if it takes back a correction of itself, or the removal of its completion.
         finders = {"completion": queue.find_with_repeated_references, "certification": queue.find_with_removals}
         for entity, find in finders.items():
