@@ -127,8 +127,10 @@ _IS_AT_ORIGIN: Final = """COALESCE((
     SELECT bool_or(d.verdict NOT IN ('removed', 'withdrawn') AND CASE WHEN t.source = 'esr'
         THEN split_part(d.key, '|', 1) = split_part(t.key, '|', 1) AND d.decision ->> 'achieved_on' = t.day
         ELSE (d.decision ->> 'certification', d.decision -> 'provenance' ->> 'day') = (t.certification, t.day) END)
-        FROM competency.decisions d WHERE (d.vpd, d.person_id, d.source) = ({vpd}, t.person_id, t.source)
+        FROM (SELECT * FROM competency.decisions
+            WHERE (vpd, person_id, source) = ({vpd}, t.person_id, t.source) ORDER BY key OFFSET 0) d
     ), false)"""
+"""The order selects the primary key. Without statistics, the index of the whole trust's verdicts looks as good."""
 
 FALSE_ORIGINALS: Final = f"""
 SELECT t.vpd FROM (
