@@ -20,11 +20,13 @@ from services.outbound.rules.reversal import (
     AccountReversal,
     decide_idnumber_reversal,
     decide_job_reversal,
+    decide_manager_jobs,
     decide_reversal,
     find_earlier_account,
     merge_observed,
 )
 from services.outbound.rules.training import build_withdrawal
+from services.outbound.rules.unique_values import FIELD_BY_REFUSAL
 from services.outbound.store.accounts import account_store, job_store, match_store, people_store
 from services.outbound.store.accounts.account_store import Transition
 from services.outbound.store.go_live import earlier_store, stage_store
@@ -36,7 +38,7 @@ from services.outbound.sync.takeover import AccountTakeover
 from shared.events import TrainingCopy
 from shared.lms.linking_port import SupportsJobAdoption
 from shared.lms.reset_port import SupportsResets
-from shared.lms.writer_port import Account, OperationResult
+from shared.lms.writer_port import Account, JobAssignment, OperationResult
 
 NOT_IMPORTED_YET: Final = "not-imported-yet"
 RETRY_SECONDS: Final = 60.0
@@ -200,9 +202,22 @@ class Reverter(SyncWorker):
             kept = {key: job for key, job in row.jobs.items() if key not in written}
             remaining[row.person_id] = kept | {key: value.job for key, value in values.items() if value.job}
         can_restore = isinstance(self._site.jobs, SupportsJobAdoption)
-        await self._execute([change for change in changes if can_restore or change.operation != "restore_jobs"])
+        removals = [change for change in changes if change.operation == "remove_job_assignment"]
+        puts = [change for change in changes if change.operation == "put_job_assignment"]
+        restorations = [change for change in changes if can_restore and change.operation == "restore_jobs"]
+        await self._execute(removals)  # first, because a job may have to return to another person
+        await self._restore_manager_jobs([put.after for put in puts])
+        await self._execute(restorations + puts)
         async with self._work.engine.begin() as connection:
             await account_store.apply(connection, self._vpd, Transition.REVERT_JOBS, remaining)
+
+    async def _restore_manager_jobs(self, jobs: Sequence[JobAssignment]) -> None:
+        """A manager may come later in this batch, or in another."""
+        people = sorted({job.manager.partition("-")[2] for job in jobs if job.manager})
+        async with self._work.reading() as connection:
+            managers = await job_store.load_people(connection, self._trust, people)
+            earlier = await earlier_store.load(connection, self._vpd, "accounts", people)
+        await self._execute(decide_manager_jobs(jobs, managers, earlier))
 
     async def _revert_accounts(self, reversals: Sequence[AccountReversal]) -> dict[str, str]:
         """Revert accounts, and return a code for each person whose account is not done and must be tried again."""
@@ -227,7 +242,11 @@ class Reverter(SyncWorker):
             if rename and rename.person_id not in unfinished:
                 renames.append(rename)
         unfinished |= _list_failures(await admit_and_execute(self._context, renames))
-        self._retry_at |= dict.fromkeys(unfinished, monotonic() + RETRY_SECONDS)
+        has_progressed = len(unfinished) < len(reversals)
+        for person_id, code in unfinished.items():
+            may_be_free_now = has_progressed and code in FIELD_BY_REFUSAL
+            if not may_be_free_now:
+                self._retry_at[person_id] = monotonic() + RETRY_SECONDS
         async with self._work.engine.begin() as connection:
             refused = {person_id: code for person_id, code in unfinished.items() if code != NOT_IMPORTED_YET}
             await account_store.apply(connection, self._vpd, Transition.REFUSE, refused)

@@ -204,6 +204,8 @@ def find_job_edits(person_id: str, job: JobAssignment, item: ExistingJob) -> Dri
     key = _KEY.match(item.job.manager)
     if key and not job.idnumber.startswith(key[0]):  # handed over in a merger
         is_ignored |= {"manager": True, "manager_job": True}
+    elif not key and job.manager_job and job.manager_job == item.job.manager_job:
+        is_ignored["manager"] = True  # the manager's changed idnumber is a difference of their own
     edits = tuple(value for value in values if _differs(*value[1:]) and not is_ignored.get(value.name))
     return Drift(person_id, Code.JOB_CHANGED, "job", job.idnumber, values=edits, job=item)
 

@@ -92,7 +92,18 @@ def _decide_put(row: JobsRow, desired: JobAssignment, references: JobReferences,
     if job == written:
         return None
     on_updates = depend_on_updates(HoldKind.JOB_UPDATES, updates, row.reviewed_until, today)
+    if manager is None or written.manager_job not in manager.jobs:
+        row = _discount_lost_manager(row, written)
     return _build_put(row, job, (*map(depend_on_leaver, leavers), *on_updates))
+
+
+def _discount_lost_manager(row: JobsRow, written: JobAssignment) -> JobsRow:
+    """Removing a manager's job takes it from their team's jobs too. That is nobody's edit."""
+    existing = row.existing.get(written.idnumber)
+    if existing is None or existing.job.manager or existing.job.manager_job:
+        return row
+    unedited = replace(existing, job=_keep_value(existing.job, written, "manager"))
+    return replace(row, existing={**row.existing, written.idnumber: unedited})
 
 
 def _list_limited_fields(row: JobsRow, written: JobAssignment, references: JobReferences) -> list[str]:

@@ -11,6 +11,7 @@ from services.outbound.model.accounts import AccountRow
 from services.outbound.model.changes import AccountChange, Change, EarlierValue, Operation, ReplacedBy, SiteAbilities
 from services.outbound.model.drift import Drift
 from services.outbound.model.holds import make_digest
+from services.outbound.model.jobs import JobsRow
 from services.outbound.model.keys import is_stand_in_address, make_stand_in_address, make_unlinked_idnumber
 from services.outbound.rules.account_values import list_owned_by_lms
 from services.outbound.rules.ownership import Part
@@ -128,6 +129,23 @@ def decide_job_reversal(
     ]
     steps += [("remove_job_assignment", job) for key, job in written.items() if key not in existed]
     return [Change(person_id, operation, job, cause="reversal") for operation, job in steps]
+
+
+def decide_manager_jobs(
+    restored: Sequence[JobAssignment], managers: Sequence[JobsRow], earlier: Mapping[str, Sequence[EarlierValue]]
+) -> list[Change[Any]]:
+    """Return the changes that bring back the removed jobs to which the ``restored`` ones report.
+
+    They get their own managers when their holder is reverted, because those jobs may be missing too.
+    """
+    needed = {job.manager_job for job in restored}
+    changes: list[Change[Any]] = []
+    for row in managers:
+        for value in earlier[row.person_id]:
+            if value.job and value.key in needed and value.key not in row.jobs:
+                job = replace(value.job, manager="", manager_job="")
+                changes.append(Change(row.person_id, "put_job_assignment", job, cause="reversal"))
+    return changes
 
 
 def _plan_idnumber(reversal: AccountReversal, current: Account) -> IdnumberChange | None:

@@ -17,7 +17,7 @@ from services.outbound.rules.accounts import (
 )
 from services.outbound.rules.uncleared import compare_values, keeps_old_values, list_account_values
 from services.outbound.rules.unique_values import can_replace
-from services.outbound.store.accounts import account_store
+from services.outbound.store.accounts import account_store, job_store
 from services.outbound.store.accounts.account_store import Transition
 from services.outbound.store.to_lms import delivery_store, refusal_store
 from services.outbound.store.to_lms.retry_store import RefusalRetrier
@@ -61,6 +61,7 @@ class AccountRecorder(SyncWorker):
             await self._note_uncleared_values(uow, accepted, day)
             await self._retrier.retry_resolved(uow.connection, [outcome.row.refused for outcome in accepted], day)
             await self._retry_waiting_training(uow, outcomes)
+            await self._requeue_teams(uow, accepted)
 
     async def record_preparations(self, rows: Sequence[AccountRow], outcomes: Mapping[str, TakeoverOutcome]) -> None:
         """Store linked accounts that have been taken over or given their idnumber. Their own steps follow."""
@@ -127,6 +128,12 @@ class AccountRecorder(SyncWorker):
             for outcome in accepted
         ]
         await account_store.apply(uow.connection, self._vpd, Transition.NOTE_UNCLEARED, compare_values(values, day))
+
+    async def _requeue_teams(self, uow: UnitOfWork, accepted: Sequence[AccountOutcome]) -> None:
+        """Someone who is back can be a manager again, even if their own jobs need no change."""
+        people = [outcome.row.person_id for outcome in accepted if outcome.step.operation == "reactivate"]
+        if people and self._trust.syncs_jobs:
+            await job_store.requeue_with_teams(uow.connection, self._vpd, people)
 
     async def _retry_waiting_training(self, uow: UnitOfWork, outcomes: Sequence[AccountOutcome]) -> None:
         """Training cannot be written to a suspended or missing account, so try again once it is back."""
