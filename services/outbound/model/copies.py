@@ -235,3 +235,5 @@ class KnownTraining:
     needed: defaultdict[str, set[TrainingCopy]]
     """All certifications that an account with a correction should have."""
     inherited: defaultdict[str, list[InheritedCopy]]
+    written: defaultdict[str, set[TrainingCopy]]
+    """The bridge's certifications in each account from which a copy is withdrawn that may never have arrived."""

@@ -36,10 +36,14 @@ def is_due(row: DeliveryRow, day: date) -> bool:
 
 
 def decide_withdrawals(vpd: str, row: DeliveryRow, known: KnownTraining) -> list[TrainingChange]:
-    """Return the withdrawals of an achievement's retired copies, except those that the account still needs."""
+    """Return the withdrawals of an achievement's retired copies, except those that the account still needs.
+
+    A copy that only another achievement has written is left to that one, whose withdrawal may be on hold.
+    """
+    others = known.written[row.person_id] - row.delivery.written
     return [
         build_withdrawal(vpd, row.person_id, row.key, copy, row.content["competence_name"], source=_get_source(row))
-        for copy in sorted(row.delivery.withdrawals)
+        for copy in sorted(row.delivery.withdrawals - others)
         if not is_needed(copy, row.delivery, known.needed[row.person_id])
     ]
 

@@ -193,11 +193,23 @@ async def load_known_training(connection: AsyncConnection, vpd: str, rows: Seque
     """Return what else the accounts hold, as far as it can affect these deliveries."""
     owners = {row.person_id for row in rows}
     corrected = {row.person_id for row in rows if row.delivery.retired}
+    unconfirmed = {row.person_id for row in rows if row.delivery.withdrawals - row.delivery.written}
     return KnownTraining(
         await _load_lms_completions(connection, vpd, owners),
         await load_needed_certifications(connection, vpd, corrected),
         await handover_store.load_inherited(connection, vpd, owners) if owners else defaultdict(list),
+        await _load_written_certifications(connection, vpd, unconfirmed),
     )
+
+
+async def _load_written_certifications(
+    connection: AsyncConnection, vpd: str, owners: Collection[str]
+) -> defaultdict[str, set[TrainingCopy]]:
+    written: defaultdict[str, set[TrainingCopy]] = defaultdict(set)
+    if owners:
+        for row in await load_written_deliveries(connection, vpd, owners):
+            written[row.person_id] |= {copy for copy in row.delivery.written if copy.certification}
+    return written
 
 
 async def list_managed_accounts(connection: AsyncConnection, trust: TrustConfig) -> frozenset[str]:
@@ -206,7 +218,7 @@ async def list_managed_accounts(connection: AsyncConnection, trust: TrustConfig)
 
 
 async def requeue_for_accounts(connection: AsyncConnection, vpd: str, owners: Sequence[str]) -> None:
-    """Requeue deliveries that were refused because these accounts were suspended or missing."""
+    """Requeue the writes and withdrawals that were refused because these accounts were suspended or missing."""
     await connection.execute(_REQUEUE, {"vpd": vpd, "owners": sorted(owners)})
 
 
@@ -294,10 +306,12 @@ ORDER BY d.person_id, d.achieved_on, d.key
 """)
 
 _REQUEUE: Final = text("""
-UPDATE outbound.deliveries d SET state = 'wanted', code = '', withdrawals = (
+UPDATE outbound.deliveries d SET state = CASE WHEN d.state = 'refused' THEN 'wanted' ELSE 'withdrawing' END,
+    code = '', withdrawals = (
     SELECT COALESCE(jsonb_agg(c), '[]') FROM jsonb_array_elements(d.retired) c
     WHERE (d.written || d.withdrawals) @> jsonb_build_array(c))
-WHERE d.vpd = :vpd AND d.state = 'refused' AND d.code IN ('account-suspended', 'unknown-account')
+WHERE d.vpd = :vpd AND d.code IN ('account-suspended', 'unknown-account')
+    AND (d.state = 'refused' OR d.state IN ('delivered', 'superseded') AND d.ended <> '')
     AND d.person_id = ANY(CAST(:owners AS text[]))
 """)
 """If the write was a correction, the withdrawal of the old copy was refused with it."""
