@@ -328,6 +328,8 @@ class Difference:
     refusal: str = ""
     is_rejected: bool = False
     """Whether its held repair has been rejected. The hold stores that."""
+    is_accepted: bool = False
+    """Whether it has returned and been accepted, as after an undo. The acceptances store that."""
 
 
 RunState = Literal["requested", "repairing", "done", "failed"]

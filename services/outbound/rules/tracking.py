@@ -54,23 +54,26 @@ def track(
 def _follow(
     change: Drift, own: Sequence[Difference], previous: Mapping[str, Difference], now: datetime
 ) -> Iterator[Difference]:
-    """Rejected edits are a difference apart, so that they outlast news of other fields, and hold no repair back."""
+    """Rejected or undone edits are a difference apart, so that they outlast other news, and hold no repair back."""
+    others = list(own)
     for before in own:
-        if not before.is_rejected or (before.drift.code, before.drift.subject) != (change.code, change.subject):
+        is_settled = before.is_rejected or before.is_accepted
+        if not is_settled or (before.drift.code, before.drift.subject) != (change.code, change.subject):
             continue
         if replace(before.drift, is_suspended=change.is_suspended) == change:
-            yield replace(before, drift=change)
+            yield before if before.is_accepted else replace(before, drift=change)  # an acceptance names the old facts
             return
-        rejected_edits = [edit for edit in change.values if edit in before.drift.values]
-        if not rejected_edits or change.code not in _CONTENT_CODES:
+        settled_edits = [edit for edit in change.values if edit in before.drift.values]
+        if not settled_edits or change.code not in _CONTENT_CODES:
             continue
-        yield replace(before, drift=before.drift.narrow(rejected_edits))
-        change = change.narrow([edit for edit in change.values if edit not in rejected_edits])
+        yield replace(before, drift=before.drift.narrow(settled_edits))
+        others.remove(before)
+        change = change.narrow([edit for edit in change.values if edit not in settled_edits])
         if not change.values:
             return
         if change.kind == "job":  # its ID does not name the fields otherwise
             change = replace(change, source_key=join_names(change.values))
-    earlier = previous.get(change.id) or _find_other_edits(change, own)
+    earlier = previous.get(change.id) or _find_other_edits(change, others)
     yield replace(_advance(earlier, change, now), is_rejected=False)
 
 

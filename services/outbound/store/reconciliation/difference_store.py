@@ -25,7 +25,7 @@ async def lock_for_people(connection: AsyncConnection, vpd: str, people: Sequenc
 
 
 async def lock_with_rejections(connection: AsyncConnection, vpd: str, people: Sequence[str]) -> dict[str, Difference]:
-    """Lock the hold of repairs too, and mark the differences whose repair has been rejected."""
+    """Lock the hold of repairs too, and mark the differences whose repair has been rejected or undone."""
     repairs = await hold_store.lock_changes(connection, vpd, HoldKind.REPAIRS, people)
     differences = await lock_for_people(connection, vpd, people)
     for key in differences.keys() & repairs.keys():
@@ -33,6 +33,10 @@ async def lock_with_rejections(connection: AsyncConnection, vpd: str, people: Se
         repair = repairs[key]
         if (difference.state, repair.state, repair.fingerprint) == ("held", "rejected", difference.drift.fingerprint):
             differences[key] = replace(difference, is_rejected=True)
+    returned = [key for key, difference in differences.items() if difference.state == "returned"]
+    if returned:
+        for key in await connection.scalars(_ACCEPTED, {"vpd": vpd, "ids": returned}):
+            differences[key] = replace(differences[key], is_accepted=True)
     return differences
 
 
@@ -192,6 +196,7 @@ UPDATE outbound.differences SET is_approved = true WHERE vpd = :vpd AND state = 
     WHERE vpd = :vpd AND run = :run AND code IN ('account-missing', 'idnumber-changed'))
 """)
 _THESE: Final = "vpd = :vpd AND id = ANY(CAST(:ids AS text[]))"
+_ACCEPTED: Final = text(f"SELECT id FROM outbound.differences d WHERE {_THESE} AND NOT {_IS_UNACCEPTED}")
 _ORDER_REPAIRS: Final = text(f"""
 WITH unaccepted AS (DELETE FROM outbound.accepted_differences WHERE {_THESE})
 UPDATE outbound.differences SET state = 'found', is_approved = true, refusal = '' WHERE {_THESE}
