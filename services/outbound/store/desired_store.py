@@ -112,7 +112,8 @@ async def _regroup(connection: AsyncConnection, keys: Collection[str], policies:
         fields = policies.get(row.vpd, AccountPolicy()).fields
         if role.holder != row.holder and any(field.source == "manager" for field in fields):
             await connection.execute(_REQUEUE_REPORTS, {"vpd": row.vpd, "person_id": row.person_id})
-        if role.person != msgspec.convert(row.person, Person):
+        is_newly_merged = role.person.same_as and role.holder != row.holder
+        if is_newly_merged or role.person != msgspec.convert(row.person, Person):
             await _save_person(connection, row, role, rows.get(role.current, row), policies.get(row.vpd))
 
 
@@ -323,7 +324,9 @@ UPDATE outbound.accounts SET own_person = COALESCE(own_person, person), person =
     revision = revision + 1, file_no = :file_no, stream = :stream, closes_on = :closes_on, look_on = :closes_on,
     dirty = true, jobs_dirty = true, refused = '', jobs_refused = '', directory_name = '',
     borrowed_emails = :borrowed_emails,
-    released = :is_released OR released AND CAST(:closes_on AS date) IS NOT NULL,
+    released = released AND CAST(:closes_on AS date) IS NOT NULL OR :is_released AND NOT EXISTS (
+        SELECT FROM outbound.held_changes h
+        WHERE (h.vpd, h.kind, h.key, h.fingerprint) = (:vpd, 'suspensions', :person_id, 'merged')),
     matched = CASE WHEN matched = 'asked' OR matched = 'new' AND seen IS NULL AND not_before IS NULL
         THEN '' ELSE matched END
 WHERE (vpd, person_id) = (:vpd, :person_id)

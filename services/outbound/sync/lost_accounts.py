@@ -81,11 +81,12 @@ class LostAccountFinder(SyncWorker):
                 results.append(AccountResult(row.person_id, row.revision, refused=IDNUMBER_RESTORED, done=False))
             elif row.person_id in waiting or _is_repair_on_hold(row):
                 results.append(AccountResult(row.person_id, row.revision, refused="unknown-account"))
-            elif account.similar or account.step.operation != "suspend":
+            elif account.similar or not _is_closing(account.step):
                 match = Match("ask", "account-gone", among=tuple(candidate.lms_id for candidate in account.similar))
                 questions.append(linker.explain(row, match, account.similar))
             else:
-                results.append(AccountResult(row.person_id, row.revision, account.step.written))
+                closed = replace(account.step.written, suspended=True)
+                results.append(AccountResult(row.person_id, row.revision, closed))
         await linker.save_matches(questions)
         return results
 
@@ -130,6 +131,10 @@ class LostAccountFinder(SyncWorker):
         if restored:
             log.warning("account idnumber was changed in LMS, restored", vpd=self._vpd, count=len(restored))
         return restored
+
+
+def _is_closing(step: AccountChange) -> bool:
+    return step.written.suspended or step.purpose == "precedes-suspension"
 
 
 def _find_renaming(outcome: AccountOutcome, similar: Sequence[Candidate]) -> Drift | None:
