@@ -69,6 +69,8 @@ class AccountSearchCriteria:
     employee_number: str = ""
     ni_number: str = ""
     birth_date: str = ""
+    lms_id: str = ""
+    """The LMS's key for an account that has been lost. A driver that searches by name can ignore it."""
 
 
 @dataclass(frozen=True, slots=True)

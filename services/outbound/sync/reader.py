@@ -142,7 +142,14 @@ async def search_lost_accounts(driver: Accounts, lost: Sequence[Account]) -> lis
     if not lost:
         return []
     criteria = [
-        AccountSearchCriteria(account.idnumber, account.username, account.email, account.first_name, account.last_name)
+        AccountSearchCriteria(
+            account.idnumber,
+            account.username,
+            account.email,
+            account.first_name,
+            account.last_name,
+            lms_id=account.lms_id,
+        )
         for account in lost
     ]
     return [classify_candidates(*pair) for pair in zip(lost, await driver.find_candidates(criteria), strict=True)]

@@ -19,16 +19,20 @@ def match_accounts(criteria: Sequence[AccountSearchCriteria], accounts: Iterable
     """
     by_key: AccountsByKey = defaultdict(list)
     by_value: AccountsByKey = defaultdict(list)
+    by_id: AccountsByKey = defaultdict(list)
     for account in accounts:
+        by_id[account.lms_id].append(account)
         for key in {account.idnumber, account.lms_idnumber, account.username.lower(), account.email.lower()} - {""}:
             by_key[key].append(account)
         for value in {_normalise(value) for value in account.fields.values() if len(value) >= MIN_VALUE_LENGTH}:
             by_value[value].append(account)
-    return [_match_person(person, by_key, by_value) for person in criteria]
+    return [_match_person(person, by_id, by_key, by_value) for person in criteria]
 
 
-def _match_person(person: AccountSearchCriteria, by_key: AccountsByKey, by_value: AccountsByKey) -> list[Candidate]:
-    matched: list[Candidate] = []
+def _match_person(
+    person: AccountSearchCriteria, by_id: AccountsByKey, by_key: AccountsByKey, by_value: AccountsByKey
+) -> list[Candidate]:
+    matched = list(by_id.get(person.lms_id, []))
     keys = [person.idnumber, person.username.lower(), person.email.lower(), person.employee_number.lower()]
     for key in filter(None, keys):
         matched += by_key.get(key, [])

@@ -112,6 +112,7 @@ class PluginAccountCache:
             self._link.birth_date_field: {_noon_timestamp(person.birth_date) for person in sought if person.birth_date},
         }
         return {
+            "ids": _sorted_non_empty({person.lms_id for person in sought}),
             "idnumbers": _sorted_non_empty({person.idnumber for person in sought} | numbers),
             "usernames": _sorted_non_empty({person.username for person in sought} | numbers),
             "emails": _sorted_non_empty({person.email for person in sought}),
