@@ -342,6 +342,8 @@ class Nights:
         if was_down:
             self.counts["outages"] += 1
             self.oracle.unverified.update(self.esr.people)
+            written_back = [fact for fact in list_differences(before, self.oracle.facts) if fact.name == OWN]
+            self._has_unread_restore |= bool(written_back)  # its retry comes within minutes, before anyone's edit
             self.services.end_backoff()
             return
         self._unread_learners = {person for person in self._unread_learners if is_renamed(person, before)}
@@ -380,10 +382,18 @@ class Nights:
 
     def _check_second_run(self):
         self.lms.writes.clear()
+        facts = self.lms.list_facts()
         self.services.call(reconciliation.START_RUN)
         self.services.run()
-        assert not self.lms.writes, f"a second run wrote to the LMS: {self.lms.writes}"
+        if self.lms.writes and self._has_refused_repair():  # each run tries that again
+            assert self.lms.list_facts() == facts, "a second run changed the LMS"
+        else:
+            assert not self.lms.writes, f"a second run wrote to the LMS: {self.lms.writes}"
         assert not self.esr.load_files(), "a second run wrote to ESR"
+
+    def _has_refused_repair(self):
+        entries = self.services.call(reconciliation.LIST_DIFFERENCES, view="attention")
+        return any(entry.state == "refused" for entry in entries)
 
     def _read_holds(self):
         holds = self.services.call(approvals.LIST_HOLDS).holds
@@ -431,6 +441,7 @@ class Nights:
             self.oracle.approve(list_topics(change.person_id, [OWN]))
         else:
             self.oracle.reject(topics, kind)
+            self.oracle.rejected_keys.add(change.key)
         if verdict == "reject" and kind.endswith("withdrawals"):
             self.oracle.kept |= {Fact(*topic, change.before) for topic in topics}
 

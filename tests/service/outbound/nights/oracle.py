@@ -28,6 +28,7 @@ class Oracle:
         self.approved: set[Topic] = set()
         self.kept: set[Fact] = set()
         """Copies whose withdrawal was rejected."""
+        self.rejected_keys = set()
         self.closed_by_hand, self.once_merged = set(), set()
         self.unverified = set()
         """People whose records may have come or gone since they were compared. A plan or rollback does not look."""
@@ -53,7 +54,7 @@ class Oracle:
         self._edited |= {fact.topic for fact in list_differences(before, self.facts)}
 
     def look(self):
-        self.facts = self._lms.list_facts() | self._truth.esr.list_facts()
+        self.facts = self._lms.list_facts() | self._truth.esr.list_facts(self.once_merged)
         self.expected = self._truth.list_facts(self._clock.today())
 
     def block(self, topics, state, kind):
@@ -93,7 +94,10 @@ class Oracle:
         self._allowance += LIMIT  # what was admitted before an outage is made later
         for topic, block in list(self.blocks.items()):
             if select(topic, self.facts) != block.actual:
-                assert self._came_with_job(topic, before), f"a change that was {block.state} was made: {topic}"
+                is_other_change = block.kind.endswith("updates") and self._is_update_outstanding(block)
+                assert is_other_change or self._came_with_job(topic, before), (
+                    f"a change that was {block.state} was made: {topic}"
+                )
                 del self.blocks[topic]
         unapproved = defaultdict(set)
         for fact in list_differences(before, self.facts):
@@ -115,12 +119,19 @@ class Oracle:
         for hold in holds:
             for change in hold.changes if hold.kind.endswith("updates") else ():
                 surges |= list_held_topics(hold.kind, change) - self.blocks.keys()
+        surging = {topic.person for topic in surges}
+        surges |= {topic for topic in self._edited if topic.person in surging}  # only that write would overwrite them
         for fact in list_differences(predicted, self.facts):
+            if is_renamed(fact.person, before):
+                continue
             if fact.person in self.unverified or fact.name in IN_ESR or fact.topic in surges:
                 continue
             manager = fact._replace(name="manager")
             if fact.name in JOB and self.unverified & {predicted.get(manager), before.get(manager)}:
                 continue
+            managers_account = Fact(before.get(manager), "account")
+            if fact.topic in self._edited and before.get(managers_account) != self.facts.get(managers_account):
+                continue  # the job is written without its manager until they are back
             if fact.name in TRAINING and fact in predicted and fact in self.facts:
                 continue  # a plan shows no expiry
             if fact.name in ("idnumber", "middle_names") and fact not in before:
@@ -151,9 +162,10 @@ class Oracle:
         for topics in screens.differences:
             assert not topics <= settled, f"a settled difference needs attention: {topics}"
         listed = waiting | screens.listed | self.blocks.keys()
+        for person in self._truth.merges:  # one record stands for both
+            listed |= {Topic(person, name) for name in IN_ESR if Topic(PARTNERS[person], name) in listed}
         differences = list_differences(self.facts, self.expected)
-        # The LMS reports completions by ID number, so they arrive with the first read after its repair.
-        differences = [fact for fact in differences if not (fact.name in IN_ESR and is_renamed(fact.person, before))]
+        differences = [fact for fact in differences if not self._reaches_esr_later(fact, before)]
         for fact in differences:
             if fact.topic not in listed and self._matters(fact):
                 actual, wanted = self.facts.get(fact), self.expected.get(fact)
@@ -164,6 +176,11 @@ class Oracle:
                 assert not is_needed, f"a change left its hold undecided: {topic}"
         self._start_day(waiting, listed, {fact.topic for fact in list_differences(self.facts, self.expected)})
 
+    def _is_update_outstanding(self, block):
+        """An edit may be repaired, or another job written, while ESR's value still waits."""
+        unwanted = [fact for fact, value in block.actual.items() if value != self.expected.get(fact)]
+        return any(self.facts.get(fact) != self.expected.get(fact) for fact in unwanted)
+
     def _came_with_job(self, topic, before):
         """News about a job or its manager writes the whole job. Only an edited title or date can be repeated."""
         if topic.name not in JOB or self.blocks[topic].kind != "repairs":
@@ -173,6 +190,16 @@ class Oracle:
         changed = {fact.person for fact in list_differences(before, self.facts)}
         has_news = self._with_news & {topic.person, manager} or manager in changed
         return has_news and (was_missing or topic.name == "manager")
+
+    def _reaches_esr_later(self, fact, before):
+        """The LMS reports completions by ID number, and ESR would refuse one until a newer one has been withdrawn."""
+        if fact.name not in IN_ESR:
+            return False
+        people = self._truth.list_records(fact.person)
+        if any(is_renamed(person, before) for person in people):
+            return True
+        withdrawn = [other for other in before.keys() - self.facts.keys() if other.name == fact.name]
+        return fact not in self.facts and any(it.person in people and it.detail >= fact.detail for it in withdrawn)
 
     def _start_day(self, waiting, listed, differing):
         for person in self._truth.esr.people:
@@ -204,7 +231,8 @@ class Oracle:
         topics = set()
         for change in held:
             asked = list_held_topics(hold.kind, change) & differing
-            assert not asked or asked - settled, f"a settled change waits again: {asked}"
+            is_other_job = change.subject == "job replaced" and change.key not in self.rejected_keys
+            assert not asked or asked - settled or is_other_job, f"a settled change waits again: {asked}"
             topics |= asked
             is_closed = self.facts.get(Fact(to_person(change.person_id), "account")) == "suspended"
             if is_closed and self._truth.has_left(to_person(change.person_id), self._clock.today()):
@@ -275,6 +303,8 @@ class Oracle:
         record = self._truth.get_record(fact.person)
         if fact not in self.expected:
             return not self.facts[fact._replace(name="end")]  # an ended job is history
+        if fact.name == "manager" and not self.expected[fact] and self._awaits_suspension(self.facts.get(fact)):
+            return False
         if fact.name != "manager" or not record.manager:
             return True
         manager = self._truth.get_merge(record.manager).holder
@@ -292,6 +322,8 @@ class Oracle:
             partner = partner._replace(name="FIRE")
         if fact in self.facts:
             return partner in self.expected
+        if self._truth.is_recalled(partner):
+            return True
         held = select(fact.topic, self.facts)
         if fact.name == "sent":
             held |= select(partner.topic, self.facts)

@@ -171,4 +171,42 @@ RARE_HISTORIES = {
         NIGHT,
         ("correct_details", "1", "manager", "b"),
     ],
+    "a completion that is removed a second time leaves ESR again": [
+        ("train_in_lms", "4", None),
+        NIGHT,
+        ("train_in_lms", "4", "2026-01-05"),
+        NIGHT,
+        ("train_in_lms", "4", None),
+    ],
+    "a rollback gives a team its manager's earlier job": [
+        ("correct_details", "3", "assignment", "c"),
+        ("roll_back_a_night",),
+    ],
+    "a held withdrawal is not made for the merged record": [
+        ("merge_or_undo", "12"),
+        NIGHT,
+        ("remove_in_esr", "1234", "FIRE"),
+        ("run_planned_night",),
+    ],
+    "an undo outlasts an edit of another field": [
+        ("edit_account", "2", "email", "c"),
+        NIGHT,
+        ("undo_repair",),
+        ("edit_account", "2", "last_name", "c"),
+        NIGHT,
+        ("correct_details", "2", "last_name", "b"),
+    ],
+    "a team gets a rehired manager back whose own job is on hold": [
+        ("leave", "34", -1),
+        NIGHT,
+        ("decide", "suspensions", "approve"),
+        NIGHT,
+        ("hire", "34"),
+    ],
+    "nobody is asked about the deleted account of a merged record": [
+        ("delete_account", "12"),
+        ("merge_or_undo", "12"),
+        NIGHT,
+        ("recreate_deleted_accounts",),
+    ],
 }

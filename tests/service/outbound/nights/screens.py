@@ -78,7 +78,7 @@ def apply_plan(facts, items):
         for fact, value in _predict(item).items():
             waits_with_account = Topic(fact.person, "account") in waiting and fact.name not in TRAINING
             if fact.name == "manager" and value == "":
-                waits_with_account |= Topic(facts.get(fact), "account") in waiting
+                waits_with_account = Topic(facts.get(fact), "account") in waiting
             is_addition = item.kind in ("certification", "evidence")
             if is_addition or not (fact.topic in waiting or waits_with_account):
                 predicted[fact] = value

@@ -43,6 +43,9 @@ class Truth:
     def get_merge(self, person):
         return self.merges.get(person, Merge(person, person))
 
+    def list_records(self, person):
+        return [person, PARTNERS[person]] if person in self.merges else [person]
+
     def get_record(self, person):
         return self.esr.people[self.get_merge(person).current]
 

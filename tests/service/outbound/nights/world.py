@@ -129,7 +129,8 @@ class Esr(ScriptedEsr):
             path.unlink()
         return bool(answers)
 
-    def list_facts(self):
+    def list_facts(self, merged):
+        """Two ``merged`` records may each have a completion of their own on the same day."""
         with self._open() as stores:
             rows = stores.ledger.list_records("CMA")
         entered = {achievement.element for achievement in self.training.values()}
@@ -139,7 +140,7 @@ class Esr(ScriptedEsr):
                 continue
             name = "sent" if row["competence_id"] == COMPETENCES[OWN] else "returned"
             fact = Fact(to_person(row["person_id"]), name, str(parse_day(row["date_from"])))
-            assert fact not in facts, f"ESR has a completion twice: {fact}"
+            assert fact not in facts or fact.person in merged, f"ESR has a completion twice: {fact}"
             facts[fact] = "mistyped" if row.get("date_to") == format_day(MISTYPED_EXPIRY) else ""
         return facts
 
