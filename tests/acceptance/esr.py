@@ -65,6 +65,14 @@ class ScriptedEsr(SandboxEsr):
         with self._open() as stores:
             stores.ledger.put("PRA", stores.ledger.get_latest("PRA", person) | columns)
 
+    def edit_assignment(self, person: str, **columns: str) -> None:
+        """Correct columns of a person's only assignment. With another ``assignment_id``, it replaces that one."""
+        with self._open() as stores:
+            (assignment,) = stores.ledger.list_for_person("ASA", person)
+            if "assignment_id" in columns:
+                stores.ledger.remove("ASA", assignment["assignment_id"])
+            stores.ledger.put("ASA", assignment | columns)
+
     def add_employee(self, hired: date, *, same_person_as: str = "") -> str:
         """``same_person_as`` is a person ID in any trust, whose names, birth date and NI number the record gets."""
         with self._department(same_person_as) as department:

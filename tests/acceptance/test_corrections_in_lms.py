@@ -30,6 +30,15 @@ def test_removed_completion_is_withdrawn_from_esr(trust):
     assert trust.lms.evidence(account(person)) == []
 
 
+def test_completion_that_is_removed_a_second_time_is_withdrawn_again(trust):
+    day = trust.ago(40)
+    person = complete_and_confirm(trust, day)
+    for change in (trust.lms.remove, trust.lms.complete, trust.lms.remove):
+        change(account(person), "FIRE", day)
+        trust.run_nights(2)
+    assert trust.received_by_esr() == [("NEW", day), ("WITHDRAWAL", None)] * 2
+
+
 @pytest.mark.parametrize("corrected_days_ago", [200, 20], ids=["earlier", "later"])
 def test_moved_date_is_one_correction(trust, corrected_days_ago):
     wrong, right = trust.ago(40), trust.ago(corrected_days_ago)

@@ -207,6 +207,22 @@ def test_plan_lists_what_is_over_the_daily_limit(trust):
     assert list_items(trust.run("plan", "--json", code=None), "suspension", "after") == [("waits for approval",)] * 3
 
 
+def test_rollback_gives_a_team_its_managers_earlier_job(trust):
+    member, manager = trust.employ_team()
+    trust.run_nights()
+    before = [trust.lms.jobs(account(person)) for person in (member, manager)]
+    assert before[0][0].manager
+    trust.settings["mode"] = "plan"
+    trust.esr.edit_assignment(manager, assignment_id="7999999")
+    trust.run_nights()
+    trust.run("plan", "--json")
+
+    apply(trust, "accounts")
+    assert trust.lms.jobs(account(manager)) != before[1]
+    trust.run("rollback", "--stage", "accounts", *WHY)
+    assert [trust.lms.jobs(account(person)) for person in (member, manager)] == before
+
+
 def test_rollback_restores_what_an_administrator_had_done_unnoticed(trust):
     edited, leaver = trust.employ(), trust.employ()
     trust.run_nights()

@@ -57,6 +57,27 @@ def test_edited_and_removed_jobs_are_put_back(trust):
     assert list_issues(trust) == {}
 
 
+def test_managers_changed_idnumber_is_one_repair(trust):
+    trust.settings["reconciliation"] = {"max_changes_always": 1}
+    _, manager = trust.employ_team()
+    trust.run_nights()
+    user = trust.lms.account(account(manager)).id
+    trust.lms.edit_account(user, idnumber=f"other{user}")
+    trust.run_nights()
+    assert (trust.lms.account(user).idnumber, list_issues(trust)) == (account(manager), {})
+
+
+def test_leavers_account_that_is_reopened_with_other_identifiers_is_a_question(trust):
+    person = trust.employ()
+    trust.esr.terminate(person, trust.first_day + timedelta(days=1))
+    trust.run_nights(2)
+    user = trust.lms.account(account(person)).id
+    name = f"other{user}"
+    trust.lms.edit_account(user, suspended=False, idnumber=name, username=name, email=f"{name}@lms.example")
+    trust.run_nights()
+    assert list_issues(trust) == {"matches": 1}
+
+
 def test_reopened_leaver_is_suspended_again_and_their_job_is_sent_again(trust):
     trust.settings["accounts"] = {"jobs": True}
     person = trust.employ()

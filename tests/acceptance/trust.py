@@ -96,6 +96,14 @@ class Trust:
         """Add an employee of ten years' standing to ESR, and return the person ID."""
         return self.esr.add_employee(self.ago(3650))
 
+    def employ_team(self) -> tuple[str, str]:
+        """Return a new employee and their manager, and have jobs written."""
+        self.settings.setdefault("accounts", {})["jobs"] = True
+        member, manager = self.employ(), self.employ()
+        self.esr.edit_assignment(member, supervisor_person_id=manager, supervisor_assignment_id="")
+        self.esr.edit_assignment(manager, supervisor_person_id="", supervisor_assignment_id="")
+        return member, manager
+
     def run_nights(self, count: int = 1, *, esr_runs: bool = True, lms_is_up: bool = True) -> None:
         """Let each trust's ESR load what it was sent and write its file, and then run the bridge, once a night."""
         for _ in range(count):

@@ -17,7 +17,7 @@ from tests.service.outbound.accounts.test_links import (
     open_matches,
 )
 from tests.service.outbound.bench import OutboundBench, make_person
-from tests.service.outbound.test_learning_withdrawn import achieved, states
+from tests.service.outbound.test_learning_withdrawn import achieved, evidence, states, withdrawal
 from tests.support.waiting import TIMEOUT_SECONDS
 
 __all__ = ["bench"]
@@ -65,6 +65,21 @@ async def test_learning_of_an_account_whose_idnumber_was_changed_arrives_a_day_l
         outbound.advance_clock(days=1)
         await outbound.reconcile()
         assert (await states(outbound))["12000002"][0] == "delivered"
+
+
+async def test_withdrawal_is_retried_once_the_idnumber_is_restored(bench: BenchFactory) -> None:
+    async with bench() as outbound:
+        add_existing_account(outbound.lms)
+        await outbound.sync_people(FERN)
+        await outbound.handle_events(evidence())
+        await outbound.reconcile()
+        change_idnumber(outbound)
+        await outbound.handle_events(withdrawal("12000001", withdraw=True))
+        await outbound.reconcile()
+        assert len(outbound.lms.evidence()) == 1
+        await outbound.sync_people(make_person(revision=2, last_name="Renamed"))
+        assert idnumbers(outbound) == {IDNUMBER}
+        assert outbound.lms.evidence() == []
 
 
 async def test_operator_can_replace_a_deleted_account(bench: BenchFactory) -> None:
