@@ -127,10 +127,8 @@ _IS_AT_ORIGIN: Final = """COALESCE((
     SELECT bool_or(d.verdict NOT IN ('removed', 'withdrawn') AND CASE WHEN t.source = 'esr'
         THEN split_part(d.key, '|', 1) = split_part(t.key, '|', 1) AND d.decision ->> 'achieved_on' = t.day
         ELSE (d.decision ->> 'certification', d.decision -> 'provenance' ->> 'day') = (t.certification, t.day) END)
-        FROM (SELECT * FROM competency.decisions
-            WHERE (vpd, person_id, source) = ({vpd}, t.person_id, t.source) ORDER BY key OFFSET 0) d
+        FROM competency.decisions d WHERE (d.vpd, d.person_id, d.source) = ({vpd}, t.person_id, t.source)
     ), false)"""
-"""The order selects the primary key. Without statistics, the index of the whole trust's verdicts looks as good."""
 
 FALSE_ORIGINALS: Final = f"""
 SELECT t.vpd FROM (
@@ -147,8 +145,10 @@ SELECT t.position, COALESCE(CASE WHEN :reveal THEN s.name END, '') AS name,
     COALESCE(s.organisation_name, '') AS ward,
     {_IS_AT_ORIGIN.format(vpd=":vpd")} AS is_at_origin,
     ARRAY(SELECT h.competence_id FROM competency.holdings h
-        WHERE (h.vpd, h.person_id) = (:vpd, COALESCE(NULLIF(s.human, ''), t.person_id))
+        WHERE (h.vpd, h.person_id) = (:vpd, holder.person_id)
         AND :today BETWEEN h.achieved_on AND COALESCE(h.expires_on, 'infinity')) AS valid_competences
 FROM {build_unnest("person_id", "source", "key", "certification", "day", position="int")}
 LEFT JOIN LATERAL (SELECT * FROM competency.staff WHERE (vpd, person_id) = (:vpd, t.person_id) LIMIT 1) s ON true
+CROSS JOIN LATERAL (SELECT COALESCE(NULLIF(s.human, ''), t.person_id) AS person_id OFFSET 0) holder
 """)
+"""The holder is computed apart, because row security keeps a condition with COALESCE from using an index."""

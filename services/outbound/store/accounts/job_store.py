@@ -268,8 +268,9 @@ _MANAGERS: Final = text("""
 SELECT m.person_id, a.person_id AS holder_id, ARRAY(SELECT jsonb_object_keys(a.jobs)) AS jobs,
     ARRAY(SELECT job->>'assignment_id' FROM jsonb_array_elements(a.person->'jobs') job) AS assignments,
     :is_forecast AND a.jobs_dirty AS is_forecast, a.person->>'state' <> 'employee' AS has_left
-FROM outbound.accounts m CROSS JOIN LATERAL (SELECT * FROM outbound.accounts a WHERE a.vpd = m.vpd
-    AND a.person_id = COALESCE(NULLIF(m.person->>'same_as', ''), m.person_id) LIMIT 1) a
+FROM outbound.accounts m
+CROSS JOIN LATERAL (SELECT COALESCE(NULLIF(m.person->>'same_as', ''), m.person_id) AS person_id OFFSET 0) holder
+CROSS JOIN LATERAL (SELECT * FROM outbound.accounts a WHERE (a.vpd, a.person_id) = (m.vpd, holder.person_id) LIMIT 1) a
 WHERE m.vpd = :vpd AND m.person_id = ANY(CAST(:people AS text[]))
     AND (a.person->>'state' = 'employee' OR a.person_id = ANY(CAST(:held AS text[])))
     AND (NOT CAST(a.seen->>'suspended' AS boolean)
