@@ -26,7 +26,6 @@ from services.competency.rules.commands import RequirementCommands
 from services.competency.sharing import store as sharing
 from services.competency.store import PersonKey
 from services.competency.translation.catalogue import competence_names
-from services.competency.translation.lms_records import is_removal
 from services.competency.uploads.verifier import UploadVerifier
 from services.competency.versioning.store import MAPPINGS, REQUIREMENTS
 from shared import events, records
@@ -198,14 +197,11 @@ class CompetencyHandlers:
         A new or changed definition affects everyone who holds the competence. An unchanged definition is ignored.
         """
         affected = {(fact.vpd, fact.owner): NO_CAUSE for _, fact in changed_facts if fact.owner}
-        # A removal is the same row each time, although the completion may have been entered again in between.
-        affected |= {(fact.vpd, fact.owner): NO_CAUSE for _, fact in batch.facts if fact.owner and is_removal(fact)}
-        # An unchanged row matters if it takes back a correction of itself, or the removal of its completion.
-        finders = {"completion": queue.find_with_repeated_references, "certification": queue.find_with_removals}
-        for entity, find in finders.items():
-            owners = {(fact.vpd, fact.owner) for _, fact in batch.facts if fact.entity == entity}
-            if others := owners - affected.keys():
-                affected |= dict.fromkeys(await find(uow.connection, others), NO_CAUSE)
+        affected |= {(fact.vpd, fact.owner): NO_CAUSE for _, fact in batch.facts if _is_news_when_repeated(fact)}
+        # An unchanged completion matters if it takes back a correction of itself.
+        others = {(fact.vpd, fact.owner) for _, fact in batch.facts if fact.entity == "completion"} - affected.keys()
+        if others:
+            affected |= dict.fromkeys(await queue.find_with_repeated_references(uow.connection, others), NO_CAUSE)
         definitions: dict[str, list[Record]] = defaultdict(list)
         for record, fact in changed_facts:
             if fact.entity == "competence":
@@ -246,3 +242,11 @@ def _trusts(batch: Batch) -> set[str]:
 def _cause(changed: Sequence[Record]) -> Cause:
     version = max((record.version for record in changed), key=lambda candidate: candidate.order)
     return Cause("feed", version.file, version.file_no)
+
+
+def _is_news_when_repeated(fact: Fact) -> bool:
+    """Whether a fact overrules those between it and its last time, as when a completion is removed once more.
+
+    ``ingest`` leaves out the rows of a report that have not changed.
+    """
+    return fact.entity == "certification" or (fact.entity == "completion" and bool(fact.data.get("withdrawn")))

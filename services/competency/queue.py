@@ -37,11 +37,6 @@ async def find_with_repeated_references(connection: AsyncConnection, keys: Itera
     return [(row.vpd, row.person_id) for row in await connection.execute(_REPEATED_REFERENCES, _columns(keys))]
 
 
-async def find_with_removals(connection: AsyncConnection, keys: Iterable[PersonKey]) -> list[PersonKey]:
-    """Return those of these people who have a completion that the LMS removed."""
-    return [(row.vpd, row.person_id) for row in await connection.execute(_WITH_REMOVALS, _columns(keys))]
-
-
 async def enqueue(
     connection: AsyncConnection, vpd: str, competences: Sequence[str], certifications: Sequence[str]
 ) -> int:
@@ -119,11 +114,6 @@ _REPEATED_REFERENCES: Final = text(
     "HAVING count(*) > 1 LIMIT 1) repeated"
 )
 
-_WITH_REMOVALS: Final = text(
-    "SELECT t.* FROM unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[])) AS t(vpd, person_id) CROSS JOIN LATERAL ("
-    "SELECT FROM competency.decisions d WHERE (d.vpd, d.person_id, d.verdict) = (t.vpd, t.person_id, 'withdrawn') "
-    "LIMIT 1) removed"
-)
 
 _ENQUEUE: Final = text(
     f"WITH c AS ({_OWNERS}) "

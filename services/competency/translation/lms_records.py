@@ -90,13 +90,6 @@ def read_lms_records(facts: Iterable[Fact], today: date | None = None) -> LmsRec
     return records
 
 
-def is_removal(fact: Fact) -> bool:
-    """Whether a fact removes or withdraws a completion."""
-    if fact.entity == "completion":
-        return bool(fact.data.get("withdrawn"))
-    return fact.entity == "certification" and (fact.data.get("status") == "removed" or bool(fact.data.get("replaces")))
-
-
 def find_removal_facts(facts: Iterable[Fact], day: CertificationDay) -> list[Fact]:
     """Return the facts that remove or withdraw the completions of a day."""
     records = read_lms_records(facts)
