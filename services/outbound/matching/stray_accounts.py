@@ -32,16 +32,19 @@ def classify_candidates(account: Account, candidates: Sequence[Candidate]) -> Se
     listed_late = [candidate for candidate in candidates if candidate.idnumber == account.idnumber]
     if listed_late:
         return SearchResult(renamed=listed_late[0])  # its idnumber was restored during the read
-    similar = tuple(
-        candidate
-        for candidate in candidates
-        if is_similar(account, candidate) and (not has_bridge_idnumber(candidate) or _is_same(account, candidate))
-    )
+    similar = tuple(candidate for candidate in candidates if _may_be_same(account, candidate))
     same = [candidate for candidate in similar if _is_same(account, candidate)]
     # An idnumber of the bridge may be another person's, so it is never replaced without an operator.
     if len(same) == 1 and not has_bridge_idnumber(same[0]):
         return SearchResult(renamed=same[0])
     return SearchResult(lookalikes=similar)
+
+
+def _may_be_same(account: Account, candidate: Candidate) -> bool:
+    if has_bridge_idnumber(candidate):
+        return _is_same(account, candidate)
+    has_same_key = account.lms_id == candidate.lms_id
+    return is_similar(account, candidate) or (has_same_key and account.first_name == candidate.first_name)
 
 
 def _is_same(account: Account, candidate: Candidate) -> bool:

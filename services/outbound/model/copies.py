@@ -47,6 +47,11 @@ class Delivery(msgspec.Struct, frozen=True, gc=False):
         """Retired copies that are known to be in the LMS."""
         return self.written & self.retired
 
+    @property
+    def unconfirmed_withdrawals(self) -> Copies:
+        """Certifications that are to be withdrawn only in case they were written."""
+        return frozenset(copy for copy in self.withdrawals - self.written if copy.certification)
+
 
 def make_copy(kind: str, certification: str, day: str) -> TrainingCopy:
     """Return the copy that a delivery of this kind writes."""
@@ -235,5 +240,5 @@ class KnownTraining:
     needed: defaultdict[str, set[TrainingCopy]]
     """All certifications that an account with a correction should have."""
     inherited: defaultdict[str, list[InheritedCopy]]
-    written: defaultdict[str, set[TrainingCopy]]
-    """The bridge's certifications in each account from which a copy is withdrawn that may never have arrived."""
+    explained: defaultdict[str, set[TrainingCopy]]
+    """The certifications whose origin is known, in each account that has an unconfirmed withdrawal."""

@@ -38,9 +38,9 @@ def is_due(row: DeliveryRow, day: date) -> bool:
 def decide_withdrawals(vpd: str, row: DeliveryRow, known: KnownTraining) -> list[TrainingChange]:
     """Return the withdrawals of an achievement's retired copies, except those that the account still needs.
 
-    A copy that only another achievement has written is left to that one, whose withdrawal may be on hold.
+    What it never wrote may be the learner's own completion, or another achievement's copy whose withdrawal is on hold.
     """
-    others = known.written[row.person_id] - row.delivery.written
+    others = row.delivery.unconfirmed_withdrawals & known.explained[row.person_id]
     return [
         build_withdrawal(vpd, row.person_id, row.key, copy, row.content["competence_name"], source=_get_source(row))
         for copy in sorted(row.delivery.withdrawals - others)

@@ -1,4 +1,4 @@
-"""Reads an account's training before the first is written to it.
+"""Reads an account's training before the first is written to it, or a copy is withdrawn that may never have arrived.
 
 ``competency`` decides what to write from what it knows of the LMS, and the completions in an account from before the
 bridge reach it only with the next read of the LMS's feed. Until then, the person's deliveries wait, because they could
@@ -72,6 +72,18 @@ async def await_linked_history(context: SyncContext) -> None:
             values = {person_id: awaited.get(person_id, ()) for person_id in batch}
             until = work.clock.now() + MAX_WAIT
             await account_store.apply(connection, vpd, Transition.AWAIT_HISTORY, values, until=until)
+
+
+async def read_own_completions(context: SyncContext, owners: Collection[str]) -> dict[str, set[TrainingCopy]]:
+    """Return the completions that the LMS knows to be its own, whether or not its feed has reported them yet."""
+    driver: object = context.site.learning
+    if not (isinstance(driver, SupportsTrainingListing) and driver.lists_lms_completions):
+        return {}
+    completions = {}
+    for owner, records in (await _list_training(context.trust.vpd, driver, owners)).items():
+        own = [record for record in records if record.origin == "lms" and not record.is_removed]
+        completions[owner] = {TrainingCopy(record.reference, record.completed_on) for record in own}
+    return completions
 
 
 async def _select_awaited(

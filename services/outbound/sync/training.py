@@ -33,7 +33,7 @@ from services.outbound.store.to_lms.delivery_store import DeliveryKey, DeliveryU
 from services.outbound.store.to_lms.retry_store import RefusalRetrier
 from services.outbound.sync.context import SyncContext, SyncWorker
 from services.outbound.sync.execute import admit_and_execute, execute, require_known
-from services.outbound.sync.existing_training import read_new_accounts
+from services.outbound.sync.existing_training import read_new_accounts, read_own_completions
 from shared import events
 from shared.db.unit_of_work import UnitOfWork
 from shared.events import TrainingCopy
@@ -95,6 +95,9 @@ class TrainingSync(SyncWorker):
     async def _withdraw(self, rows: Sequence[DeliveryRow], known: KnownTraining) -> list[Outcome[TrainingChange]]:
         if not rows:
             return []
+        owners = {row.person_id for row in rows if row.delivery.unconfirmed_withdrawals}
+        for owner, completions in (await read_own_completions(self._context, owners)).items():
+            known.explained[owner] |= completions
         changes = []
         for row in rows:
             changes += decide_withdrawals(self._vpd, row, known)

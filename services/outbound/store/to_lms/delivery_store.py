@@ -193,7 +193,7 @@ async def load_known_training(connection: AsyncConnection, vpd: str, rows: Seque
     """Return what else the accounts hold, as far as it can affect these deliveries."""
     owners = {row.person_id for row in rows}
     corrected = {row.person_id for row in rows if row.delivery.retired}
-    unconfirmed = {row.person_id for row in rows if row.delivery.withdrawals - row.delivery.written}
+    unconfirmed = {row.person_id for row in rows if row.delivery.unconfirmed_withdrawals}
     return KnownTraining(
         await _load_lms_completions(connection, vpd, owners),
         await load_needed_certifications(connection, vpd, corrected),

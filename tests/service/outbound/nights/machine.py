@@ -264,6 +264,7 @@ class Nights:
         self.run_night()
         names = ("sent",) if origin == "lms" else ("FIRE", EVIDENCE)
         copies = {fact for fact in self.oracle.expected if fact.name in names}
+        copies = {fact for fact in copies if not self.truth.is_recalled_for_human(fact)}
         if not copies or self._unread_learners:
             return
         recall = self.services.call(recalls.OPEN_RECALL, origin=origin, since=FIRST_DAY)
@@ -310,18 +311,21 @@ class Nights:
     def roll_back_a_night(self):
         """Write the accounts and training stages in plan mode, take them back, and then run the night."""
         before = self._begin_night()
+        with_jobs = set()
         with self.services.in_plan_mode():
             for stage in ("accounts", "training"):
                 for item in self._make_plan():  # what an approved plan listed is no surge
                     if item.kind in ("value", "job"):
                         self.oracle.approved |= list_topics(item.person_id, (*world.VALUES, *world.JOB))
+                    if item.kind == "job" and stage == "accounts":
+                        with_jobs.add(to_person(item.person_id))
                 self.services.call(plan.APPROVE_STAGE, stage=stage)
                 self._run()
             self.counts["rollbacks"] += self.oracle.facts != before
             for stage in ("training", "accounts"):
                 self.services.call(plan.ROLL_BACK_STAGE, stage=stage)
                 self._run()
-        self.oracle.check_rollback(before)
+        self.oracle.check_rollback(before, with_jobs)
         self._finish_night(before)
 
     def _begin_night(self):

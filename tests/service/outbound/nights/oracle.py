@@ -75,7 +75,7 @@ class Oracle:
         if kind == "upcoming-suspensions":
             self.block(topics, "rejected", kind)
         for topic in topics & self.blocks.keys():
-            self.blocks[topic] = self.blocks[topic]._replace(state="rejected")
+            self.blocks[topic] = self.blocks[topic]._replace(state="rejected", kind=kind)
 
     def is_rejected(self, kind, change):
         block = self.blocks.get(Topic(to_person(change.person_id), "account"))
@@ -94,7 +94,7 @@ class Oracle:
         self._allowance += LIMIT  # what was admitted before an outage is made later
         for topic, block in list(self.blocks.items()):
             if select(topic, self.facts) != block.actual:
-                is_other_change = block.kind.endswith("updates") and self._is_update_outstanding(block)
+                is_other_change = block.kind.endswith(("updates", "withdrawals")) and self._is_outstanding(block)
                 assert is_other_change or self._came_with_job(topic, before), (
                     f"a change that was {block.state} was made: {topic}"
                 )
@@ -122,16 +122,12 @@ class Oracle:
         surging = {topic.person for topic in surges}
         surges |= {topic for topic in self._edited if topic.person in surging}  # only that write would overwrite them
         for fact in list_differences(predicted, self.facts):
-            if is_renamed(fact.person, before):
-                continue
             if fact.person in self.unverified or fact.name in IN_ESR or fact.topic in surges:
                 continue
-            manager = fact._replace(name="manager")
-            if fact.name in JOB and self.unverified & {predicted.get(manager), before.get(manager)}:
+            if is_renamed(fact.person, before) or (
+                fact.name in JOB and self._is_job_unplanned(fact, before, predicted)
+            ):
                 continue
-            managers_account = Fact(before.get(manager), "account")
-            if fact.topic in self._edited and before.get(managers_account) != self.facts.get(managers_account):
-                continue  # the job is written without its manager until they are back
             if fact.name in TRAINING and fact in predicted and fact in self.facts:
                 continue  # a plan shows no expiry
             if fact.name in ("idnumber", "middle_names") and fact not in before:
@@ -139,11 +135,23 @@ class Oracle:
             lines = [(item.person_id, item.kind, item.subject, item.before, item.after) for item in items]
             raise AssertionError(f"the night did not follow the plan: {fact} is {self.facts.get(fact)!r}. {lines}")
 
-    def check_rollback(self, before):
+    def _is_job_unplanned(self, fact, before, predicted):
+        manager = fact._replace(name="manager")
+        if self.unverified & {predicted.get(manager), before.get(manager)}:
+            return True
+        if fact == manager and self._truth.has_left(fact.person, self._clock.today()):
+            return True  # a leaver's job does not follow their manager to another job
+        # The job is written without its manager until they are back, which overwrites an edit.
+        account = Fact(before.get(manager), "account")
+        return fact.topic in self._edited and before.get(account) != self.facts.get(account)
+
+    def check_rollback(self, before, planned_people):
         for fact in list_differences(before, self.facts):
             account = Fact(fact.person, "account")
             if fact.person in self.unverified or fact.name == OWN:
                 continue
+            if fact.name == "manager" and fact.person not in planned_people and self.facts.get(fact) == "":
+                continue  # a limit that go-live.md states
             if account not in before and fact.name in ("account", "idnumber", *VALUES):
                 assert self.facts[account] == "suspended", f"a rollback left a new account open: {fact}"
             else:
@@ -176,8 +184,8 @@ class Oracle:
                 assert not is_needed, f"a change left its hold undecided: {topic}"
         self._start_day(waiting, listed, {fact.topic for fact in list_differences(self.facts, self.expected)})
 
-    def _is_update_outstanding(self, block):
-        """An edit may be repaired, or another job written, while ESR's value still waits."""
+    def _is_outstanding(self, block):
+        """An edit may be repaired, or another record written, while the change still waits."""
         unwanted = [fact for fact, value in block.actual.items() if value != self.expected.get(fact)]
         return any(self.facts.get(fact) != self.expected.get(fact) for fact in unwanted)
 

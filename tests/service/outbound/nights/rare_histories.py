@@ -209,4 +209,11 @@ RARE_HISTORIES = {
         NIGHT,
         ("recreate_deleted_accounts",),
     ],
+    "undoing a merge leaves an unread completion of the same day": [
+        ("merge_or_undo", "43"),
+        NIGHT,
+        ("train_in_lms", "3", "2026-01-05"),
+        ("merge_or_undo", "43"),
+        NIGHT,
+    ],
 }

@@ -42,6 +42,8 @@ def list_differing_topics(person_id, subject):
         names = words
     elif code == "idnumber-changed":
         names = ["idnumber"]
+    elif code == "account-missing":
+        names = ["account", "idnumber"]
     elif code.startswith(("account", "rehire")):
         names = ["account"]
     elif code in ("still-in-esr", "impossible-date"):

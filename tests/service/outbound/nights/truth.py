@@ -40,6 +40,9 @@ class Truth:
     def is_recalled(self, fact):
         return any(fact in copies for copies in self.recalls.values())
 
+    def is_recalled_for_human(self, fact):
+        return any(self.is_recalled(fact._replace(person=person)) for person in self.list_records(fact.person))
+
     def get_merge(self, person):
         return self.merges.get(person, Merge(person, person))
 
