@@ -142,6 +142,9 @@ def _build_put(row: JobsRow, job: JobAssignment, depends_on: tuple[Dependency, .
     written = row.jobs.get(key)
     change = Change(row.person_id, "put_job_assignment", job, written, key, unedited=job, depends_on=depends_on)
     existing = row.existing.get(key)
+    if existing and not written and row.has_been_grouped:  # a merge could not take it from this account
+        edits = find_job_edits(row.person_id, job, existing)
+        return structs.replace(change, overwrites=edits if edits.values else None)
     if not (written and existing):
         return change
     edits = find_job_edits(row.person_id, written, existing)

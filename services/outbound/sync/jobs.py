@@ -193,7 +193,7 @@ async def decide_after_reading(
     for account, jobs in (listed or {}).items():
         row = replace(sought[account], existing={existing.job.idnumber: existing for existing in jobs})
         changes[row.person_id] = decide_jobs(row, desired[row.person_id], references, today)
-        if not row.jobs:
+        if row.is_linked and not row.jobs:
             pairs = pair_existing_jobs(row.person, desired[row.person_id], jobs, today.isoformat())
             adoptable |= {(row.person_id, idnumber): existing for idnumber, existing in pairs.items()}
     return JobDecision(desired, list(chain.from_iterable(changes.values())), adoptable)
@@ -202,9 +202,10 @@ async def decide_after_reading(
 def _needs_read(context: SyncContext, row: JobsRow, changes: Sequence[JobChange]) -> bool:
     if changes and row.is_linked and not row.jobs:
         return True
+    may_overwrite = any(change.before or row.has_been_grouped for change in changes)
     driver: object = context.site.jobs
     # An import's jobs may be out of date.
-    return any(change.before for change in changes) and not isinstance(driver, SupportsDeferredResults)
+    return may_overwrite and not isinstance(driver, SupportsDeferredResults)
 
 
 def _choose_claimants(puts: Sequence[JobChange], rows: Mapping[str, JobsRow]) -> dict[str, JobsRow]:

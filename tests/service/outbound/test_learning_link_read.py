@@ -6,8 +6,9 @@ import pytest
 from sqlalchemy import text
 
 from services.outbound.store.go_live import stage_store
+from shared.events import TrainingCopy
 from shared.lms.products.sandbox.writer import SandboxDriver
-from shared.lms.writer_port import ListingUnsupportedError, ObservedTraining
+from shared.lms.writer_port import Certification, ListingUnsupportedError, ObservedTraining
 from tests.service.outbound.bench import VPD, OutboundBench, make_person
 from tests.service.outbound.conftest import BenchFactory
 from tests.service.outbound.test_learning_corrections import (
@@ -33,6 +34,7 @@ class ListingDriver:
     def __init__(self, driver: SandboxDriver) -> None:
         self.check, self.close = driver.check, driver.close
         self.record_completion, self.add_evidence = driver.record_completion, driver.add_evidence
+        self.withdraw_completion, self.withdraw_evidence = driver.withdraw_completion, driver.withdraw_evidence
         self.requests: list[Sequence[str]] = []
 
     async def list_training(self, _: str, idnumbers: Sequence[str] = ()) -> AsyncIterator[Sequence[ObservedTraining]]:
@@ -68,6 +70,17 @@ async def test_waiting_ends_after_a_day(bench: BenchFactory) -> None:
             outbound.advance_clock(hours=hours)
             await outbound.reconcile()
             assert list_copies(outbound) == expected
+
+
+async def test_correcting_an_unwritten_copy_spares_an_unread_completion_of_that_day(bench: BenchFactory) -> None:
+    async with bench(learning=ListingDriver) as outbound:
+        await set_up(outbound)
+        await outbound.site.learning.record_completion([Certification(f"{VPD}-{PERSON}", "FIRE", EARLY, "")])
+        await sync(outbound, achieved(1, EARLY))
+        await sync(outbound, achieved(2, LATE, TrainingCopy("FIRE", EARLY)))
+        outbound.advance_clock(days=1)
+        await outbound.reconcile()
+        assert list_copies(outbound) == [("FIRE", EARLY), ("FIRE", LATE)]
 
 
 async def test_plan_still_counts_a_linked_account_when_waiting_has_ended(bench: BenchFactory) -> None:

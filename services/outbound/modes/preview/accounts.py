@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from services.outbound.holds.gate import admit
 from services.outbound.holds.trust_holds import TrustHolds
 from services.outbound.model.accounts import CANNOT_KEEP_IDNUMBER, AccountRow, MatchState
-from services.outbound.model.changes import SiteAbilities
+from services.outbound.model.changes import AccountChange, SiteAbilities
 from services.outbound.model.jobs import JobsRow
 from services.outbound.model.keys import make_idnumber
 from services.outbound.model.matches import StoredMatch
@@ -131,10 +131,11 @@ class AccountPreview(SyncWorker):
         async with self._work.reading() as connection:
             rows = await people_store.load_accounts(connection, self._vpd, people)
         page = await self._decide(rows)
-        released = set()
+        steps: list[AccountChange] = []
         for decision in page.decisions.values():
-            released |= list_releases(decision.steps)
-        return released
+            steps += decision.steps
+        admitted = await admit(self._holds, steps)
+        return list_releases(admitted.changes)
 
     def _refuse_values(
         self, page: AccountPage, person_id: str, taken: Mapping[str, str], match: StoredMatch | None

@@ -106,6 +106,7 @@ async def requeue_with_teams(connection: AsyncConnection, vpd: str, people: Sequ
     await account_store.apply(connection, vpd, Transition.REQUEUE_JOBS, people)
     names = [f"manager/{make_idnumber(vpd, person_id)}" for person_id in people]
     names += await connection.scalars(_JOB_NAMES, {"vpd": vpd, "people": people})
+    names += await connection.scalars(_OTHER_MANAGER_NAMES, {"vpd": vpd, "person_id": people})
     await account_store.requeue_dependents(connection, vpd, names)
 
 

@@ -122,6 +122,8 @@ class Nights:
             if day:
                 self.truth.completions[person] = day
             self.truth.mistyped.discard(person)
+            if day != old:
+                self.oracle.unblock(Topic(other, "sent") for other in self.truth.list_records(person)[1:])
 
     def mistype_expiry(self, people):
         for person, account in self._list_learners(people).items():
@@ -311,21 +313,18 @@ class Nights:
     def roll_back_a_night(self):
         """Write the accounts and training stages in plan mode, take them back, and then run the night."""
         before = self._begin_night()
-        with_jobs = set()
         with self.services.in_plan_mode():
             for stage in ("accounts", "training"):
                 for item in self._make_plan():  # what an approved plan listed is no surge
                     if item.kind in ("value", "job"):
                         self.oracle.approved |= list_topics(item.person_id, (*world.VALUES, *world.JOB))
-                    if item.kind == "job" and stage == "accounts":
-                        with_jobs.add(to_person(item.person_id))
                 self.services.call(plan.APPROVE_STAGE, stage=stage)
                 self._run()
             self.counts["rollbacks"] += self.oracle.facts != before
             for stage in ("training", "accounts"):
                 self.services.call(plan.ROLL_BACK_STAGE, stage=stage)
                 self._run()
-        self.oracle.check_rollback(before, with_jobs)
+        self.oracle.check_rollback(before)
         self._finish_night(before)
 
     def _begin_night(self):
@@ -413,7 +412,7 @@ class Nights:
         for view in ("attention", "accepted", "repairs"):
             for entry in call(reconciliation.LIST_DIFFERENCES, view=view):
                 topics = list_differing_topics(entry.person_id, f"{entry.code} {entry.reference}")
-                if view == "attention":
+                if view == "attention" and entry.code != "job-left-over":  # nobody can have rejected that one
                     differences.append(topics)
                 if view != "repairs" or entry.state == "watched":  # for a day at most
                     listed |= topics

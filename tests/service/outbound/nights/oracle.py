@@ -137,7 +137,8 @@ class Oracle:
 
     def _is_job_unplanned(self, fact, before, predicted):
         manager = fact._replace(name="manager")
-        if self.unverified & {predicted.get(manager), before.get(manager)}:
+        managers = {predicted.get(manager), before.get(manager)}
+        if self.unverified & managers or any(is_renamed(person, before) for person in managers):
             return True
         if fact == manager and self._truth.has_left(fact.person, self._clock.today()):
             return True  # a leaver's job does not follow their manager to another job
@@ -145,18 +146,21 @@ class Oracle:
         account = Fact(before.get(manager), "account")
         return fact.topic in self._edited and before.get(account) != self.facts.get(account)
 
-    def check_rollback(self, before, planned_people):
+    def check_rollback(self, before):
         for fact in list_differences(before, self.facts):
             account = Fact(fact.person, "account")
             if fact.person in self.unverified or fact.name == OWN:
                 continue
-            if fact.name == "manager" and fact.person not in planned_people and self.facts.get(fact) == "":
+            if fact.name == "manager" and self.facts.get(fact) == "" and self._is_job_at_rest(fact.person, before):
                 continue  # a limit that go-live.md states
             if account not in before and fact.name in ("account", "idnumber", *VALUES):
                 assert self.facts[account] == "suspended", f"a rollback left a new account open: {fact}"
             else:
                 is_correction = fact.name in TRAINING and fact in before  # ESR's are never taken back
                 assert is_correction, f"a rollback did not restore a value: {fact}"
+
+    def _is_job_at_rest(self, person, before):
+        return not self.is_open(person, before) or Topic(person, "manager") in self.blocks
 
     def check_morning(self, before, screens):
         """Check what an operator sees after a whole night."""

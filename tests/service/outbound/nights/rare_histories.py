@@ -202,6 +202,7 @@ RARE_HISTORIES = {
         ("decide", "suspensions", "approve"),
         NIGHT,
         ("hire", "34"),
+        ("edit_account", "3", "idnumber", "a"),
     ],
     "nobody is asked about the deleted account of a merged record": [
         ("delete_account", "12"),
@@ -209,11 +210,14 @@ RARE_HISTORIES = {
         NIGHT,
         ("recreate_deleted_accounts",),
     ],
-    "undoing a merge leaves an unread completion of the same day": [
-        ("merge_or_undo", "43"),
+    "an edit is kept when a job returns to the account that a merge could not reach": [
+        ("edit_account", "12", "idnumber", "a"),
+        ("edit_jobs", "12", "b"),
         NIGHT,
-        ("train_in_lms", "3", "2026-01-05"),
-        ("merge_or_undo", "43"),
+        ("merge_or_undo", "12"),
+        NIGHT,
+        ("merge_or_undo", "12"),
+        ("approve_everything",),
         NIGHT,
     ],
 }
