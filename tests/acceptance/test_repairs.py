@@ -150,7 +150,7 @@ def test_edits_of_several_nights_are_put_back_and_stay_accepted(trust, together)
     restored = trust.lms.account(account(person))
     assert (restored.first_name, restored.last_name, list_issues(trust)) == ("Known-As", "Edited", {})
     assert trust.run("reconciliation overwritten") == []
-    assert [entry["advice"] for entry in trust.run("reconciliation list", "--view", "accepted")] == [""]
+    assert [entry["advice"] for entry in trust.run("reconciliation list", "--view", "accepted")] == ["", ""]
 
     trust.esr.edit_person(person, last_name="Widowed")
     trust.run_nights(2)
