@@ -170,6 +170,21 @@ def test_edited_job_that_a_leaving_date_overwrites_is_kept(trust):
     ]
 
 
+def test_held_withdrawal_is_not_made_for_a_merged_record_with_the_same_training(trust):
+    trust.settings["reconciliation"] = {"max_changes_always": 1}
+    people, day = [trust.employ(), trust.employ()], trust.ago(40)
+    elements = [trust.esr.add(person, FIRE, day) for person in people]
+    trust.run_nights()
+    trust.apply_mappings(on_removal="withdraw")
+    trust.run("people same", *people, "--confirm", *WHY)
+    trust.run_nights()
+    for element in elements:
+        trust.esr.delete(element)
+    trust.run_nights()
+    assert [trust.lms.completions(account(person), "FIRE") for person in people] == [{day}, {day}]
+    assert list_issues(trust) == {"lms-withdrawals": 2}
+
+
 def test_undoing_a_merge_leaves_an_administrators_suspension(trust):
     kept, suspended = trust.employ(), trust.employ()
     trust.run_nights()

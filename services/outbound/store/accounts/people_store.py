@@ -340,6 +340,11 @@ HAS_REFUSALS: Final = text(
 
 _RECORDS_DECODER: Final = msgspec.json.Decoder(PersonRecords)
 
+_IS_KEPT_BY_ANOTHER: Final = """(c->>'certification' <> '' AND EXISTS (SELECT FROM outbound.deliveries other
+    WHERE (other.vpd, other.person_id) = (d.vpd, d.person_id) AND other.ended IN ('withdrawn', 'reported')
+        AND other.written @> jsonb_build_array(c) OFFSET 0))"""
+"""SQL condition: copy ``c`` is still there for an achievement whose withdrawal waits or was declined."""
+
 _RECORDS: Final = text(f"""
 SELECT a.person_id, CAST(json_build_array(
     COALESCE((SELECT m.state = 'returning' OR m.state = 'asked' AND (m.reason <> 'account-gone' OR m.candidates <> '[]')
@@ -351,7 +356,7 @@ SELECT a.person_id, CAST(json_build_array(
             ELSE 'ended' END,
         CASE WHEN d.retired <> '[]' AND d.state <> 'held'
         THEN (SELECT jsonb_agg(c) FROM jsonb_array_elements(d.retired) c
-            WHERE NOT (d.written || d.withdrawals) @> jsonb_build_array(c)) END,
+            WHERE NOT (d.written || d.withdrawals) @> jsonb_build_array(c) AND NOT {_IS_KEPT_BY_ANOTHER}) END,
         CASE WHEN {UNWANTED_IN_LMS} THEN {UNWANTED_COPIES} END,
         CASE WHEN d.ended = 'superseded' THEN (SELECT jsonb_agg(c) FROM jsonb_array_elements(d.written) c
             WHERE NOT d.retired @> jsonb_build_array(c)) END))
