@@ -25,7 +25,14 @@ REFUSED: Final = (
 )
 
 _RENEWALS: Final = {number: name for name, number in METHODS.items()}
-_VERSIONS: Final = {1: "2026121800", 2: "2026122600", 3: "2026122601", 4: "2026122900", 5: "2026122902"}
+_VERSIONS: Final = {
+    1: "2026121800",
+    2: "2026122600",
+    3: "2026122601",
+    4: "2026122900",
+    5: "2026122902",
+    6: "2026123100",
+}
 _FIRST_PROTOCOL: Final = {
     **dict.fromkeys(("changes", "account_list", "training_list"), 2),
     **dict.fromkeys(("site_accounts", "link_accounts", "unlink_accounts", "set_idnumbers", "job_list"), 3),
@@ -49,7 +56,7 @@ class SandboxPlugin:
 
     def upgrade(self) -> None:
         """Upgrade to the newest protocol. Cursors stay valid. From protocol 1, completions get an unknown origin."""
-        earlier_protocol, self._settings.plugin_protocol = self._settings.plugin_protocol, 5
+        earlier_protocol, self._settings.plugin_protocol = self._settings.plugin_protocol, max(_VERSIONS)
         if earlier_protocol > 1:
             return
         with database.transaction(self._path) as db:

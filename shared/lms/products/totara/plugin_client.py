@@ -32,6 +32,9 @@ HEALTH_PROTOCOL_VERSION: Final = 4
 DELETIONS_PROTOCOL_VERSION: Final = 5
 """The first protocol version that tells which accounts were deleted."""
 
+ASSIGNMENTS_PROTOCOL_VERSION: Final = 6
+"""The first protocol version that records training without assigning anyone, and reports each completion's basis."""
+
 MAX_LIGHT_ROWS_PER_CALL: Final = 500
 """The plugin's own limit, for operations that import nothing."""
 
