@@ -149,6 +149,22 @@ class RealSite(RealProduct, Site):
     def unassign(self, idnumber, certification):
         self.act("unassign", user=idnumber, certification=certification)
 
+    def assign_group(self, certification, kind="staff", name="", due=None):
+        self.act("assign_group", certification=certification, kind=kind, name=name, due=due and to_timestamp(due))
+
+    def set_audience(self, name, members):
+        self.act("set_audience", name=name, members=[self.account(member).id for member in members])
+
+    def share_course(self, certification, other):
+        self.act("share_course", certifications=[certification, other])
+
+    def requirements(self):
+        rows = self.select(
+            "SELECT userid, json_agg(idnumber) AS names FROM {prog_user_assignment} JOIN {prog} p ON p.id = programid "
+            "WHERE exceptionstatus NOT IN (1, 2) GROUP BY userid"  # raised or dismissed
+        )
+        return {row["userid"]: set(row["names"]) for row in rows}
+
     def purge(self, idnumber, certification=""):
         self.act("purge", user=idnumber, certification=certification or None)
 

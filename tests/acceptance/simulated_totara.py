@@ -1,6 +1,7 @@
 """The simulated Totara, served on loopback."""
 
 import hashlib
+import json
 from collections.abc import Iterator
 from contextlib import contextmanager
 from itertools import count
@@ -30,6 +31,12 @@ CHECKED_TABLES = (
     "user", "user_field", "job", "certif_assignment", "certif_completion", "prog_completion", "certif_history",
     "cert_evidence",
 )  # fmt: skip
+
+SUBJECTS = {
+    "program_assigned": "You have been enrolled on a certification",
+    "program_unassigned": "You have been removed from a certification",
+    "failure_to_recertify": "Your certification has expired",
+}
 
 
 class SimulatedSite(Site):
@@ -99,9 +106,11 @@ class SimulatedSite(Site):
         return [error for error in errors if not error.startswith("No file to import")]
 
     def emails(self):
-        assigned = [self._find("user", id=row["userid"])[0] for row in self.totara.events("program_assigned")]
         sent = [SiteEmail(row["address"], row["subject"]) for row in self._find("mail")]
-        sent += [SiteEmail(user["email"], "You have been enrolled on a certification") for user in assigned]
+        events = [event for event in self.totara.events() if event["name"] in SUBJECTS]
+        sent += [
+            SiteEmail(self._find("user", id=event["userid"])[0]["email"], SUBJECTS[event["name"]]) for event in events
+        ]
         return [email for email in sent if not email.address.endswith(".invalid")]
 
     def checksum(self):
@@ -144,6 +153,23 @@ class SimulatedSite(Site):
 
     def unassign(self, idnumber, certification):
         self.totara.unassign(self._username(idnumber), certification)
+
+    def assign_group(self, certification, kind="staff", name="", due=None):
+        self.totara.assign_group(certification, kind, name, to_timestamp(due) if due else 0)
+
+    def set_audience(self, name, members):
+        self.totara.set_audience(name, [self.account(member).id for member in members])
+
+    def share_course(self, certification, other):
+        self.totara.share_course(certification, other)
+
+    def requirements(self):
+        with self._transaction() as db:
+            rows = db.execute(
+                "select userid, json_group_array(idnumber) from certif_assignment join certif c on c.id = certifid "
+                "where (userid, certifid) not in (select userid, certifid from certif_exception) group by userid"
+            )
+            return {userid: set(json.loads(names)) for userid, names in rows}
 
     def purge(self, idnumber, certification=""):
         self.totara.purge(self._username(idnumber), certification)
@@ -232,7 +258,8 @@ class SimulatedSite(Site):
 
     def _complete(self, idnumber, certification, at):
         username = self._username(idnumber)
-        self.totara.assign(username, certification)
+        if not self.record(idnumber, certification):
+            self.totara.assign(username, certification)
         current = self.certified_on(idnumber, certification)
         if current is None or current < to_day(at):
             self.totara.open_window(username, certification)

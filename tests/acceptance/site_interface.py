@@ -9,6 +9,7 @@ from datetime import UTC, date, datetime, time
 from pathlib import Path
 from typing import Any, Literal
 
+from sandbox.totara.certifications.assignments import GroupKind
 from sandbox.totara.users import as_stored
 from shared.common.clock import LONDON
 
@@ -159,6 +160,9 @@ class Site(ABC):
         record = self.record(idnumber, certification)
         return record.completed_on if record else None
 
+    def required_of(self, idnumber: Person) -> set[str]:
+        return self.requirements().get(self.account(idnumber).id, set())
+
     def empty(self) -> None:
         """Replace the site with a new one that has the same certifications, and no accounts or training."""
         self.restore(self._empty_backup)
@@ -241,6 +245,23 @@ class Site(ABC):
     def unassign(self, idnumber: Person, certification: str) -> None: ...
 
     @abstractmethod
+    def assign_group(
+        self, certification: str, kind: GroupKind = "staff", name: str = "", due: date | None = None
+    ) -> None:
+        """Assign an audience, organisation or position. ``run_cron`` assigns and unassigns its people."""
+
+    @abstractmethod
+    def set_audience(self, name: str, members: Sequence[Person]) -> None: ...
+
+    @abstractmethod
+    def share_course(self, certification: str, other: str) -> None:
+        """Put one course into both certifications."""
+
+    @abstractmethod
+    def requirements(self) -> dict[int, set[str]]:
+        """Return the certifications that each user id is assigned to, except those that an exception hides."""
+
+    @abstractmethod
     def purge(self, idnumber: Person, certification: str = "") -> None:
         """Purge a person's certification data for data protection, in one certification or in all."""
 
@@ -269,7 +290,7 @@ class Site(ABC):
 
     @abstractmethod
     def run_cron(self, days_ahead: int = 0) -> None:
-        """Open windows and expire certifications. A real site needs ``faketime`` for ``days_ahead``."""
+        """Assign groups, open windows and expire certifications. A real site needs ``faketime`` for ``days_ahead``."""
 
     @abstractmethod
     def record(self, idnumber: Person, certification: str) -> SiteRecord | None: ...

@@ -6,6 +6,7 @@ define('CLI_SCRIPT', true);
 require($argv[1] . '/config.php');
 require_once($CFG->dirroot . '/totara/certification/lib.php');
 require_once($CFG->dirroot . '/totara/program/lib.php');
+require_once($CFG->dirroot . '/totara/cohort/lib.php');
 require_once($CFG->dirroot . '/user/lib.php');
 
 final class admin_actions {
@@ -184,6 +185,48 @@ final class admin_actions {
         (new program($this->program->id))->update_learner_assignments(true);
     }
 
+    public function assign_group() {
+        global $DB;
+        ['kind' => $kind, 'name' => $name] = $this->input;
+        if ($kind === 'staff') {
+            $id = self::add_staff_audience($name);
+        } else if ($kind === 'audience') {
+            $id = self::find_audience($name);
+        } else {
+            $id = $DB->get_field(substr($kind, 0, 3), 'id', ['idnumber' => $name], MUST_EXIST);
+        }
+        $type = ['organisation' => ASSIGNTYPE_ORGANISATION, 'position' => ASSIGNTYPE_POSITION][$kind] ?? ASSIGNTYPE_COHORT;
+        $DB->insert_record('prog_assignment', ['programid' => $this->program->id, 'assignmenttype' => $type,
+            'assignmenttypeid' => $id, 'completiontime' => $this->input['due'] ?? COMPLETION_TIME_NOT_SET]);
+    }
+
+    public function set_audience() {
+        global $DB;
+        $id = self::find_audience($this->input['name']);
+        $members = $DB->get_fieldset_select('cohort_members', 'userid', 'cohortid = ?', [$id]);
+        foreach (array_diff($members, $this->input['members']) as $userid) {
+            cohort_remove_member($id, $userid);
+        }
+        foreach ($this->input['members'] as $userid) {
+            cohort_add_member($id, $userid);
+        }
+    }
+
+    public function share_course() {
+        global $CFG, $DB;
+        require_once($CFG->dirroot . '/course/lib.php');
+        $programs = $DB->get_records_list('prog', 'idnumber', $this->input['certifications']);
+        $course = create_course((object) ['fullname' => 'Shared', 'shortname' => uniqid(), 'enablecompletion' => 1,
+            'category' => current($programs)->category]);
+        foreach ($programs as $program) {
+            foreach ([CERTIFPATH_CERT, CERTIFPATH_RECERT] as $path) {
+                $setid = $DB->insert_record('prog_courseset', ['programid' => $program->id, 'label' => 'Shared', 'sortorder' => 1,
+                    'certifpath' => $path, 'contenttype' => CONTENTTYPE_MULTICOURSE, 'completiontype' => COMPLETIONTYPE_ALL]);
+                $DB->insert_record('prog_courseset_course', ['coursesetid' => $setid, 'courseid' => $course->id]);
+            }
+        }
+    }
+
     public function purge() {
         global $DB, $USER;
         $times = ['timecreated' => time(), 'timechanged' => time()];
@@ -242,12 +285,16 @@ final class admin_actions {
     }
 
     public function run_cron() {
+        totara_cohort_check_and_update_dynamic_cohort_members(null, new null_progress_trace());
+        (new \totara_program\task\user_assignments_task())->execute();
         (new \totara_certification\task\update_certification_task())->execute();
     }
 
     public function complete() {
         global $DB;
-        $this->assign();
+        if (!$DB->record_exists('prog_user_assignment', ['programid' => $this->program->id, 'userid' => $this->user->id])) {
+            $this->assign();
+        }
         $time = $this->input['time'];
         $day = self::to_day($time);
         [$current] = certif_load_completion($this->program->id, $this->user->id);
@@ -353,6 +400,28 @@ final class admin_actions {
         return array_filter($rows, function($row) use ($day) {
             return self::to_day($row->timecompleted) === $day;
         });
+    }
+
+    private static function find_audience(string $name, int $type = cohort::TYPE_STATIC): int {
+        global $DB;
+        $values = ['name' => $name, 'idnumber' => $name, 'cohorttype' => $type, 'contextid' => SYSCONTEXTID];
+        return $DB->get_field('cohort', 'id', ['idnumber' => $name]) ?: cohort_add_cohort((object) $values);
+    }
+
+    /** Adds a dynamic audience of the open accounts, except the site's own and those in the audience of exempt people. */
+    private static function add_staff_audience(string $exempt): int {
+        global $DB, $USER;
+        $ownid = self::find_audience('Site accounts');
+        cohort_add_member($ownid, $USER->id);
+        cohort_add_member($ownid, $DB->get_field('totara_api_client', 'user_id', []));
+        $audience = $DB->get_record('cohort', ['id' => self::find_audience(uniqid('Staff'), cohort::TYPE_DYNAMIC)]);
+        $setid = cohort_rule_create_ruleset($audience->draftcollectionid);
+        $generator = \totara_cohort\testing\generator::instance();
+        $generator->create_cohort_rule_params($setid, 'user', 'suspendedusers', ['equal' => 1], [0]);
+        $excluded = $exempt === '' ? [$ownid] : [$ownid, self::find_audience($exempt)];
+        $generator->create_cohort_rule_params($setid, 'cohort', 'cohortmember', ['incohort' => 0], $excluded, 'cohortids');
+        cohort_rules_approve_changes($audience);
+        return $audience->id;
     }
 
     private function assignment_key(): array {

@@ -1,4 +1,4 @@
-"""The hourly certification task, in Totara's order: repair, open windows, expire."""
+"""The scheduled tasks for certifications, in Totara's order: assign, repair, open windows, expire."""
 
 import sqlite3
 from dataclasses import replace
@@ -6,6 +6,7 @@ from typing import Final
 
 from sandbox.totara import state
 from sandbox.totara.certifications import state as certs
+from sandbox.totara.certifications.assignments import update_assignments
 from sandbox.totara.certifications.state import CertificationRecord
 
 #: Skip users while they are suspended or deleted.
@@ -17,6 +18,7 @@ _ACTIVE: Final = (
 
 def run(db: sqlite3.Connection, now: int) -> None:
     """Run the hourly task at ``now``. A record past both its window and its expiry goes through both at once."""
+    update_assignments(db, now)
     _repair(db, now)
     for row in db.execute(_ACTIVE.format("opens"), (certs.CERTIFIED, now)).fetchall():
         open_window(db, row["userid"], row["certifid"], now)

@@ -4,6 +4,7 @@ Totara's API has no certifications: completions arrive through the upload form a
 """
 
 import json
+from collections.abc import Sequence
 from dataclasses import asdict, replace
 from pathlib import Path
 from typing import Any, Final, Literal
@@ -11,8 +12,8 @@ from typing import Any, Final, Literal
 from sandbox import database
 from sandbox.totara import state
 from sandbox.totara.administration import TotaraSite
+from sandbox.totara.certifications import assignments, report, upload
 from sandbox.totara.certifications import cron as hourly_step
-from sandbox.totara.certifications import report, upload
 from sandbox.totara.certifications import state as certs
 from sandbox.totara.certifications import upload_file as files
 from sandbox.totara.certifications.rules import METHODS, calculate_renewal
@@ -55,12 +56,32 @@ class TotaraCertifications(TotaraSite):
     def assign(self, username: str, certification: str, due: int = 0) -> None:
         """Assign a user, restoring any earlier record."""
         with database.transaction(self._path) as db:
-            certs.assign(db, *self._key(db, username, certification), self._now(), due)
+            assignments.add_individual(db, *self._key(db, username, certification), self._now(), due)
 
     def unassign(self, username: str, certification: str) -> None:
         """Unassign a user, moving their record to the history."""
         with database.transaction(self._path) as db:
-            certs.unassign(db, *self._key(db, username, certification), self._now())
+            assignments.remove_individual(db, *self._key(db, username, certification), self._now())
+
+    def assign_group(
+        self, certification: str, kind: assignments.GroupKind = "staff", name: str = "", due: int = 0
+    ) -> None:
+        """Assign an audience, organisation or position. Its people are assigned when cron next runs."""
+        with database.transaction(self._path) as db:
+            certifid = state.find(db, "certif", idnumber=certification)[0]["id"]
+            state.insert(db, "certif_group", {"certifid": certifid, "kind": kind, "name": name, "due": due})
+
+    def set_audience(self, name: str, userids: Sequence[int]) -> None:
+        """Replace the members of an audience."""
+        with database.transaction(self._path) as db:
+            db.execute("delete from audience_member where audience = ?", (name,))
+            db.executemany("insert into audience_member values (?, ?)", [(name, userid) for userid in userids])
+
+    def share_course(self, certification: str, other: str) -> None:
+        """Put one course into two certifications. Whoever has one gets an exception on being assigned the other."""
+        with database.transaction(self._path) as db:
+            ids = [state.find(db, "certif", idnumber=idnumber)[0]["id"] for idnumber in (certification, other)]
+            db.executemany("insert into certif_shared_course values (?, ?)", [ids, ids[::-1]])
 
     def purge(self, username: str, certification: str = "") -> None:
         """Purge a user's certification data for data protection, in one certification or in all."""
@@ -111,7 +132,7 @@ class TotaraCertifications(TotaraSite):
     # The clock
 
     def cron(self, now: int | None = None) -> None:
-        """Run the hourly certification task."""
+        """Run the tasks that assign people, open windows and expire certifications."""
         with database.transaction(self._path) as db:
             hourly_step.run(db, self._now() if now is None else now)
 

@@ -16,6 +16,17 @@ create table if not exists certif (
 create table if not exists certif_assignment (
     id integer primary key autoincrement, userid integer not null, certifid integer not null,
     unique (userid, certifid));
+create table if not exists certif_group (
+    id integer primary key autoincrement, certifid integer not null, kind text not null, name text not null,
+    due integer not null);
+create table if not exists audience_member (audience text not null, userid integer not null);
+-- The assignments that rest on a group alone
+create table if not exists certif_by_group (
+    id integer primary key autoincrement, userid integer not null, certifid integer not null,
+    unique (userid, certifid));
+create table if not exists certif_shared_course (certifid integer not null, otherid integer not null);
+create table if not exists certif_exception (
+    id integer primary key autoincrement, userid integer not null, certifid integer not null);
 create table if not exists certif_completion (
     id integer primary key autoincrement, userid integer not null, certifid integer not null, state text not null,
     completed integer not null default 0, opens integer not null default 0, expires integer not null default 0,
@@ -49,6 +60,14 @@ create table if not exists cert_event (
 create index if not exists cert_event_user on cert_event (userid, certifid);
 create index if not exists cert_evidence_user on cert_evidence (userid)
 """
+
+_ASSIGNMENT_TABLES: Final = (
+    "certif_assignment",
+    "certif_by_group",
+    "certif_exception",
+    "certif_completion",
+    "prog_completion",
+)
 
 ASSIGNED: Final = "assigned"
 CERTIFIED: Final = "certified"
@@ -166,6 +185,8 @@ def assign(db: sqlite3.Connection, userid: int, certifid: int, now: int, due: in
     if state.find(db, "certif_assignment", userid=userid, certifid=certifid):
         return False
     state.insert(db, "certif_assignment", {"userid": userid, "certifid": certifid})
+    if has_duplicate_course(db, userid, certifid):
+        state.insert(db, "certif_exception", {"userid": userid, "certifid": certifid})
     old = state.find(db, "certif_history", userid=userid, certifid=certifid, unassigned=1)
     new = CertificationRecord(due=due)
     if old:
@@ -182,6 +203,15 @@ def assign(db: sqlite3.Connection, userid: int, certifid: int, now: int, due: in
     return True
 
 
+def has_duplicate_course(db: sqlite3.Connection, userid: int, certifid: int) -> bool:
+    """Whether a user is assigned to another certification that has one of this one's courses."""
+    query = (
+        "select 1 from certif_shared_course s join certif_assignment a on a.certifid = s.otherid "
+        "where a.userid = ? and s.certifid = ?"
+    )
+    return bool(db.execute(query, (userid, certifid)).fetchone())
+
+
 def unassign(db: sqlite3.Connection, userid: int, certifid: int, now: int) -> None:
     """Unassign a user. Their record moves to the history, marked ``unassigned``, unless they were only assigned."""
     old = get_record(db, userid, certifid)
@@ -189,13 +219,13 @@ def unassign(db: sqlite3.Connection, userid: int, certifid: int, now: int) -> No
         row = history_row(userid, certifid, old, now)
         delete_history(db, row)
         state.insert(db, "certif_history", row | {"unassigned": 1})
-    for table in ("certif_assignment", "certif_completion", "prog_completion"):
+    for table in _ASSIGNMENT_TABLES:
         db.execute(f"delete from {table} where userid = ? and certifid = ?", (userid, certifid))  # noqa: S608
 
 
 def purge(db: sqlite3.Connection, userid: int, certifid: int, now: int) -> None:
     """Delete a user's assignment, records, history and log in a certification."""
-    for table in ("certif_assignment", "certif_completion", "prog_completion", "certif_history", "cert_event"):
+    for table in (*_ASSIGNMENT_TABLES, "certif_history", "cert_event"):
         db.execute(f"delete from {table} where userid = ? and certifid = ?", (userid, certifid))  # noqa: S608
     # The site's clock may be a test's fixed one, which could not order the purge and the plugin's reads.
     record_event(db, now, PURGE_EVENT, userid, certifid, str(time.time_ns()))
