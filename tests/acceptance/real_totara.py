@@ -202,6 +202,12 @@ class RealSite(RealProduct, Site):
             return SiteRecord(state, *(to_day(row[name]) for name in ("timecompleted", "timeexpires", "timedue")))
         return None
 
+    def unassigned_record(self, idnumber, certification):
+        query = f"SELECT c.* FROM {{certif_completion_history}} c {_OF_PERSON} {_IN_CERTIFICATION} WHERE unassigned = 1"
+        for row in self.select(query + " ORDER BY timeexpires DESC", idnumber=idnumber, certification=certification):
+            return SiteRecord("unassigned", to_day(row["timecompleted"]), to_day(row["timeexpires"]), None)
+        return None
+
     def completions(self, idnumber, certification):
         query = " UNION ".join(
             f"SELECT c.timecompleted FROM {{{table}}} c {_OF_PERSON} {_IN_CERTIFICATION} WHERE c.timecompleted > 0"

@@ -203,6 +203,13 @@ class SimulatedSite(Site):
                 return SiteRecord(row["state"], to_day(row["completed"]), to_day(row["expires"]), to_day(row["due"]))
         return None
 
+    def unassigned_record(self, idnumber, certification):
+        account = self.account(idnumber)
+        for row in self.totara.history(certification):
+            if account and row["userid"] == account.id and row["unassigned"]:
+                return SiteRecord("unassigned", to_day(row["completed"]), to_day(row["expires"]), None)
+        return None
+
     def completions(self, idnumber, certification):
         rows = self.totara.completions(certification) + self.totara.history(certification)
         account = self.account(idnumber)

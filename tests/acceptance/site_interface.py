@@ -156,8 +156,8 @@ class Site(ABC):
         self._complete(idnumber, certification, to_timestamp(when))
 
     def certified_on(self, idnumber: Person, certification: str) -> date | None:
-        """Return the day of the current completion. An expired or unassigned person has none."""
-        record = self.record(idnumber, certification)
+        """Return the day that the Record of Learning shows, whether or not the person is assigned."""
+        record = self.record(idnumber, certification) or self.unassigned_record(idnumber, certification)
         return record.completed_on if record else None
 
     def required_of(self, idnumber: Person) -> set[str]:
@@ -294,6 +294,10 @@ class Site(ABC):
 
     @abstractmethod
     def record(self, idnumber: Person, certification: str) -> SiteRecord | None: ...
+
+    @abstractmethod
+    def unassigned_record(self, idnumber: Person, certification: str) -> SiteRecord | None:
+        """Return the history row that an assignment would make current. Its state is ``unassigned``."""
 
     @abstractmethod
     def completions(self, idnumber: Person, certification: str) -> set[date]:

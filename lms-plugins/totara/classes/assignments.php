@@ -53,27 +53,26 @@ final class assignments {
     }
 
     /**
-     * Stores the assignments that the import made, and cancels their messages. Call it in the import's transaction.
-     *
-     * @param array $indexes the keys of the imported rows
+     * Assigns the users individually, notes each assignment, and cancels its messages. Call it in a transaction.
      */
-    public function record(array $indexes): void {
+    public function create(): void {
         global $DB;
-        $rows = array_intersect_key($this->unassigned, array_flip($indexes));
+        $rows = $this->unassigned;
         foreach ($rows as $row) {
             $key = ['userid' => $row->user->id, 'programid' => $row->program->id];
-            $ids = $DB->get_fieldset_select('prog_assignment', 'id', 'programid = ? AND assignmenttype = ? AND assignmenttypeid = ?',
-                [$row->program->id, ASSIGNTYPE_INDIVIDUAL, $row->user->id]);
+            $id = $DB->insert_record('prog_assignment', ['programid' => $row->program->id, 'assignmenttype' => ASSIGNTYPE_INDIVIDUAL,
+                'assignmenttypeid' => $row->user->id, 'completiontime' => COMPLETION_TIME_NOT_SET]);
             $DB->delete_records(self::TABLE, $key);
-            if ($ids) {
-                $DB->insert_record(self::TABLE, $key + ['assignmentid' => max($ids), 'noticedms' => clock::milliseconds()]);
-            }
+            $DB->insert_record(self::TABLE, $key + ['assignmentid' => $id, 'noticedms' => clock::milliseconds()]);
             // Cron sends a certification's own enrolment messages to everyone who is not in their log.
             $messages = $DB->get_records('prog_message', ['programid' => $row->program->id, 'messagetype' => MESSAGETYPE_ENROLMENT]);
             foreach ($messages as $message) {
                 $DB->insert_record('prog_messagelog',
                     ['messageid' => $message->id, 'userid' => $row->user->id, 'coursesetid' => 0, 'timeissued' => time()]);
             }
+        }
+        foreach (array_unique(array_column(array_column($rows, 'program'), 'id')) as $programid) {
+            (new \program($programid))->update_learner_assignments(true);
         }
         $this->cancel_notifications($rows, 'assigned');
     }

@@ -6,25 +6,23 @@ namespace local_esrbridge;
 defined('MOODLE_INTERNAL') || die();
 
 /**
- * Records certification completions through Totara's own import.
- *
- * Three pitfalls of the import are checked first. A date that is already current, together with a newer one, corrupts
- * other users' data in the batch. Any date certifies a user whose certification has expired, and the next cron run
- * expires it again. Without the user's last expiry date, renewals are counted from the wrong day.
+ * The operations on certification completions.
  */
 final class completions {
 
     /**
-     * Records completions. Several for the same user and certification are imported oldest first.
+     * Records completions. Several for the same user and certification are recorded oldest first.
      *
-     * @param array $input rows: [{user, certification, completed_on}], by key and ID number
+     * @param array $input rows: [{user, certification, completed_on}], by key and ID number; assign: whether to assign
+     *     users who are not assigned, which a bridge that does not know this input expects
      * @return array outcomes in the order of the rows: [{outcome, code, expires_on}]; the outcome is certified, history
      *     (stored as an earlier completion), held (already recorded) or refused
      */
     public static function record(array $input): array {
         self::load_libraries();
         $rows = operations::rows($input, ['user', 'certification', 'completed_on']);
-        return operations::run_locked(function() use ($rows) {
+        $assigns = (bool) ($input['assign'] ?? true);
+        return operations::run_locked(function() use ($rows, $assigns) {
             $outcomes = [];
             $pending = self::sort_by_time(self::resolve($rows, $outcomes));
             // Compare first, so that a person's earlier change is not taken for the bridge's.
@@ -35,7 +33,8 @@ final class completions {
                     $batch += ["{$row->user->id}/{$row->program->id}" => $index];
                 }
                 $batch = array_intersect_key($pending, array_flip($batch));
-                $outcomes += self::import_batch($batch);
+                $outcomes += self::write_rows($batch, $assigns);
+                $outcomes = self::write_rows(self::find_stranded($batch), false) + $outcomes;
                 $pending = array_diff_key($pending, $batch);
             }
             ksort($outcomes);
@@ -47,7 +46,7 @@ final class completions {
      * Returns what record() would do, without writing. An unknown user counts as a new one.
      *
      * @param array $input as for record
-     * @return array outcomes as for record, each with assigns: whether the import would assign the user
+     * @return array outcomes as for record, each with assigns: whether the user would be assigned
      */
     public static function preview(array $input): array {
         self::load_libraries();
@@ -57,7 +56,17 @@ final class completions {
             $newusers[$row['user']] = (object) ['id' => -1 - $index];
         }
         $resolved = self::resolve($rows, $outcomes, $newusers);
-        $outcomes += preview::run(self::sort_by_time($resolved));
+        $records = record::load($resolved);
+        $assigned = assignments::find_assigned(array_column(array_column($resolved, 'user'), 'id'));
+        foreach (self::sort_by_time($resolved) as $index => $row) {
+            $decision = $records[$index]->decide($row);
+            $assigns = ($input['assign'] ?? true) && $decision->completion && !isset($assigned[$row->user->id][$row->program->id]);
+            if ($assigns) {
+                $assigned[$row->user->id][$row->program->id] = true;
+            }
+            $records[$index]->assume($decision, $assigns);
+            $outcomes[$index] = $decision->outcome + ['assigns' => $assigns];
+        }
         ksort($outcomes);
         return ['outcomes' => array_map(function($outcome) {
             return $outcome + ['assigns' => false];
@@ -135,42 +144,81 @@ final class completions {
     }
 
     /**
-     * Imports rows that each have a different user and certification.
+     * Writes rows atomically. If that fails, they are written one by one, so that a bad row does not block the others.
+     *
+     * @param \stdClass[] $rows each with a different user and certification
      */
-    private static function import_batch(array $rows): array {
-        $outcomes = $batch = $changes = [];
+    private static function write_rows(array $rows, bool $assigns): array {
+        global $DB;
+        if (!$rows) {
+            return [];
+        }
+        $transaction = $DB->start_delegated_transaction();
+        try {
+            $outcomes = self::write_batch($rows, $assigns);
+            $transaction->allow_commit();
+            return $outcomes;
+        } catch (\Throwable $error) {
+            $DB->force_transaction_rollback();
+        }
+        if (count($rows) === 1) {
+            return [key($rows) => operations::outcome('refused', 'import-failed')];
+        }
+        $outcomes = [];
         foreach ($rows as $index => $row) {
-            [$current, $progress] = certif_load_completion($row->program->id, $row->user->id, false);
-            [$outcome, $due] = self::check_row($row, $current ?: null, $progress ?: null, (bool) self::find_history($row));
-            if ($outcome) {
-                $outcomes[$index] = $outcome;
+            $outcomes += self::write_rows([$index => $row], $assigns);
+        }
+        return $outcomes;
+    }
+
+    private static function write_batch(array $rows, bool $assigns): array {
+        if ($assigns) {
+            self::assign($rows);
+        }
+        $writer = new record_writer();
+        $outcomes = $changes = [];
+        foreach (record::load($rows) as $index => $record) {
+            $row = $rows[$index];
+            $decision = $record->decide($row);
+            $outcomes[$index] = $decision->outcome;
+            if (!$decision->completion) {
                 continue;
             }
             $changes[$index] = (object) [
                 'userid' => $row->user->id,
                 'certifid' => $row->program->certifid,
                 'day' => $row->day,
-                'priorstate' => $current ? certif_get_completion_state($current) : CERTIFCOMPLETIONSTATE_ASSIGNED,
-                'priortimedue' => $progress ? (int) $progress->timedue : 0,
+                'priorstate' => $record->get_state(),
+                'priortimedue' => (int) ($record->progress->timedue ?? 0),
             ];
-            $batch[$index] = [
-                'username' => $row->user->username,
-                'certificationshortname' => '',
-                'certificationidnumber' => $row->program->idnumber,
-                'completiondate' => $row->day,
-                'duedate' => $due,
-            ];
+            $writer->write($row, $record, $decision);
         }
-        $assignments = new assignments(array_intersect_key($rows, $batch));
-        $recordorigin = function(array $indexes) use ($rows, $changes, $assignments) {
-            $assignments->record($indexes);
-            $imported = array_flip($indexes);
-            self::compare_users(array_intersect_key($rows, $imported), array_intersect_key($changes, $imported));
-        };
-        foreach (import::run_rows($batch, false, $recordorigin) as $index => $code) {
-            $outcomes[$index] = $code ? operations::outcome('refused', $code) : self::read_outcome($rows[$index]);
-        }
+        $writer->flush();
+        self::compare_users(array_intersect_key($rows, $changes), $changes);
         return $outcomes;
+    }
+
+    /**
+     * Assigns the users whose completions will be stored, unless they are assigned already.
+     */
+    private static function assign(array $rows): void {
+        $accepted = [];
+        foreach (record::load($rows) as $index => $record) {
+            if ($record->decide($rows[$index])->completion) {
+                $accepted[] = $rows[$index];
+            }
+        }
+        (new assignments($accepted))->create();
+    }
+
+    /**
+     * Returns the rows whose users cron has assigned meanwhile, without seeing their uncommitted completions.
+     */
+    private static function find_stranded(array $rows): array {
+        $records = record::load($rows);
+        return array_filter($rows, function($row, $index) use ($records) {
+            return $records[$index]->is_stranded($row);
+        }, ARRAY_FILTER_USE_BOTH);
     }
 
     private static function compare_users(array $rows, array $changes = []): void {
@@ -178,71 +226,5 @@ final class completions {
         foreach (array_chunk($userids, comparison::USERS_PER_BATCH) as $batch) {
             comparison::run($batch, $changes);
         }
-    }
-
-    /**
-     * Checks the user's status to decide whether a completion can safely be imported.
-     *
-     * @return array the outcome (null if the row should be imported) and the due date to import it with
-     */
-    public static function check_row(\stdClass $row, ?\stdClass $current, ?\stdClass $progress, bool $isinhistory): array {
-        if ($isinhistory) {
-            return [operations::outcome('held'), ''];
-        }
-        $state = $current ? certif_get_completion_state($current) : 0;
-        $iscertified = in_array($state, [CERTIFCOMPLETIONSTATE_CERTIFIED, CERTIFCOMPLETIONSTATE_WINDOWOPEN]);
-        if ($iscertified && clock::day($current->timecompleted) === $row->day) {
-            return [operations::outcome('held', '', $current->timeexpires), ''];
-        }
-        if ($iscertified && $current->timecompleted > $row->time) {
-            return [null, '']; // It goes to the history, where it does no harm.
-        }
-        // For an expired certification this is the only record of the last expiry, which the next one counts from.
-        $due = $state == CERTIFCOMPLETIONSTATE_EXPIRED && $progress && $progress->timedue > 0 ? $progress->timedue : 0;
-        try {
-            [$expires, $opens] = self::calculate_dates($row, $iscertified ? (int) $current->baselinetimeexpires : 0, $due);
-        } catch (\Throwable $error) {
-            return [operations::outcome('refused', 'certification-unusable'), ''];
-        }
-        if ($expires <= time()) {
-            return [operations::outcome('refused', 'run-out', $expires), ''];
-        }
-        if ($iscertified && $opens <= time()) {
-            return [operations::outcome('refused', 'window-passed', $expires), '']; // Cron would reset the learner's progress.
-        }
-        return [null, clock::day($due)];
-    }
-
-    /**
-     * Returns when a row's completion would expire, and when its window would open.
-     */
-    public static function calculate_dates(\stdClass $row, int $baseline, int $due): array {
-        $terms = $row->program;
-        $base = get_certiftimebase($terms->recertifydatetype, $baseline, $row->time, $due, $terms->activeperiod,
-            $terms->minimumactiveperiod, $terms->windowperiod);
-        $expires = get_timeexpires($base, $terms->activeperiod);
-        return [$expires, get_timewindowopens($expires, $terms->windowperiod)];
-    }
-
-    /**
-     * Returns the history records that have the row's date.
-     */
-    private static function find_history(\stdClass $row): array {
-        global $DB;
-        $next = (new \DateTime($row->day, clock::zone()))->modify('+1 day')->getTimestamp();
-        return $DB->get_records_select('certif_completion_history',
-            'certifid = ? AND userid = ? AND timecompleted >= ? AND timecompleted < ? AND unassigned = 0',
-            [$row->program->certifid, $row->user->id, $row->time, $next]);
-    }
-
-    /**
-     * Returns a row's outcome from what the site has stored after the import.
-     */
-    private static function read_outcome(\stdClass $row): array {
-        [$current] = certif_load_completion($row->program->id, $row->user->id, false);
-        if ($current && clock::day((int) $current->timecompleted) === $row->day) {
-            return operations::outcome('certified', '', $current->timeexpires);
-        }
-        return self::find_history($row) ? operations::outcome('history') : operations::outcome('refused', 'not-kept');
     }
 }

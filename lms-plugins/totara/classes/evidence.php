@@ -54,7 +54,7 @@ final class evidence {
             $register = function(array $indexes) use ($users) {
                 self::register(self::load_items(array_column(array_intersect_key($users, array_flip($indexes)), 'id')));
             };
-            foreach (import::run_rows($batch, true, $register) as $index => $code) {
+            foreach (import::run_rows($batch, $register) as $index => $code) {
                 $outcomes[$index] = operations::outcome($code ? 'refused' : 'added', $code);
             }
             return $outcomes;

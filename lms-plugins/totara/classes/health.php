@@ -21,12 +21,13 @@ final class health {
     /**
      * Returns the site's problems, each as a code and the task, capability or certification concerned.
      *
-     * @param array $input capabilities: those that the bridge needs with its settings
+     * @param array $input capabilities: those that the bridge needs with its settings; prefix: of its users' keys
      */
     public static function check(array $input): array {
         global $CFG;
         $subjects = self::check_tasks() + self::check_certifications() + [
             'capability-missing' => array_filter((array) ($input['capabilities'] ?? []), [self::class, 'is_missing']),
+            'exception-unresolved' => isset($input['prefix']) ? self::find_exceptions((string) $input['prefix']) : [],
             'completion-tracking-off' => empty($CFG->enablecompletion) ? [''] : [],
         ];
         $problems = [];
@@ -65,7 +66,22 @@ final class health {
     }
 
     /**
-     * Totara's import fails without an active period, and its task cannot open a window that precedes the completion.
+     * Returns the certifications that an exception keeps out of an active user's required learning.
+     */
+    private static function find_exceptions(string $prefix): array {
+        global $DB;
+        [$hasprefix, $params] = people::prefix_condition($prefix);
+        $isvisible = tenant::user_condition('u.id');
+        return $DB->get_fieldset_sql("SELECT DISTINCT p.idnumber
+                                        FROM {prog_exception} e
+                                        JOIN {prog} p ON p.id = e.programid AND p.certifid > 0 AND p.idnumber <> ''
+                                        JOIN {user} u ON u.id = e.userid AND u.suspended = 0 AND u.deleted = 0
+                                       WHERE $hasprefix AND $isvisible
+                                    ORDER BY p.idnumber", $params);
+    }
+
+    /**
+     * Totara certifies nobody without an active period, and its task cannot open a window that precedes the completion.
      */
     private static function can_expire(string $active, string $window): bool {
         $now = time();

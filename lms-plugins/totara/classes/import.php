@@ -6,7 +6,7 @@ namespace local_esrbridge;
 defined('MOODLE_INTERNAL') || die();
 
 /**
- * Runs Totara's completion import synchronously on rows, without a file or cron.
+ * Creates evidence through Totara's completion import, without a file or cron.
  *
  * The options that an administrator chose on the upload form are site-wide; they are overridden for this request
  * only. The import identifies a batch by its upload time in seconds, so each batch needs its own second.
@@ -17,7 +17,7 @@ final class import {
 
     const SETTINGS = [
         'csvdateformat' => 'Y-m-d',
-        'importactioncertification' => '1', // Certify if more recent.
+        'create_evidence' => '1',
         'forcecaseinsensitivecertification' => '0',
     ];
 
@@ -25,25 +25,24 @@ final class import {
      * Imports rows. If the batch fails, they are imported one by one, so that a bad row does not block the others.
      *
      * @param array $rows as for run_batch
-     * @param bool $asevidence whether to import them as evidence
      * @param callable $afterimport gets the keys of imported rows, inside the import's transaction
      * @return string[] an error code for each row, empty on success, with the keys of the rows
      */
-    public static function run_rows(array $rows, bool $asevidence, callable $afterimport): array {
+    public static function run_rows(array $rows, callable $afterimport): array {
         if (!$rows) {
             return [];
         }
         try {
             return array_map(function($row) {
                 return $row->importerror ? 'import-' . strtok($row->importerrormsg, ';') : '';
-            }, self::run_batch($rows, $asevidence, $afterimport));
+            }, self::run_batch($rows, $afterimport));
         } catch (\Throwable $error) {
             if (count($rows) === 1) {
                 return [key($rows) => 'import-failed'];
             }
             $codes = [];
             foreach ($rows as $key => $row) {
-                $codes += self::run_rows([$key => $row], $asevidence, $afterimport);
+                $codes += self::run_rows([$key => $row], $afterimport);
             }
             return $codes;
         }
@@ -53,22 +52,21 @@ final class import {
      * Imports rows atomically.
      *
      * @param array $rows username, certificationshortname, certificationidnumber, completiondate, duedate; by any key
-     * @param bool $asevidence whether to import them as evidence
      * @param callable $afterimport
      * @return \stdClass[] the rows after the import, with the same keys
      * @throws \Throwable if the import fails; nothing is changed
      */
-    private static function run_batch(array $rows, bool $asevidence, callable $afterimport): array {
+    private static function run_batch(array $rows, callable $afterimport): array {
         global $CFG, $DB, $USER;
         require_once($CFG->dirroot . '/totara/completionimport/lib.php');
         require_once($CFG->dirroot . '/totara/customfield/fieldlib.php');
         $plugin = 'totara_completionimport_certification';
         $before = [$CFG->forced_plugin_settings[$plugin] ?? null, $USER->timezone];
-        $CFG->forced_plugin_settings[$plugin] = self::SETTINGS + ['create_evidence' => $asevidence ? '1' : '0'];
+        $CFG->forced_plugin_settings[$plugin] = self::SETTINGS;
         $USER->timezone = '99'; // Dates become midnight in the user's zone; 99 is the site's zone.
         $transaction = $DB->start_delegated_transaction();
         try {
-            $imported = self::import($rows, $asevidence);
+            $imported = self::import($rows);
             $afterimport(array_keys($rows));
             $transaction->allow_commit();
         } catch (\Throwable $error) {
@@ -84,7 +82,7 @@ final class import {
         return $imported;
     }
 
-    private static function import(array $rows, bool $asevidence): array {
+    private static function import(array $rows): array {
         global $DB;
         $second = self::wait_for_unused_second();
         $ids = [];
@@ -93,12 +91,7 @@ final class import {
         }
         import_data_checks('certification', $second);
         import_data_adjustments('certification', $second);
-        if ($asevidence) {
-            create_evidence('certification', $second);
-        } else {
-            import_certification('certification', $second);
-            \totara_program\progress\program_progress_cache::purge_progressinfo_caches();
-        }
+        create_evidence('certification', $second);
         if ($DB->count_records(self::TABLE, ['timecreated' => $second]) !== count($rows)) {
             // An administrator uploaded a file in the same second, and its rows were mixed with ours.
             throw new \moodle_exception('busy', 'local_esrbridge');

@@ -59,12 +59,26 @@ final class withdrawal {
         }
         foreach ($copies as $copy) {
             certif_delete_completion_history($copy->id, self::REASON);
-            if ($copy->unassigned && $previous) {
-                // Totara makes the row with this flag current when the user is assigned again.
-                $DB->set_field('certif_completion_history', 'unassigned', 1, ['id' => $previous->id]);
+            if ($copy->unassigned && !$current) {
+                self::mark_previous($previous, $stored);
             }
         }
         return true;
+    }
+
+    /**
+     * Marks the history row that Totara is to make current when it assigns the user.
+     */
+    private static function mark_previous(?\stdClass $previous, \stdClass $stored): void {
+        global $DB;
+        $expired = ['userid' => $stored->userid, 'certifid' => $stored->certifid, 'timecompleted' => 0,
+            'renewalstatus' => CERTIFRENEWALSTATUS_EXPIRED];
+        $isvalid = $previous && $previous->timeexpires > time();
+        if (!$isvalid && $stored->priorstate == CERTIFCOMPLETIONSTATE_EXPIRED) {
+            $DB->set_field('certif_completion_history', 'unassigned', 1, $expired);
+        } else if ($isvalid || ($previous && $stored->priorstate != CERTIFCOMPLETIONSTATE_ASSIGNED)) {
+            $DB->set_field('certif_completion_history', 'unassigned', 1, ['id' => $previous->id]);
+        }
     }
 
     /**
@@ -92,7 +106,7 @@ final class withdrawal {
             $current->status = CERTIFSTATUS_ASSIGNED;
             $current->renewalstatus = CERTIFRENEWALSTATUS_NOTDUE;
             $haddue = $stored->priorstate == CERTIFCOMPLETIONSTATE_ASSIGNED && $stored->priortimedue > 0;
-            $progress->timedue = $haddue ? $stored->priortimedue : COMPLETION_TIME_NOT_SET;
+            $progress->timedue = $haddue ? $stored->priortimedue : self::calculate_due_date($progress);
         }
         $iscertified = $isvalid && !$isopen;
         $progress->status = $iscertified ? STATUS_PROGRAM_COMPLETE : STATUS_PROGRAM_INCOMPLETE;
@@ -104,6 +118,21 @@ final class withdrawal {
             certif_delete_completion_history($previous->id, self::REASON);
         }
         return true;
+    }
+
+    /**
+     * Returns the due date of the user's assignments. Left to cron, a past one would raise an exception and hide the training.
+     */
+    private static function calculate_due_date(\stdClass $progress): int {
+        global $DB;
+        $sql = 'SELECT * FROM {prog_assignment}
+                 WHERE id IN (SELECT assignmentid FROM {prog_user_assignment} WHERE programid = ? AND userid = ?)';
+        $program = new \program($progress->programid);
+        $due = 0;
+        foreach ($DB->get_records_sql($sql, [$progress->programid, $progress->userid]) as $assignment) {
+            $due = max($due, (int) $program->make_timedue($progress->userid, $assignment, false));
+        }
+        return $due ?: COMPLETION_TIME_NOT_SET;
     }
 
     /**

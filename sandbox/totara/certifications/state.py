@@ -61,13 +61,7 @@ create index if not exists cert_event_user on cert_event (userid, certifid);
 create index if not exists cert_evidence_user on cert_evidence (userid)
 """
 
-_ASSIGNMENT_TABLES: Final = (
-    "certif_assignment",
-    "certif_by_group",
-    "certif_exception",
-    "certif_completion",
-    "prog_completion",
-)
+_ASSIGNMENT_TABLES: Final = ("certif_assignment", "certif_by_group", "certif_exception", "certif_completion")
 
 ASSIGNED: Final = "assigned"
 CERTIFIED: Final = "certified"
@@ -187,20 +181,27 @@ def assign(db: sqlite3.Connection, userid: int, certifid: int, now: int, due: in
     state.insert(db, "certif_assignment", {"userid": userid, "certifid": certifid})
     if has_duplicate_course(db, userid, certifid):
         state.insert(db, "certif_exception", {"userid": userid, "certifid": certifid})
-    old = state.find(db, "certif_history", userid=userid, certifid=certifid, unassigned=1)
-    new = CertificationRecord(due=due)
-    if old:
-        row = old[-1]
-        new = read_history_row(row, row["state"])
-        if new.state == EXPIRED:
-            rows = state.find(db, "certif_history", userid=userid, certifid=certifid)
-            new = CertificationRecord(EXPIRED, due=max(item["expires"] for item in rows))
-        db.execute("update certif_history set unassigned = 0 where userid = ? and certifid = ?", (userid, certifid))
-        if new.state != WINDOW_OPEN:  # an open window has its copy in the history
-            db.execute("delete from certif_history where id = ?", (row["id"],))
+    new = find_unassigned_record(db, userid, certifid) or CertificationRecord(due=due)
+    is_first = not state.find(db, "prog_completion", userid=userid, certifid=certifid)
+    if is_first and new.has_dates and new.expires <= now:
+        new = CertificationRecord(due=due)  # only the plugin writes such a row, and its observer unmarks it
+    elif new.state != WINDOW_OPEN:  # an open window has its copy in the history
+        delete_history(db, history_row(userid, certifid, new, now))
+    db.execute("update certif_history set unassigned = 0 where userid = ? and certifid = ?", (userid, certifid))
     put_record(db, userid, certifid, new, now)
     record_event(db, now, "program_assigned", userid, certifid)
     return True
+
+
+def find_unassigned_record(db: sqlite3.Connection, userid: int, certifid: int) -> CertificationRecord | None:
+    """Return the record that an assignment would restore from the history."""
+    rows = state.find(db, "certif_history", userid=userid, certifid=certifid)
+    marked = [row for row in rows if row["unassigned"]]
+    if not marked:
+        return None
+    if marked[-1]["state"] == EXPIRED:
+        return CertificationRecord(EXPIRED, due=max(row["expires"] for row in rows))
+    return read_history_row(marked[-1], marked[-1]["state"])
 
 
 def has_duplicate_course(db: sqlite3.Connection, userid: int, certifid: int) -> bool:
@@ -219,13 +220,15 @@ def unassign(db: sqlite3.Connection, userid: int, certifid: int, now: int) -> No
         row = history_row(userid, certifid, old, now)
         delete_history(db, row)
         state.insert(db, "certif_history", row | {"unassigned": 1})
+    elif not old.missing:
+        db.execute("delete from prog_completion where userid = ? and certifid = ?", (userid, certifid))
     for table in _ASSIGNMENT_TABLES:
         db.execute(f"delete from {table} where userid = ? and certifid = ?", (userid, certifid))  # noqa: S608
 
 
 def purge(db: sqlite3.Connection, userid: int, certifid: int, now: int) -> None:
     """Delete a user's assignment, records, history and log in a certification."""
-    for table in (*_ASSIGNMENT_TABLES, "certif_history", "cert_event"):
+    for table in (*_ASSIGNMENT_TABLES, "prog_completion", "certif_history", "cert_event"):
         db.execute(f"delete from {table} where userid = ? and certifid = ?", (userid, certifid))  # noqa: S608
     # The site's clock may be a test's fixed one, which could not order the purge and the plugin's reads.
     record_event(db, now, PURGE_EVENT, userid, certifid, str(time.time_ns()))

@@ -15,6 +15,7 @@ from sandbox.totara.certifications.rules import METHODS, UnusableSettingsError, 
 from sandbox.totara.engine import RefusedError
 from sandbox.totara.plugin import feed, jobs, links, listing, tables
 from sandbox.totara.plugin.comparison import Comparison
+from sandbox.totara.plugin.records import RecordingOptions
 from sandbox.totara.plugin.writes import UserWriter, build_outcome
 from sandbox.totara.state import TotaraSettings
 from shared.common.json_types import Json
@@ -97,11 +98,11 @@ class SandboxPlugin:
             "adopt_jobs": partial(_process_rows, jobs.adopt_job),
             "restore_jobs": partial(_process_rows, jobs.restore_job),
             "send_login_messages": partial(_write_rows, UserWriter.send_login_message),
-            "preview_completions": _preview_completions,
+            "preview_completions": partial(_preview_completions, self._settings),
             "training_list": listing.list_training,
             "standings": partial(feed.read_page, with_removals=False),
             "changes": partial(feed.read_page, with_removals=True),
-            "record_completions": partial(_write_rows, UserWriter.record_completion),
+            "record_completions": partial(_record_completions, self._settings),
             "withdraw_completions": partial(_write_rows, UserWriter.withdraw_completion),
             "add_evidence": partial(_write_rows, UserWriter.add_evidence),
             "withdraw_evidence": partial(_write_rows, UserWriter.withdraw_evidence),
@@ -156,14 +157,26 @@ def _process_rows(process: Handler, comparison: Comparison, params: Json) -> Jso
     return {"outcomes": [process(comparison, row) for row in params["rows"]]}
 
 
-def _preview_completions(comparison: Comparison, params: Json) -> Json:
+def _read_options(settings: TotaraSettings, params: Json) -> RecordingOptions:
+    if "assign" in params and settings.plugin_protocol < 6:
+        raise RefusedError('Field "assign" is not defined')
+    return RecordingOptions(params.get("assign", True), counts_early_renewals=settings.plugin_protocol >= 6)
+
+
+def _record_completions(settings: TotaraSettings, comparison: Comparison, params: Json) -> Json:
+    record = partial(UserWriter.record_completion, options=_read_options(settings, params))
+    return _write_rows(record, comparison, params)
+
+
+def _preview_completions(settings: TotaraSettings, comparison: Comparison, params: Json) -> Json:
     """Follow the completions, on new accounts where need be, and roll everything back."""
     db = comparison.db
     db.execute("savepoint preview")
     for key in {row["user"] for row in params["rows"]}:
         if not tables.find_user(db, key):
             state.insert(db, "user", {"idnumber": key, "username": f"preview {key}"})
-    response = _write_rows(UserWriter.preview_completion, comparison, params)
+    store = partial(UserWriter.store_completion, options=_read_options(settings, params))
+    response = _write_rows(store, comparison, params)
     db.execute("rollback to preview")
     return response
 
@@ -186,11 +199,20 @@ def check_site(settings: TotaraSettings, comparison: Comparison, params: Json) -
         "task-disabled": sorted(settings.disabled_tasks & TASKS),
         "certification-duplicated": [name for name, n in Counter(row["idnumber"] for row in rows).items() if n > 1],
         "certification-unusable": [row["idnumber"] for row in rows if not _can_expire(settings, comparison, row["id"])],
+        "exception-unresolved": _list_exceptions(comparison, params["prefix"]) if "prefix" in params else [],
         "capability-missing": [
             name for name in params.get("capabilities") or () if name not in {*settings.capabilities, *harmless}
         ],
     }
     return {"problems": [{"code": code, "subject": name} for code, names in subjects.items() for name in names]}
+
+
+def _list_exceptions(comparison: Comparison, prefix: str) -> list[str]:
+    rows = comparison.db.execute(
+        "select u.key, c.idnumber as certification from certif_exception e join plugin_user u on u.id = e.userid "
+        "join certif c on c.id = e.certifid where u.suspended = 0 and u.deleted = 0 and c.idnumber <> ''"
+    )
+    return sorted({row["certification"] for row in rows if row["key"].startswith(prefix)})
 
 
 def _can_expire(settings: TotaraSettings, comparison: Comparison, certifid: int) -> bool:

@@ -1,17 +1,17 @@
-"""The plugin's writes. It records completions and evidence through the site's own import, one row at a time."""
+"""The plugin's writes. It records completions itself, and evidence through the site's own import."""
 
 import sqlite3
 import time
 
 from sandbox.plugin_messages import send_once
 from sandbox.totara import state
+from sandbox.totara.certifications import assignments, upload
 from sandbox.totara.certifications import state as certs
-from sandbox.totara.certifications import upload
-from sandbox.totara.certifications.rules import UnusableSettingsError, calculate_renewal
 from sandbox.totara.certifications.state import CertificationRecord
 from sandbox.totara.certifications.upload_file import UploadSettings
 from sandbox.totara.plugin.comparison import BridgeChange, Comparison
 from sandbox.totara.plugin.listing import EVIDENCE_PREFIX
+from sandbox.totara.plugin.records import RecordingOptions, UserRecord
 from sandbox.totara.plugin.tables import PRESENT
 from shared.common.json_types import Json
 
@@ -28,37 +28,31 @@ class UserWriter:
         self._now = comparison.now
         self._user = user
 
-    def record_completion(self, row: Json) -> Json:
+    def record_completion(self, row: Json, options: RecordingOptions) -> Json:
         """Record a completion, unless it is there already or would do harm."""
-        if outcome := self._check_row(row):
-            return outcome
-        key, day = self._find_key(row), row["completed_on"]
-        current = certs.get_record(self._db, *key)
+        if code := self._validate(row):
+            return build_outcome("refused", code)
+        key = self._find_key(row)
+        before = self._load_record(key).latest
         self._comparison.compare_user(self._user)
-        self._assign_silently(key)
-        self._import(row["certification"], day, self._calendar.to_day(_get_due(current)))
-        self._comparison.compare_user(self._user, BridgeChange(key[1], day, current))
-        stored = certs.get_record(self._db, *key)
-        if self._calendar.to_day(stored.completed) == day:
-            return build_outcome("certified", expires=self._calendar.to_day(stored.expires))
-        return build_outcome("history")
+        outcome = self.store_completion(row, options)
+        self._comparison.compare_user(self._user, BridgeChange(key[1], row["completed_on"], before))
+        return outcome
 
-    def preview_completion(self, row: Json) -> Json:
-        """Return what recording would do, without running the import. The caller must roll back."""
-        if outcome := self._check_row(row):
-            return outcome | {"assigns": False}
-        key, day = self._find_key(row), row["completed_on"]
-        due = _get_due(certs.get_record(self._db, *key))
-        assigns = {"assigns": certs.assign(self._db, *key, self._now)}
-        current = certs.get_record(self._db, *key)
-        new = self._build_certified(key[1], current, self._calendar.to_midnight(day), due)
-        older, newer = sorted((new, current), key=lambda record: record.completed)
-        if older.completed:
-            state.insert(self._db, "certif_history", certs.history_row(*key, older, self._now))
-        certs.put_record(self._db, *key, newer, self._now)
-        if self._calendar.to_day(newer.completed) == day:
-            return build_outcome("certified", expires=self._calendar.to_day(newer.expires)) | assigns
-        return build_outcome("history") | assigns
+    def store_completion(self, row: Json, options: RecordingOptions) -> Json:
+        """Change the site's own records, and not the plugin's feed. A preview does this and rolls back."""
+        if code := self._validate(row):
+            return build_outcome("refused", code) | {"assigns": False}
+        key = self._find_key(row)
+        decision = self._load_record(key).decide(row["completed_on"], options)
+        is_assigned = state.find(self._db, "certif_assignment", userid=key[0], certifid=key[1])
+        assigns = bool(decision.record and options.assigns and not is_assigned)
+        if assigns:
+            self._assign_silently(key)
+        if decision.record:
+            self._load_record(key).store(decision.record)
+        expires = self._calendar.to_day(decision.expires)
+        return build_outcome(decision.outcome, decision.code, expires) | {"assigns": assigns}
 
     def withdraw_completion(self, row: Json) -> Json:
         """Delete a day's completion, and put back the record that the user would have without it."""
@@ -79,8 +73,8 @@ class UserWriter:
         was_newest = previous is None or previous["completed"] < written["completed"]
         if is_current or (current.state == certs.EXPIRED and was_newest):
             self._reinstate(key, previous, written)
-        elif previous and any(copy["unassigned"] for copy in copies):
-            state.update(self._db, "certif_history", previous["id"], {"unassigned": 1})
+        elif any(copy["unassigned"] for copy in copies):
+            self._mark_previous(key, previous, written["prior_state"])
         self._comparison.compare_user(self._user, BridgeChange(key[1], day, current))
         self._remove_assignment(key)
         return build_outcome("withdrawn")
@@ -111,7 +105,7 @@ class UserWriter:
         if self._find_evidence(idnumber, shortname=name, completiondate=completed_at):
             return build_outcome("held")
         self.withdraw_evidence(row)
-        self._import(idnumber, row["completed_on"], "", name)
+        self._import_evidence(idnumber, row["completed_on"], name)
         written = {"userid": self._user["id"], "reference": row["reference"], "day": row["completed_on"]}
         state.insert(self._db, "plugin_evidence", written)
         return build_outcome("added")
@@ -138,8 +132,17 @@ class UserWriter:
         for assignment in state.find(self._db, "certif_assignment", userid=key[0], certifid=key[1]):
             for made in state.find(self._db, "plugin_assignment", assignmentid=assignment["id"]):
                 if all(day["noticed"] < made["noticed"] for day in days):
-                    certs.unassign(self._db, *key, self._now)
+                    assignments.remove_individual(self._db, *key, self._now)
                     self._db.execute("delete from plugin_assignment where id = ?", (made["id"],))
+
+    def _mark_previous(self, key: UserCertification, previous: sqlite3.Row | None, prior_state: str) -> None:
+        is_valid = previous and previous["expires"] > self._now
+        if not is_valid and prior_state == certs.EXPIRED:
+            self._db.execute(
+                "update certif_history set unassigned = 1 where userid = ? and certifid = ? and completed = 0", key
+            )
+        elif previous and (is_valid or prior_state != certs.ASSIGNED):
+            state.update(self._db, "certif_history", previous["id"], {"unassigned": 1})
 
     def _reinstate(self, key: UserCertification, previous: sqlite3.Row | None, written: sqlite3.Row) -> None:
         prior_state, prior_due = written["prior_state"], written["prior_due"]
@@ -153,7 +156,8 @@ class UserWriter:
         elif prior_state == certs.EXPIRED:
             record = CertificationRecord(certs.EXPIRED, due=prior_due)
         else:
-            record = CertificationRecord(due=prior_due if prior_state == certs.ASSIGNED else 0)
+            own_due = prior_due if prior_state == certs.ASSIGNED else 0
+            record = CertificationRecord(due=own_due or assignments.find_due_dates(self._db, key[1]).get(key[0], 0))
         certs.put_record(self._db, *key, record, self._now)
 
     def _validate(self, row: Json) -> str:
@@ -164,41 +168,15 @@ class UserWriter:
             return "date-invalid"
         return "date-in-future" if completed_at > self._now else ""
 
-    def _check_row(self, row: Json) -> Json | None:
-        """Return the outcome of a completion that is not to be imported."""
-        if code := self._validate(row):
-            return build_outcome("refused", code)
-        key, day = self._find_key(row), row["completed_on"]
-        current, completed_at = certs.get_record(self._db, *key), self._calendar.to_midnight(day)
-        in_history = any(not item["unassigned"] for item in self._find_history(key, day))
-        if in_history or self._calendar.to_day(current.completed) == day:
-            return build_outcome("held", expires=self._calendar.to_day(current.expires))
-        code = self._check_certifiable(key[1], current, completed_at) if current.completed < completed_at else ""
-        return build_outcome("refused", code) if code else None
+    def _load_record(self, key: UserCertification) -> UserRecord:
+        return UserRecord(self._db, self._calendar, *key, self._now)
 
-    def _check_certifiable(self, certifid: int, current: CertificationRecord, completed_at: int) -> str:
-        """Return the reason code if certifying on this date would do harm; otherwise an empty string."""
-        try:
-            new = self._build_certified(certifid, current, completed_at, _get_due(current))
-        except UnusableSettingsError:
-            return "certification-unusable"
-        if new.expires <= self._now:
-            return "run-out"
-        return "window-passed" if current.has_dates and new.opens <= self._now else ""
-
-    def _build_certified(
-        self, certifid: int, current: CertificationRecord, completed_at: int, due: int
-    ) -> CertificationRecord:
-        terms = certs.get_terms(self._db, certifid, self._calendar.zone)
-        expires, opens = calculate_renewal(terms, completed_at, current.baseline if current.has_dates else 0, due)
-        return CertificationRecord(certs.CERTIFIED, completed_at, opens, expires, expires, expires)
-
-    def _import(self, idnumber: str, day: str, due: str, name: str = "") -> None:
+    def _import_evidence(self, idnumber: str, day: str, name: str) -> None:
         (last_batch,) = self._db.execute("select coalesce(max(timecreated), 0) from cert_import").fetchone()
         batch = max(self._now, last_batch + 1)  # the import identifies a batch by its second
         values = {"username": self._user["username"], "certificationshortname": name, "certificationidnumber": idnumber}
-        state.insert(self._db, "cert_import", values | {"completiondate": day, "duedate": due, "timecreated": batch})
-        upload.run(self._db, batch, UploadSettings(action=1, create_evidence=bool(name)), self._calendar.zone, batch)
+        state.insert(self._db, "cert_import", values | {"completiondate": day, "duedate": "", "timecreated": batch})
+        upload.run(self._db, batch, UploadSettings(action=1, create_evidence=True), self._calendar.zone, batch)
 
     def _find_key(self, row: Json) -> UserCertification:
         return self._user["id"], state.find(self._db, "certif", idnumber=row["certification"])[0]["id"]
@@ -209,10 +187,6 @@ class UserWriter:
 
     def _find_evidence(self, idnumber: str, **details: str | int) -> list[sqlite3.Row]:
         return state.find(self._db, "cert_evidence", userid=self._user["id"], idnumber=idnumber, **details)
-
-
-def _get_due(record: CertificationRecord) -> int:
-    return record.due if record.state == certs.EXPIRED else 0
 
 
 def build_outcome(outcome: str, code: str = "", expires: str = "") -> Json:

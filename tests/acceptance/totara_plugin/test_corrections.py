@@ -31,6 +31,7 @@ async def test_corrected_record_equals_one_that_was_always_right(rig: PluginRig,
                 assert site.record(corrected, "IG") == site.record(control, "IG"), before
             for person in people:
                 assert await rig.record(days_ago(right), "IG", person) == "applied"
+                site.assign(person, "IG")
             assert site.certified_on(corrected, "IG") == days_ago(right)
             assert site.record(corrected, "IG") == site.record(control, "IG"), before
             assert site.completions(corrected, "IG") == site.completions(control, "IG"), before

@@ -19,6 +19,7 @@ async def test_removal_is_reported_and_the_day_can_return(rig: PluginRig) -> Non
 
 
 async def test_edits_form_a_chain_and_keep_the_origin(rig: PluginRig) -> None:
+    rig.site.assign(LEARNER, "FIRE")
     await rig.record(RECENT)
     rig.site.redate(LEARNER, "FIRE", RECENT, OLD)
     assert await rig.list_days() == {RECENT: "removed", OLD: "bridge"}
@@ -140,6 +141,7 @@ async def test_deleting_one_of_two_rows_of_a_day_removes_nothing(rig: PluginRig,
 
 
 async def test_changed_idnumber_and_deleted_account_remove_nothing(rig: PluginRig) -> None:
+    rig.site.assign(LEARNER, "FIRE")
     await rig.record(OLD)
     await rig.read_feed()
     rig.site.edit_account(LEARNER, idnumber="999-2")
@@ -160,6 +162,7 @@ async def test_key_of_a_deleted_account_is_reported_and_stays_for_30_days(rig: P
 
 
 async def test_correction_by_the_bridge_is_no_edit_and_leaves_no_marker(rig: PluginRig) -> None:
+    rig.site.assign(LEARNER, "FIRE")
     await rig.record(RECENT)
     await rig.read_feed()
     await rig.withdraw(RECENT)

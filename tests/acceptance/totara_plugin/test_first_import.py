@@ -2,13 +2,15 @@
 
 import pytest
 
+from shared.lms.products.totara.plugin_writer import TotaraPlugin
 from shared.lms.writer_port import Certification
 from tests.acceptance.sites import Renewal
 from tests.acceptance.totara_plugin.conftest import LEARNER, PluginRig, days_ago
 
 
-@pytest.mark.parametrize("renewal", ["completion", "expiry"])
-async def test_preview_says_what_recording_does(rig: PluginRig, renewal: Renewal) -> None:
+@pytest.mark.parametrize(("renewal", "assigns"), [("completion", True), ("expiry", False)])
+async def test_preview_says_what_recording_does(rig: PluginRig, renewal: Renewal, assigns: bool) -> None:
+    rig.driver = TotaraPlugin(rig.client, "Europe/London", assigns=assigns)
     site = rig.site
     site.add_certification("IG", renewal=renewal)
     for number, age in ((2, 100), (3, 380), (4, 100)):
@@ -27,15 +29,16 @@ async def test_preview_says_what_recording_does(rig: PluginRig, renewal: Renewal
         {"user": item.idnumber, "certification": item.certification, "completed_on": item.completed_on}
         for item in items
     ]
-    outcomes = (await rig.client.request("record_completions", {"rows": rows}))["outcomes"]
+    outcomes = (await rig.client.request("record_completions", {"rows": rows, "assign": assigns}))["outcomes"]
     assert [(item.outcome, item.code) for item in previews] == [(item["outcome"], item["code"]) for item in outcomes]
     assert {item.outcome for item in previews} == {"certified", "history", "held", "refused"}
     assert [item.idnumber for item, preview in zip(items, previews, strict=True) if preview.assigns] == [
         LEARNER, "999-4", "999-5",
-    ]  # fmt: skip
+    ] * assigns  # fmt: skip
 
 
 async def test_import_and_withdrawal_send_no_emails_and_leave_no_assignment(rig: PluginRig) -> None:
+    rig.driver = TotaraPlugin(rig.client, "Europe/London", assigns=True)
     site = rig.site
     for idnumber in ("999-2", "999-3"):
         site.add_account(idnumber)

@@ -44,6 +44,10 @@ _CERTIFICATION_SENTENCES: Final[Mapping[str, str]] = {
         "Certification {} has no active period, or a renewal window that is longer than it. Correct its periods."
     ),
     "certification-duplicated": "Several certifications have the ID number {}. Leave it on only one of them.",
+    "exception-unresolved": (
+        "Certification {} has unresolved exceptions, so Totara does not ask those people to do it. Resolve them in "
+        "its Exception Report."
+    ),
 }
 
 

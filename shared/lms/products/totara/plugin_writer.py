@@ -1,7 +1,7 @@
 """Driver ``totara-plugin``: writes certifications and evidence through ESR Bridge's Totara plugin.
 
-The plugin uses Totara's own import and returns a result per row, so no manual upload is needed and a failed row
-affects no others. Existing records are not duplicated.
+The plugin returns a result per row, so no manual upload is needed and a failed row affects no others.
+Existing records are not duplicated.
 """
 
 from collections.abc import AsyncIterator, Mapping, Sequence
@@ -13,6 +13,7 @@ from shared.errors import LmsMisconfiguredError
 from shared.lms.linking_port import CompletionPreview
 from shared.lms.products.totara import health, plugin_listing
 from shared.lms.products.totara.plugin_client import (
+    ASSIGNMENTS_PROTOCOL_VERSION,
     CORRECTIONS_PROTOCOL_VERSION,
     DELETIONS_PROTOCOL_VERSION,
     HEALTH_PROTOCOL_VERSION,
@@ -21,6 +22,7 @@ from shared.lms.products.totara.plugin_client import (
     MAX_ROWS_PER_CALL,
     MIN_PROTOCOL_VERSION,
     PluginClient,
+    fetch_protocol_version,
     require_protocol,
 )
 from shared.lms.responses import TOO_LARGE
@@ -35,7 +37,7 @@ from shared.lms.writer_port import (
 )
 
 MAX_CERTIFICATIONS_PER_CALL: Final = 4
-"""To assign one person, Totara's import rechecks everyone in the certification: over a second for 18,000 people."""
+"""To assign one person, Totara rechecks everyone in the certification: over a second for 18,000 people."""
 
 _SUCCESS_OUTCOMES: Final = frozenset({"certified", "history", "held", "added", "withdrawn", "absent"})
 
@@ -48,7 +50,12 @@ PREREQUISITE_ADVICE: Final[Mapping[str, str]] = {
 }
 """Advice for each missing prerequisite that the plugin can report."""
 
+_PLUGIN_OLD: Final = Finding(
+    "plugin-old", "The ESR Bridge plugin in Totara is out of date. Install the plugin from this release."
+)
+
 _ADDED_BY_PROTOCOL: Final = {
+    ASSIGNMENTS_PROTOCOL_VERSION: "record training without assigning people",
     DELETIONS_PROTOCOL_VERSION: "recognise deleted accounts",
     HEALTH_PROTOCOL_VERSION: "report the site's health, purges and extensions",
     LINKS_PROTOCOL_VERSION: "link accounts without replacing their ID numbers",
@@ -60,11 +67,22 @@ class TotaraPlugin:
     """Implements ``Learning``, withdrawal, previews and both listings.
 
     ``zone`` is the site's configured time zone. ``capabilities`` are those that the trust's other drivers need.
+    ``assigns`` is ``lms.plugin.assign``. If it is None, people are assigned only by a plugin that cannot avoid it.
     """
 
     lists_lms_completions = True
 
-    def __init__(self, plugin: PluginClient, zone: str, capabilities: Sequence[str] = ()) -> None:
+    def __init__(
+        self,
+        plugin: PluginClient,
+        zone: str,
+        capabilities: Sequence[str] = (),
+        *,
+        assigns: bool | None = None,
+        vpd: str = "",
+    ) -> None:
+        self._assigns = assigns
+        self._prefix = f"{vpd}-" if vpd else ""
         self._capabilities = capabilities
         self._plugin = plugin
         self._zone = zone
@@ -80,13 +98,9 @@ class TotaraPlugin:
             Finding(code, PREREQUISITE_ADVICE.get(code, "Totara does not meet one of the plugin's requirements."))
             for code in site["lacks"]
         ]
-        if site["protocol"] < MIN_PROTOCOL_VERSION:
-            findings.append(
-                Finding(
-                    "plugin-old",
-                    "The ESR Bridge plugin in Totara is out of date. Install the plugin from this release.",
-                )
-            )
+        needed = ASSIGNMENTS_PROTOCOL_VERSION if self._assigns is False else MIN_PROTOCOL_VERSION
+        if site["protocol"] < needed:
+            findings.append(_PLUGIN_OLD)
         if site["time_zone"] != self._zone:
             findings.append(
                 Finding("time-zone", f"The site's time zone is {site['time_zone']}, but lms.time_zone is {self._zone}.")
@@ -101,7 +115,8 @@ class TotaraPlugin:
         limits = f"which cannot {', or '.join(missing)}" if missing else ""
         if site["protocol"] < HEALTH_PROTOCOL_VERSION:
             return PluginDescription(version, limits)
-        report = await self._plugin.request("health", {"capabilities": list(self._capabilities)})
+        scope = {"prefix": self._prefix} if site["protocol"] >= ASSIGNMENTS_PROTOCOL_VERSION else {}
+        report = await self._plugin.request("health", {"capabilities": list(self._capabilities), **scope})
         problems = health.describe_problems((item["code"], item["subject"]) for item in report["problems"])
         listed = (await self._plugin.request("certifications"))["items"]
         return PluginDescription(version, limits, problems, frozenset(item["idnumber"] for item in listed))
@@ -112,15 +127,21 @@ class TotaraPlugin:
 
     async def record_completion(self, certifications: Sequence[Certification]) -> list[OperationResult]:
         """Record certifications as completed."""
-        return await self._send_rows("record_completions", [_completion_row(item) for item in certifications])
+        if not certifications:
+            return []
+        rows = [_completion_row(item) for item in certifications]
+        options = self._choose_options(await fetch_protocol_version(self._plugin))
+        return await self._send_rows("record_completions", rows, **options)
 
     async def preview_completions(self, certifications: Sequence[Certification]) -> list[CompletionPreview]:
-        """Return what recording these completions would do. The plugin's imports send no e-mails."""
-        await require_protocol(self._plugin, LINKS_PROTOCOL_VERSION, "preview completions")
+        """Return what recording these completions would do. Recording sends no e-mails."""
+        options = self._choose_options(
+            await require_protocol(self._plugin, LINKS_PROTOCOL_VERSION, "preview completions")
+        )
         previews: dict[int, CompletionPreview] = {}
         for batch in _batch_by_person(certifications):
             rows = [_completion_row(certifications[index]) for index in batch]
-            response = await self._plugin.request("preview_completions", {"rows": rows})
+            response = await self._plugin.request("preview_completions", {"rows": rows, **options})
             for index, item in zip(batch, response["outcomes"], strict=True):
                 previews[index] = CompletionPreview(item["outcome"], item["code"], item["assigns"])
         return [previews[index] for index in range(len(certifications))]
@@ -158,13 +179,28 @@ class TotaraPlugin:
         """Yield pages of completions, the bridge's evidence, and markers for those that a person removed."""
         return plugin_listing.list_training(self._plugin, prefix, idnumbers)
 
-    async def _send_rows(self, operation: str, rows: Sequence[Mapping[str, str]]) -> list[OperationResult]:
+    def _choose_options(self, protocol: int) -> dict[str, bool]:
+        """Return the inputs for recording completions, besides the rows."""
+        if protocol >= ASSIGNMENTS_PROTOCOL_VERSION:
+            return {"assign": bool(self._assigns)}
+        if self._assigns is False:
+            raise LmsMisconfiguredError(_PLUGIN_OLD.sentence, _PLUGIN_OLD.code)
+        return {}
+
+    async def _send_rows(
+        self, operation: str, rows: Sequence[Mapping[str, str]], **options: bool
+    ) -> list[OperationResult]:
         """Send rows in batches. If a response is lost, the retry finds the rows that were already written."""
         results: dict[int, OperationResult] = {}
-        order = sorted(range(len(rows)), key=lambda index: rows[index].get("certification", ""))
-        while batch := _limit_certifications(order[len(results) : len(results) + self._rows_per_call], rows):
+        may_assign = options.get("assign", True)
+        # Otherwise the cost is in comparing each person's records before and after.
+        column = "certification" if may_assign else "user"
+        order = sorted(range(len(rows)), key=lambda index: rows[index].get(column, ""))
+        while batch := order[len(results) : len(results) + self._rows_per_call]:
+            if may_assign:
+                batch = _limit_certifications(batch, rows)
             try:
-                response = await self._plugin.request(operation, {"rows": [rows[index] for index in batch]})
+                response = await self._plugin.request(operation, {"rows": [rows[index] for index in batch], **options})
             except LmsMisconfiguredError as error:
                 if error.finding != TOO_LARGE or len(batch) == 1:
                     raise

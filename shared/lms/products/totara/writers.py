@@ -27,7 +27,8 @@ def create_plugin_writer(context: Context) -> TotaraPlugin:
     capabilities: tuple[str, ...] = ACCOUNT_CAPABILITIES if context.routing.accounts == GraphqlDriver.name else ()
     if context.syncs_jobs and context.routing.jobs == GraphqlDriver.name:
         capabilities += JOB_CAPABILITIES
-    return TotaraPlugin(create_writer_client(context), context.settings.time_zone, capabilities)
+    client, settings = create_writer_client(context), context.settings
+    return TotaraPlugin(client, settings.time_zone, capabilities, assigns=settings.plugin.assign, vpd=context.vpd)
 
 
 def create_writer_client(context: Context) -> PluginClient:

@@ -11,6 +11,7 @@ from graphql import build_schema, parse, validate
 from sandbox.totara.schema import PLUGIN, SDL
 from sandbox.totara.site import SandboxTotara
 from shared.common.clock import LONDON, FixedClock
+from shared.errors import LmsMisconfiguredError
 from shared.lms.account_settings import LinkSettings
 from shared.lms.linking_port import AccountLink
 from shared.lms.products.totara.hr_import.plugin_writer import PluginHrImport
@@ -41,7 +42,7 @@ async def site(tmp_path: Path) -> SandboxTotara:
 
 @pytest.fixture
 def driver(site: SandboxTotara) -> TotaraPlugin:
-    return TotaraPlugin(new_plugin(site), "Europe/London")
+    return TotaraPlugin(new_plugin(site), "Europe/London", assigns=True)
 
 
 def completion(day: str, certification: str = "FIRE", idnumber: str = ZOE.idnumber) -> Certification:
@@ -107,11 +108,23 @@ async def test_evidence_is_there_once_and_follows_a_correction(site: SandboxTota
 async def test_call_has_at_most_four_certifications_and_results_keep_their_order(site: SandboxTotara) -> None:
     plugin = Mock(wraps=new_plugin(site))
     names = ["Z", "IG", "A", "B", "FIRE", "C"]
-    results = await TotaraPlugin(plugin, "Europe/London").record_completion(
+    results = await TotaraPlugin(plugin, "Europe/London", assigns=True).record_completion(
         [completion("2026-10-01", name) for name in names]
     )
     assert [name for name, result in zip(names, results, strict=True) if result == APPLIED] == ["IG", "FIRE"]
-    assert [len(call.args[1]["rows"]) for call in plugin.request.call_args_list] == [4, 2]
+    assert [len(call.args[1]["rows"]) for call in plugin.request.call_args_list[1:]] == [4, 2]
+
+
+async def test_old_plugin_assigns_unless_the_trust_forbids_it(site: SandboxTotara) -> None:
+    site.settings.plugin_protocol = 5
+    forbidding = TotaraPlugin(new_plugin(site), "Europe/London", assigns=False)
+    assert [finding.code for finding in await forbidding.check()] == ["plugin-old"]
+    with pytest.raises(LmsMisconfiguredError):
+        await forbidding.record_completion([completion("2026-10-01")])
+    assert site.completions() == []
+    unset = TotaraPlugin(new_plugin(site), "Europe/London")
+    assert await unset.record_completion([completion("2026-10-01")]) == [APPLIED]
+    assert "without assigning" in (await unset.describe_plugin()).limits
 
 
 async def test_old_plugin_still_records_but_cannot_list(site: SandboxTotara, driver: TotaraPlugin) -> None:
