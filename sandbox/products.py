@@ -1,6 +1,7 @@
 """Commands that run the Moodle and Totara simulators: ``python -m sandbox moodle|totara``."""
 
 import argparse
+import threading
 import time
 from collections.abc import Iterator
 from pathlib import Path
@@ -17,6 +18,8 @@ from sandbox.totara.state import TotaraSettings
 
 KNOWN_USER_IDNUMBER: Final = "known-account"
 """Idnumber of an account that always exists, for ``lms.moodle.known_user``."""
+
+CRON_SECONDS: Final = 60
 
 ACCOUNT_TYPES: Final = ("TEMP", "PERM")
 
@@ -87,10 +90,16 @@ def _serve_moodle(args: argparse.Namespace) -> list[str]:
 
 
 def _serve_totara(args: argparse.Namespace) -> list[str]:
-    uvicorn.run(
-        totara_http.create_app(create_totara_site(args.state)), host=args.host, port=args.port, log_level="warning"
-    )
+    totara = create_totara_site(args.state)
+    threading.Thread(target=_follow_audiences, args=(totara,), daemon=True).start()
+    uvicorn.run(totara_http.create_app(totara), host=args.host, port=args.port, log_level="warning")
     return []
+
+
+def _follow_audiences(totara: SandboxTotara) -> None:
+    while True:
+        time.sleep(CRON_SECONDS)
+        totara.update_assignments()
 
 
 def _run_hr_import(args: argparse.Namespace) -> Iterator[str]:

@@ -2,7 +2,7 @@
 
 import shlex
 import sys
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from datetime import date, datetime, time, timedelta
 from pathlib import Path
 from typing import Final
@@ -13,11 +13,13 @@ from sandbox.catalogue import NATIONAL
 from sandbox.esr.system import SandboxEsr
 from sandbox.products import create_totara_site
 from sandbox.simulate import default_mappings
+from sandbox.totara.site import SandboxTotara
 from sandbox.totara.state import TotaraSettings
 from shared.common.clock import LONDON
 
 PEOPLE: Final = 100
 TOTARA_STATE: Final = "sample-totara.sqlite"
+REQUIRED_OF_ALL: Final = ("FIRE-2Y", "IG-1Y", "HSW-3Y")
 COMPLETED: Final = ("FIRE-2Y", "IG-1Y", "RESUS-L1-1Y", "FIRE-2Y", "HSW-3Y")
 """The certifications that learners have just completed in Totara, one learner each."""
 
@@ -47,12 +49,20 @@ def write_sample(folder: Path, answers: Answers, today: date) -> None:
     accounts[0] |= {"idnumber": "", "email": "learner@home.example"}
     accounts[1] |= {"firstname": "Morgan", "lastname": "Mockford", "email": "morgan.mockford@trust.example"}
     accounts.append(accounts[2] | {"username": "second-account", "idnumber": ""})
-    for account in accounts:
-        totara.add_user(**account)
+    userids = [totara.add_user(**account) for account in accounts]
+    _assign_audiences(totara, userids)
     # Recent training that ESR does not have yet.
     for days_ago, (account, certification) in enumerate(zip(accounts[3:], COMPLETED, strict=False), start=1):
         completed_at = datetime.combine(today - timedelta(days=days_ago), time(12), LONDON)
         totara.learner_completes(account["username"], certification, int(completed_at.timestamp()))
+
+
+def _assign_audiences(totara: SandboxTotara, userids: Sequence[int]) -> None:
+    for certification in REQUIRED_OF_ALL:
+        totara.assign_group(certification)
+    totara.set_audience("Clinical staff", userids[1::2])
+    totara.assign_group("RESUS-L1-1Y", "audience", "Clinical staff")
+    totara.update_assignments()
 
 
 def _build_account(username: str, person: Mapping[str, str]) -> dict[str, str]:

@@ -18,6 +18,7 @@ from services.competency.translation.catalogue import Catalogue, Definition, ver
 from services.competency.translation.certification_status import certification_statuses, flag_outdated_current_records
 from services.competency.translation.corrections import apply_corrections, decide_removals
 from services.competency.translation.decision import IGNORED_OUTCOMES, PARKED_OUTCOMES, Decision, PreviousDecisions
+from services.competency.translation.disagreements import flag_disagreements
 from services.competency.translation.legacy import add_missing_provenance
 from services.competency.translation.lineage import Lineage
 from services.competency.translation.lms_records import LmsRecord, LmsRecords, read_lms_records
@@ -107,6 +108,9 @@ def decide(
         decided += flag_outdated_current_records(completions, lms, certifications.statuses, day)
     decided += decide_removals(lms, context, before)
     decisions = {decision.identity: decision for decision in decided}
+    if certifications.statuses and day != date.min and person.state != "leaver":
+        for decision in flag_disagreements(decided, lms, certifications.statuses, day):
+            decisions[decision.identity] = decision
     for decision in retire_orphaned_copies(decisions, before, person.recalls):
         decisions[decision.identity] = decision
     return decisions

@@ -49,7 +49,7 @@ def _index_by_idnumber(stored: object) -> CertificationsById:
     }
 
 
-def _renewal_terms(certification: ListedCertification | None) -> tuple[str, ...] | None:
+def _renewal_terms(certification: ListedCertification | None) -> tuple[str | bool, ...] | None:
     """Return the terms that determine renewal dates, or None if the LMS reports none."""
     if certification is None or not certification.renewal:
         return None
@@ -58,6 +58,7 @@ def _renewal_terms(certification: ListedCertification | None) -> tuple[str, ...]
         certification.active_period,
         certification.window_period,
         certification.minimum_active_period,
+        certification.counts_early_renewals,
     )
 
 

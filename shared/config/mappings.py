@@ -175,7 +175,7 @@ class MappingSet(_Section):
     on_removal: Literal["report", "withdraw"] = "report"
     """Whether an achievement that ESR deletes stays in the LMS and is reported, or is withdrawn."""
     unassigned: Literal["assign", "evidence"] = "assign"
-    """For someone who is not assigned to the certification: assign them, or keep evidence until they are assigned."""
+    """For someone who is not assigned to the certification: record the training, or keep evidence until they are."""
 
     @model_validator(mode="after")
     def _check_unique_renewals(self) -> Self:

@@ -47,6 +47,7 @@ class ConflictCode(StrEnum):
     NOT_CURRENT = "not-current"
     OTHER_CAPITALS = "other-capitals"
     STILL_IN_ESR = "still-in-esr"
+    VALIDITY_DIFFERS = "validity-differs"
     WITHDRAWAL_UNMATCHED = "withdrawal-unmatched"
 
 

@@ -119,6 +119,8 @@ class ListedCertification(msgspec.Struct, frozen=True, gc=False):
     window_period: str
     minimum_active_period: str = ""
     """Counts for ``fixed`` only."""
+    counts_early_renewals: bool = False
+    """Whether, under ``expiry``, training that the bridge records from before the window starts a new period."""
 
 
 class CertificationsListed(Event, frozen=True, kw_only=True):

@@ -11,6 +11,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
+from shared.common.clock import SystemClock
 from tests.acceptance.real_product import RealProduct, run_command
 from tests.acceptance.site_interface import (
     Site,
@@ -40,6 +41,9 @@ ADMIN_SCRIPT = Path(__file__).with_name("totara_admin.php")
 MAIL_VARIABLE = f"{PREFIX}MAIL_FOLDER"
 """Only for tests that read e-mails: the folder where PHP's ``sendmail_path`` stores each message as a file."""
 
+CLOCK_VARIABLE = f"{PREFIX}CLOCK_FILE"
+"""Only for stories that last months: the web server's ``FAKETIME_TIMESTAMP_FILE``."""
+
 CHECKED_TABLES = (
     "user", "user_info_data", "job_assignment", "prog_assignment", "prog_user_assignment", "prog_completion",
     "certif_completion", "certif_completion_history", "course_completions", "totara_evidence_item",
@@ -52,6 +56,7 @@ _IN_CERTIFICATION = "JOIN {prog} p ON p.certifid = c.certifid AND p.idnumber = :
 
 class RealSite(RealProduct, Site):
     is_real = True
+    _days_ahead = 0
 
     def __init__(self, variables: Mapping[str, str]) -> None:
         self.lms_settings = build_lms_settings(variables["URL"], variables["CLIENT_ID"], variables["SECRET_FILE"])
@@ -62,6 +67,7 @@ class RealSite(RealProduct, Site):
 
     def act(self, action: str, *, days_ahead: int = 0, **values: Any) -> str:
         """Run an action of the PHP script and return its output."""
+        days_ahead += self._days_ahead
         clock = ["faketime", "-f", f"{days_ahead:+d}d"] if days_ahead else []
         return run_command([*clock, "php", str(ADMIN_SCRIPT), self._server, action], json.dumps(values))
 
@@ -185,6 +191,18 @@ class RealSite(RealProduct, Site):
 
     def set_window(self, certification, period):
         self.act("set_window", certification=certification, period=period)
+
+    def follow_clock(self, today):
+        if CLOCK_VARIABLE not in os.environ:
+            raise RuntimeError(f"To move a real site's clock, set {CLOCK_VARIABLE} (see docs/tests.md).")
+        self._days_ahead = max(0, (today - SystemClock().today()).days)
+        Path(os.environ[CLOCK_VARIABLE]).write_text(f"+{self._days_ahead}d\n", encoding="utf-8")
+        self.act("set_last_cron", days_ago=0)
+
+    def close(self):
+        if self._days_ahead:
+            self.follow_clock(SystemClock().today())
+        super().close()
 
     def run_cron(self, days_ahead=0):
         self.act("run_cron", days_ahead=days_ahead)

@@ -193,6 +193,9 @@ class SimulatedSite(Site):
         with self._transaction() as db:
             db.execute("update certif set window = ? where idnumber = ?", (period, certification))
 
+    def follow_clock(self, today):
+        assert self._clock.today() == today
+
     def run_cron(self, days_ahead=0):
         self.totara.cron(int(self._clock.now().timestamp()) + days_ahead * 86_400)
 

@@ -160,6 +160,10 @@ class Site(ABC):
         record = self.record(idnumber, certification) or self.unassigned_record(idnumber, certification)
         return record.completed_on if record else None
 
+    @abstractmethod
+    def follow_clock(self, today: date) -> None:
+        """Bring the site's clock forward to the story's day."""
+
     def required_of(self, idnumber: Person) -> set[str]:
         return self.requirements().get(self.account(idnumber).id, set())
 

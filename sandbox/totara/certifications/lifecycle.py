@@ -136,6 +136,11 @@ class TotaraCertifications(TotaraSite):
         with database.transaction(self._path) as db:
             hourly_step.run(db, self._now() if now is None else now)
 
+    def update_assignments(self) -> None:
+        """Run only the task that assigns and unassigns the people of groups."""
+        with database.transaction(self._path) as db:
+            assignments.update_assignments(db, self._now())
+
     # The upload
 
     def upload_completions(

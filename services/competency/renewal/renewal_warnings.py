@@ -105,7 +105,7 @@ class RenewalCode(codes.Code):
     BEFORE_WINDOW = (
         "RW15",
         "completed before the window opened: the expiry date does not change",
-        "No action is needed. To extend the expiry, renew during the window.",
+        "Set the expiry in the completion editor. With Totara's plugin 6.0 or later, such a renewal counts.",
     )
     TWICE_IN_FILE = (
         "RW16",
@@ -265,7 +265,12 @@ def _date_warnings(
         )
         yield RenewalWarning(RenewalCode.EXTENSION_LOST, text)
     before_window = record.is_consistent and record.window_opens and to_utc(upload.completed) < record.window_opens
-    if renewal.method is RenewalMethod.EXPIRY and before_window and updated.expires:
+    if (
+        renewal.method is RenewalMethod.EXPIRY
+        and before_window
+        and updated.expires
+        and not renewal.counts_early_renewals
+    ):
         text = f"It was completed before the window opened, so the expiry date is still {uk_day(updated.expires)}."
         yield RenewalWarning(RenewalCode.BEFORE_WINDOW, text)
 

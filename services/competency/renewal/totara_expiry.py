@@ -6,7 +6,7 @@ learner.
 """
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 from enum import StrEnum
 from typing import Final
@@ -35,6 +35,8 @@ class RenewalRules:
     active: Period
     window: Period
     minimum: Period | None = None
+    counts_early_renewals: bool = False
+    """Whether completions are recorded by a plugin that counts those from before the window under EXPIRY."""
 
     @classmethod
     def parse(cls, method: str, active: str, window: str, minimum: str = "") -> "RenewalRules":
@@ -109,6 +111,11 @@ def dates_for_upload(
     ``baseline`` is the record's expiry excluding any extension, or None if it is assigned or expired. ``due`` is the
     due date in the file.
     """
+    last_expiry = baseline or due
+    if renewal.counts_early_renewals and renewal.method is RenewalMethod.EXPIRY and last_expiry:
+        from_expiry = calculate_dates(renewal, completed, last_expiry, None)
+        from_completion = calculate_dates(replace(renewal, method=RenewalMethod.COMPLETION), completed, None, None)
+        return from_completion if from_completion.expires > from_expiry.expires else from_expiry
     return calculate_dates(renewal, completed, baseline, due)
 
 

@@ -1,5 +1,6 @@
 """A trust's catalogue: its ESR competence definitions, LMS certifications and mappings. No I/O."""
 
+import dataclasses
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import date
 from typing import Final
@@ -15,7 +16,7 @@ from services.competency.renewal.esr_expiry import (
     expiry_from_local_period,
 )
 from services.competency.renewal.periods import MonthRule, Period
-from services.competency.renewal.totara_expiry import RenewalRules
+from services.competency.renewal.totara_expiry import RenewalMethod, RenewalRules
 from shared.config.mappings import Acceptance, MappingRow, MappingSet, mappings_from_config
 from shared.errors import ConfigurationError
 from shared.esr.translation.vocabulary import DEFINITION, FROM_ESR
@@ -161,9 +162,14 @@ class Catalogue:
     def renewal_for(self, certification: str) -> RenewalRules | None:
         """Return a certification's renewal rules, from the trust's mappings or else from the LMS."""
         configured = self._renewals.get(certification)
-        if configured is not None:
-            return RenewalRules.parse(configured.method, configured.active, configured.window, configured.minimum)
-        return self.listed_renewal(certification)
+        if configured is None:
+            rules = self.listed_renewal(certification)
+        else:
+            rules = RenewalRules.parse(configured.method, configured.active, configured.window, configured.minimum)
+        reported = (self.listed or {}).get(certification)
+        if rules and rules.method is RenewalMethod.EXPIRY and reported and reported.counts_early_renewals:
+            return dataclasses.replace(rules, counts_early_renewals=True)
+        return rules
 
     def listed_renewal(self, certification: str) -> RenewalRules | None:
         """Return the renewal rules reported by the LMS, or None if they are missing or invalid."""

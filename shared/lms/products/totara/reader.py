@@ -8,6 +8,7 @@ import msgspec
 from shared.events import ListedCertification
 from shared.lms.contexts import ReaderContext
 from shared.lms.products.totara.plugin_client import (
+    ASSIGNMENTS_PROTOCOL_VERSION,
     CORRECTIONS_PROTOCOL_VERSION,
     create_plugin_client,
     fetch_protocol_version,
@@ -31,9 +32,10 @@ class StatusReader:
 
     async def read(self) -> bool:
         """Save all changes since the stored cursor, and the list of certifications."""
-        has_corrections = await fetch_protocol_version(self._plugin) >= CORRECTIONS_PROTOCOL_VERSION
+        protocol = await fetch_protocol_version(self._plugin)
+        has_corrections = protocol >= CORRECTIONS_PROTOCOL_VERSION
         fetch_page = partial(self._fetch_page, "changes" if has_corrections else "standings")
-        await read_status_feed(self._store, fetch_page, self._list_certifications)
+        await read_status_feed(self._store, fetch_page, partial(self._list_certifications, protocol))
         return False
 
     async def close(self) -> None:
@@ -44,8 +46,10 @@ class StatusReader:
         page = await self._plugin.request(operation, {"cursor": cursor, "prefix": f"{self._vpd}-"})
         return StatusPage([_to_status(item) for item in page["items"]], page["cursor"], page["more"], page["restarted"])
 
-    async def _list_certifications(self) -> list[ListedCertification]:
-        return msgspec.convert((await self._plugin.request("certifications"))["items"], list[ListedCertification])
+    async def _list_certifications(self, protocol: int) -> list[ListedCertification]:
+        items = (await self._plugin.request("certifications"))["items"]
+        ability = {"counts_early_renewals": protocol >= ASSIGNMENTS_PROTOCOL_VERSION}
+        return [msgspec.convert(item | ability, ListedCertification) for item in items]
 
 
 def _to_status(item: Mapping[str, str]) -> ReadStatus:
