@@ -11,6 +11,7 @@ from tests.unit.services.competency.test_domain import element
 from tests.unit.services.competency.test_provenance import FIRST, Rounds, row
 
 ESR_EXPIRY = date(2028, 3, 3)
+ACHIEVEMENT = element(day=FIRST, date_to=str(ESR_EXPIRY))
 
 
 def copy(expires_on, status="certified"):
@@ -50,8 +51,8 @@ def undated(status):
     ],
 )
 def test_disagreement_about_today_is_a_conflict(rows, today, differs, review_on):
-    rounds = Rounds(element(day=FIRST))
-    rounds.decide(element(day=FIRST), *rows, day=date.fromisoformat(today))
+    rounds = Rounds(ACHIEVEMENT)
+    rounds.decide(ACHIEVEMENT, *rows, day=date.fromisoformat(today))
     assert rounds.conflicts == ["validity-differs"] * differs
     assert rounds.active["esr", "12000001"].provenance.review_on == review_on
 
