@@ -39,8 +39,9 @@ Only = Annotated[
     typer.Option(
         "--only",
         metavar="ID",
-        help="Only this person ID or key. In a surge, also a course or a subject such as 'manager emptied'; for a "
-        "go-live stage, an organisation ID. Repeat it, or use commas.",
+        help="Only this person ID or key. In a surge, also a course or a subject such as 'manager emptied'; for "
+        "assignments, a certification or 'stays-assigned'; for a go-live stage, an organisation ID. Repeat it, or use "
+        "commas.",
     ),
 ]
 

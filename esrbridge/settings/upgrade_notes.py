@@ -21,6 +21,8 @@ PROFILES_REVISION: Final = "outbound_0041"
 """The revision since which ESR's lines are translated, in 0.4.0."""
 SURGES_REVISION: Final = "outbound_0042"
 """The revision since which surges wait, in 0.4.0."""
+ASSIGNING_REVISION: Final = "outbound_0043"
+"""The revision since which recording training need not assign anyone, in 0.4.0."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -255,6 +257,16 @@ TRUST_NOTES: Final = (
         rows="""outbound.decisions WHERE (vpd, subject, decision) = (:vpd, 'suspensions', 'reject')
             AND details->>'day' >= CAST(current_date AS text)""",
         revision=SURGES_REVISION,
+    ),
+    UpgradeNote(
+        "training-assigns",
+        "recording training keeps assigning people to its certification for good, which a new trust's no longer does. "
+        "The status says so until you choose",
+        "After the upgrade, set lms.plugin.assign to true to keep that. Or install plugin 6.0 and set it to false, and "
+        "the bridge's own assignments are offered for removal (docs/upgrading.md).",
+        concerns=lambda trust: trust.lms.is_assigning_unset,
+        rows="outbound.deliveries WHERE vpd = :vpd AND kind = 'certification' AND (there OR state = 'delivered')",
+        revision=ASSIGNING_REVISION,
     ),
 )
 

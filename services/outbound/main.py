@@ -9,7 +9,7 @@ from services.outbound import scheduled_tasks
 from services.outbound.delivery import JOB, FileDeliverer
 from services.outbound.handlers import BARRIER_JOB, QUEUE, OutboundHandlers
 from services.outbound.lms.directory import make_directory
-from services.outbound.lms.drivers import DriverFactory, create_drivers
+from services.outbound.lms.drivers import DriverFactory, LmsDrivers, create_drivers
 from services.outbound.model.mergers import find_partners
 from services.outbound.modes.all_trusts import JOB as SYNC_JOB
 from services.outbound.modes.all_trusts import SyncScheduler
@@ -18,6 +18,7 @@ from services.outbound.store.personal_data import PERSONAL_DATA, erase_people
 from services.outbound.store.reports import report_store
 from services.outbound.store.schema import METADATA
 from services.outbound.store.to_lms.site_store import HAS_OPEN_RUN, DriverStore
+from services.outbound.sync.assignments import apply_earlier_default
 from services.outbound.to_esr.completions import CompletionFileService
 from services.outbound.to_esr.delivery import PUBLISHERS
 from shared.config import TrustConfig
@@ -45,11 +46,13 @@ def build(context: Context, site: DriverFactory = create_drivers) -> Component:
     config = context.config
     trusts = context.config.trusts
 
+    async def open_site(trust: TrustConfig) -> LmsDrivers:
+        settings = await apply_earlier_default(work.engine, trust)
+        return await site(settings, context.files, context.clock, DriverStore(work.engine, trust.vpd))
+
     def build_trust_sync(trust: TrustConfig) -> TrustSync:
-        records = DriverStore(work.engine, trust.vpd)
-        create_drivers = partial(site, trust, context.files, context.clock, records)
         partners = find_partners(config, trust.vpd)
-        return TrustSync(work, trust, create_drivers, partial(make_directory, trust), partners)
+        return TrustSync(work, trust, partial(open_site, trust), partial(make_directory, trust), partners)
 
     outbound = OutboundHandlers(work, {trust.vpd: trust.accounts for trust in config.known})
     syncs = SyncScheduler(

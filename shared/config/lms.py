@@ -124,6 +124,11 @@ class LmsSettings(_ProductSettings, _DriverChoice):
         return get_driver(self.accounts_driver).capabilities
 
     @property
+    def is_assigning_unset(self) -> bool:
+        """Whether the trust can choose if recording training assigns people, and has not."""
+        return get_driver(self.learning_driver).is_assigning_unset(self)
+
+    @property
     def learning_capabilities(self) -> Capability:
         """The capabilities of the learning driver."""
         return get_driver(self.learning_driver).capabilities

@@ -1003,6 +1003,34 @@ class IssueKind(StrEnum):
         the settings.
         """,
     )
+    TRAINING_ASSIGNS = Declaration(
+        "training-assigns",
+        since="0.4.0",
+        meaning="recording training still assigns people to its certification, so they must renew it in any job",
+        advice="Set lms.plugin.assign to false to stop that, or to true to keep it.",
+        severity=Severity.ADVANCE,
+        alert=Alert("TrainingAssigns"),
+        topic=Topic.TRAINING,
+        runbook="""
+        The trust recorded training in Totara before 0.4, and keeps that behaviour until it
+        [chooses](upgrading.md#choose-whether-training-assigns-people). Neither choice removes an assignment unasked.
+        """,
+    )
+    ASSIGNMENT_REMOVALS = Declaration(
+        "assignment-removals",
+        since="0.4.0",
+        meaning="the LMS still has individual assignments that the bridge made when it recorded training",
+        advice="Check who would stop being required to do the training. Then approve or reject the removals.",
+        page="guards",
+        command=Command("approvals list"),
+        alert=Alert("AssignmentRemovalsHeld"),
+        topic=Topic.TRAINING,
+        runbook="""
+        See them with `esrbridge approvals show TARGET assignment-removals`, and
+        [decide them](approvals.md#the-bridges-own-assignments). One that returns unchanged after approval could not be
+        removed: check the person's record in Totara's completion editor, or remove the assignment there.
+        """,
+    )
     ESR_WITHDRAWALS = Declaration(
         "esr-withdrawals",
         meaning="the number of completions to withdraw from ESR is over the trust's daily limit",

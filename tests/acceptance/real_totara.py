@@ -164,6 +164,15 @@ class RealSite(RealProduct, Site):
     def share_course(self, certification, other):
         self.act("share_course", certifications=[certification, other])
 
+    def set_due_date(self, idnumber, certification, day):
+        self.act("set_due_date", user=idnumber, certification=certification, time=to_timestamp(day))
+
+    def import_as_plugin_2(self, idnumber, certification, day):
+        self.act("import_as_plugin_2", user=idnumber, certification=certification, day=day.isoformat())
+
+    def start_course(self, idnumber, certification):
+        self.act("start_course", user=idnumber, certification=certification)
+
     def requirements(self):
         rows = self.select(
             "SELECT userid, json_agg(idnumber) AS names FROM {prog_user_assignment} JOIN {prog} p ON p.id = programid "

@@ -163,6 +163,28 @@ class SimulatedSite(Site):
     def share_course(self, certification, other):
         self.totara.share_course(certification, other)
 
+    def set_due_date(self, idnumber, certification, day):
+        self._mark_assignment("certif_individual_due", idnumber, certification, day)
+
+    def import_as_plugin_2(self, idnumber, certification, day):
+        was_assigned = self.record(idnumber, certification)
+        self.complete(idnumber, certification, day)
+        if not was_assigned:  # the logs are not simulated, so store what the plugin would infer from them
+            with self._transaction() as db:
+                db.execute("insert into plugin_assignment select null, userid, max(id), 0 from certif_assignment")
+
+    def start_course(self, idnumber, certification):
+        self._mark_assignment("certif_visit", idnumber, certification, self._clock.now())
+
+    def _mark_assignment(self, table, idnumber, certification, when):
+        values = (to_timestamp(when), self.account(idnumber).id, certification)
+        with self._transaction() as db:
+            db.execute(
+                f"replace into {table} select a.id, ? from certif_assignment a join certif c on c.id = certifid "
+                "where userid = ? and idnumber = ?",
+                values,
+            )
+
     def requirements(self):
         with self._transaction() as db:
             rows = db.execute(

@@ -262,6 +262,18 @@ class Site(ABC):
         """Put one course into both certifications."""
 
     @abstractmethod
+    def set_due_date(self, idnumber: Person, certification: str, day: date) -> None:
+        """Give a person's individual assignment a due date."""
+
+    @abstractmethod
+    def import_as_plugin_2(self, idnumber: Person, certification: str, day: date) -> None:
+        """Run Totara's import as the service account. Only Totara's logs show an assignment that it makes."""
+
+    @abstractmethod
+    def start_course(self, idnumber: Person, certification: str) -> None:
+        """Let a learner open the course that ``share_course`` has put into a certification."""
+
+    @abstractmethod
     def requirements(self) -> dict[int, set[str]]:
         """Return the certifications that each user id is assigned to, except those that an exception hides."""
 

@@ -4,7 +4,10 @@ import json
 from types import SimpleNamespace
 
 import pytest
+import yaml
 
+from esrbridge.folder import CONFIG
+from tests.acceptance.trust import FIRE
 from tests.released.folder import open_released_folder
 from tests.released.recordings import list_releases, read_recording
 
@@ -16,6 +19,8 @@ HELD = {
 
 REJECTED = {"0.3.0": {"repairs"}}
 """By release, the holds whose rejection it recorded. They need no more attention."""
+STILL_ASSIGNING = {(vpd, "training-assigns"): None for vpd in ("901", "903")}
+"""902 has recorded no training."""
 EXPECTED_CHANGES = {
     "0.2.0": {
         **{(vpd, "totara-plugin"): None for vpd in ("901", "902", "903")},
@@ -26,8 +31,9 @@ EXPECTED_CHANGES = {
         ("901", "ended-competence"): 1,
         ("901", "stricter-files"): None,
         ("901", "retention"): None,
+        **STILL_ASSIGNING,
     },
-    "0.3.0": {("901", "surges"): None, ("902", "surges"): None},
+    "0.3.0": {("901", "surges"): None, ("902", "surges"): None, **STILL_ASSIGNING},
 }
 """By release, what ``check`` lists for each trust, with its count."""
 
@@ -129,3 +135,39 @@ def test_next_night_continues_the_files_and_completions(upgrade):
 
     assert summarise(upgrade.night) == summarise(upgrade.recorded["night"])
     assert summarise(upgrade.night) != summarise(upgrade.status)
+
+
+def test_trust_that_recorded_training_is_told_that_it_still_assigns(upgrade):
+    for output in (upgrade.status, upgrade.night):
+        assert {vpd for vpd, _, what, _ in count_issues(output) if what == "training-assigns"} == {"901", "903"}
+
+
+def test_trust_assigns_until_it_chooses_and_then_loses_no_completion(tmp_path):
+    with open_released_folder("0.3.0", tmp_path) as folder:
+        esr, day = folder.esr_by_vpd["901"], folder.clock.today()
+        starter = esr.add_employee(day)
+        esr.add(starter, FIRE, day)
+        folder.run_night()
+        show = "approvals show FOLDER assignment-removals --trust 901 --json"
+        assert folder.run(show)["json"]["count"] == 0
+
+        settings = yaml.safe_load((folder.path / CONFIG).read_text("utf-8"))
+        settings["trusts"][0]["lms"] = settings["trusts"][0]["lms"] | {"plugin": {"assign": False}}
+        (folder.path / CONFIG).write_text(yaml.safe_dump(settings), encoding="utf-8")
+        issues = {what for vpd, _, what, _ in count_issues(folder.run_night()) if vpd == "901"}
+        assert issues & {"training-assigns", "assignment-removals"} == {"assignment-removals"}
+        hold = folder.run(show)["json"]
+        assert {change["person_id"] for change in hold["changes"]} > {starter}
+
+        before, files = folder.read_lms(), folder.read_files_for_esr()
+        folder.run(f"{show.replace('show', 'approve')} --checksum {hold['checksum']} --why agreed")
+        folder.run_night()
+        after = folder.read_lms()
+        assert len(before["certif_assignment"]) - len(after["certif_assignment"]) == hold["count"]
+        assert list_completions(after) == list_completions(before)
+        assert [name for name in folder.read_files_for_esr().keys() - files.keys() if "_CTC_" not in name] == []
+
+
+def list_completions(lms):
+    rows = lms["certif_completion"] + lms["certif_history"]
+    return {(row["userid"], row["certifid"], row["completed"], row["expires"]) for row in rows if row["completed"]}

@@ -212,6 +212,36 @@ final class admin_actions {
         }
     }
 
+    public function set_due_date() {
+        global $DB;
+        $id = $DB->get_field('prog_assignment', 'id', $this->assignment_key(), MUST_EXIST);
+        \totara_program\assignment\base::create_from_id($id)->set_duedate($this->input['time']);
+    }
+
+    public function import_as_plugin_2() {
+        global $CFG, $DB, $USER;
+        require_once($CFG->dirroot . '/totara/completionimport/lib.php');
+        \core\session\manager::set_user(core_user::get_user($DB->get_field('totara_api_client', 'user_id', [])));
+        $settings = ['csvdateformat' => 'Y-m-d', 'importactioncertification' => '1'];
+        $CFG->forced_plugin_settings['totara_completionimport_certification'] = $settings;
+        $second = time();
+        $DB->insert_record('totara_compl_import_cert', ['username' => $this->user->username, 'certificationshortname' => '',
+            'certificationidnumber' => $this->program->idnumber, 'completiondate' => $this->input['day'], 'duedate' => '',
+            'completiondateparsed' => strtotime($this->input['day']), 'importerror' => 0, 'importerrormsg' => '',
+            'importuserid' => $USER->id, 'rownumber' => 2, 'timecreated' => $second, 'timeupdated' => 0]);
+        import_data_checks('certification', $second);
+        import_data_adjustments('certification', $second);
+        import_certification('certification', $second);
+    }
+
+    public function start_course() {
+        global $DB;
+        $courseid = $DB->get_field_sql('SELECT MIN(courseid) FROM {prog_courseset_course} c
+            JOIN {prog_courseset} s ON s.id = c.coursesetid WHERE s.programid = ?', [$this->program->id]);
+        self::check(prog_can_enter_course($this->user, get_course($courseid))->enroled);
+        self::check(inprogress_certification_stage($courseid, $this->user->id));
+    }
+
     public function share_course() {
         global $CFG, $DB;
         require_once($CFG->dirroot . '/course/lib.php');

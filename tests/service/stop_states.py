@@ -86,6 +86,9 @@ STOP_STATES = {
     "surge: of completions": "esr-completions",
     "surge: of account updates": "account-updates",
     "surge: of job updates": "job-updates",
+    "assignment: the bridge's own, offered for removal or not removed": "assignment-removals",
+    "assignment: the bridge's own, in use by a learner": "retried",  # offered when they have finished or given up
+    "trust: assigns people as before 0.4, and has not chosen": "training-assigns",
     "hold: rejected": "policy",  # an operator's decision
     "recall: waits for approval": "recall-waiting",
     "completion: its answer fits nothing": "answers-odd",

@@ -203,6 +203,9 @@ EXAMPLES = {
     "surge: of completions": [[("outbound.held_surges", {"kind": "esr-completions", "state": "held"})]],
     "surge: of account updates": [[("outbound.held_surges", {"kind": "account-updates", "state": "held"})]],
     "surge: of job updates": [[("outbound.held_surges", {"kind": "job-updates", "state": "held"})]],
+    "assignment: the bridge's own, offered for removal or not removed": [
+        [("outbound.held_surges", {"kind": "assignment-removals", "state": "held"})]
+    ],
     "hold: rejected": [
         [("outbound.held_changes", {"kind": "repairs", "state": "rejected"})],
         [("outbound.held_surges", {"kind": "esr-completions", "state": "rejected"})],
@@ -227,6 +230,7 @@ TESTED_WITH_SERVICES = {
     "LMS: its plugin reports a problem, or resets wait for approval": "tests/acceptance/moodle/test_health.py",
     "completion: its file not written in time": "tests/service/test_metrics.py",
     "training: mapped by an edit of the settings that fails the checks": "tests/service/competency/",
+    "trust: assigns people as before 0.4, and has not chosen": "tests/acceptance/test_released_folder.py",
     "trust: errors in its settings": "tests/service/test_settings_replicas.py",
     "trust: its profile is invalid or lacks a fact": "tests/e2e/test_own_profile.py",
     "trust: removed from the settings": "tests/service/test_settings_replicas.py",

@@ -6,13 +6,16 @@ namespace local_esrbridge;
 defined('MOODLE_INTERNAL') || die();
 
 /**
- * The individual assignments that Totara's import makes for the bridge's completions.
+ * The individual assignments that the bridge makes with its completions, if a trust wants them.
  *
  * The person has already done the training, so neither making nor removing such an assignment sends an e-mail.
  */
 final class assignments {
 
     const TABLE = 'local_esrbridge_assignment';
+
+    /** The noticedms of an assignment that only Totara's logs show to be the bridge's. Its removal needs approval. */
+    const INFERRED = 0;
 
     const NOTIFICATION_QUEUE = 'notifiable_event_queue';
 
@@ -23,13 +26,13 @@ final class assignments {
     private $lasteventid = null;
 
     /**
-     * Notes the state before an import.
+     * Notes the state before a change.
      *
      * @param \stdClass[] $rows user and program
      */
     public function __construct(array $rows) {
         global $DB;
-        $assigned = self::find_assigned(array_column(array_column($rows, 'user'), 'id'));
+        $assigned = $rows ? self::find_assigned(array_column(array_column($rows, 'user'), 'id')) : [];
         $this->unassigned = array_filter($rows, function($row) use ($assigned) {
             return !isset($assigned[$row->user->id][$row->program->id]);
         });
@@ -39,7 +42,7 @@ final class assignments {
     }
 
     /**
-     * Returns the assignments that Totara's import looks for, by user id and program id.
+     * Returns who is assigned, now or at their first login, by user id and program id.
      */
     public static function find_assigned(array $userids): array {
         global $DB;
@@ -78,15 +81,15 @@ final class assignments {
     }
 
     /**
-     * Removes the assignment that an import made, unless a completion from since then is left or it has got a due date.
+     * Removes the assignment that the bridge made, unless a completion from since then is left or it has got a due date.
      *
      * @param \stdClass $row user and program
      * @param \stdClass[] $days the user's days in the certification
      */
     public static function remove_if_unused(\stdClass $row, array $days): void {
-        global $CFG, $DB;
+        global $DB;
         $made = $DB->get_record(self::TABLE, ['userid' => $row->user->id, 'programid' => $row->program->id]);
-        if (!$made) {
+        if (!$made || $made->noticedms == self::INFERRED) {
             return;
         }
         foreach ($days as $day) {
@@ -96,34 +99,17 @@ final class assignments {
         }
         $assignment = $DB->get_record('prog_assignment', ['id' => $made->assignmentid]);
         $hasduedate = $assignment && ($assignment->completiontime > 0 || $assignment->completionevent);
-        $noemailever = $CFG->noemailever ?? false;
-        $CFG->noemailever = true; // A certification's own un-enrolment message is sent at once.
-        try {
-            $transaction = $DB->start_delegated_transaction();
+        if ($assignment && !$hasduedate) {
+            unassignment::run($made);
+        } else {
             $DB->delete_records(self::TABLE, ['id' => $made->id]);
-            if ($assignment && !$hasduedate) {
-                (new self([]))->unassign($row, $assignment->id);
-            }
-            $transaction->allow_commit();
-        } finally {
-            $CFG->noemailever = $noemailever;
         }
     }
 
     /**
-     * Does what Totara's assignment::remove() does, which needs a capability to manage every assignment.
+     * Deletes the notifications of an event that were queued for these rows since this object was made.
      */
-    private function unassign(\stdClass $row, int $assignmentid): void {
-        global $DB;
-        $DB->delete_records('prog_user_assignment', ['assignmentid' => $assignmentid, 'userid' => $row->user->id]);
-        $DB->delete_records('prog_assignment', ['id' => $assignmentid]);
-        if (!isset(self::find_assigned([$row->user->id])[$row->user->id][$row->program->id])) {
-            (new \program($row->program->id))->unassign_learners([$row->user->id]);
-            $this->cancel_notifications([$row], 'unassigned');
-        }
-    }
-
-    private function cancel_notifications(array $rows, string $event): void {
+    public function cancel_notifications(array $rows, string $event): void {
         global $DB;
         if (!$rows || $this->lasteventid === null) {
             return;

@@ -31,6 +31,8 @@ final class operations {
         'standings' => [feed::class, 'read_standings'],
         'record_completions' => [completions::class, 'record'],
         'withdraw_completions' => [completions::class, 'withdraw'],
+        'assignment_list' => [own_assignments::class, 'list_page'],
+        'remove_assignments' => [own_assignments::class, 'remove'],
         'add_evidence' => [evidence::class, 'add'],
         'withdraw_evidence' => [evidence::class, 'withdraw'],
         'site_accounts' => [listing::class, 'list_site_accounts'],

@@ -24,6 +24,9 @@ create table if not exists audience_member (audience text not null, userid integ
 create table if not exists certif_by_group (
     id integer primary key autoincrement, userid integer not null, certifid integer not null,
     unique (userid, certifid));
+-- When an individual assignment is due, and when its learner last opened one of its courses
+create table if not exists certif_individual_due (assignmentid integer primary key, time integer not null);
+create table if not exists certif_visit (assignmentid integer primary key, time integer not null);
 create table if not exists certif_shared_course (certifid integer not null, otherid integer not null);
 create table if not exists certif_exception (
     id integer primary key autoincrement, userid integer not null, certifid integer not null);

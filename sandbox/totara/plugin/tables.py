@@ -6,6 +6,8 @@ from typing import Final
 from sandbox import plugin_feed, plugin_messages
 from sandbox.site_calendar import SiteCalendar
 from sandbox.totara.administration import BUILT_IN_USERS
+from sandbox.totara.certifications import assignments
+from sandbox.totara.certifications import state as certs
 
 _OWN_TABLES: Final = """
 create table if not exists plugin_day (
@@ -23,6 +25,9 @@ create table if not exists plugin_assignment (
     noticed integer not null);
 """
 SCHEMA: Final = _OWN_TABLES + plugin_messages.SCHEMA + plugin_feed.SCHEMA
+
+INFERRED: Final = 0
+"""The ``noticed`` of an assignment that only Totara's logs show to be the bridge's."""
 
 PRESENT: Final = "present"
 REMOVED: Final = "removed"
@@ -65,3 +70,20 @@ def find_user(db: sqlite3.Connection, key: str) -> sqlite3.Row | None:
 def is_built_in(user: sqlite3.Row) -> bool:
     """Whether a user is the guest, the first administrator or the service account."""
     return int(user["id"]) <= len(BUILT_IN_USERS)
+
+
+def remove_own_assignment(db: sqlite3.Connection, assignment: sqlite3.Row, now: int) -> None:
+    """Remove an assignment that the bridge made, and the exceptions that it caused on the trust's own."""
+    userid = assignment["userid"]
+    assignments.remove_individual(db, userid, assignment["certifid"], now)
+    db.execute("delete from plugin_assignment where assignmentid = ?", (assignment["id"],))
+    exceptions = db.execute(
+        "select e.*, a.id in (select assignmentid from plugin_assignment) as is_own from certif_exception e "
+        "join certif_assignment a using (userid, certifid) join certif_shared_course s using (certifid) "
+        "where e.userid = ? and s.otherid = ?",
+        (userid, assignment["certifid"]),
+    ).fetchall()
+    for exception in exceptions:
+        is_required = not exception["is_own"] or userid in assignments.find_due_dates(db, exception["certifid"])
+        if is_required and not certs.has_duplicate_course(db, userid, exception["certifid"]):
+            db.execute("delete from certif_exception where id = ?", (exception["id"],))

@@ -12,7 +12,7 @@ from sandbox.totara.certifications.upload_file import UploadSettings
 from sandbox.totara.plugin.comparison import BridgeChange, Comparison
 from sandbox.totara.plugin.listing import EVIDENCE_PREFIX
 from sandbox.totara.plugin.records import RecordingOptions, UserRecord
-from sandbox.totara.plugin.tables import PRESENT
+from sandbox.totara.plugin.tables import INFERRED, PRESENT, remove_own_assignment
 from shared.common.json_types import Json
 
 UserCertification = tuple[int, int]
@@ -131,9 +131,8 @@ class UserWriter:
         days = state.find(self._db, "plugin_day", userid=key[0], certifid=key[1], state=PRESENT)
         for assignment in state.find(self._db, "certif_assignment", userid=key[0], certifid=key[1]):
             for made in state.find(self._db, "plugin_assignment", assignmentid=assignment["id"]):
-                if all(day["noticed"] < made["noticed"] for day in days):
-                    assignments.remove_individual(self._db, *key, self._now)
-                    self._db.execute("delete from plugin_assignment where id = ?", (made["id"],))
+                if made["noticed"] != INFERRED and all(day["noticed"] < made["noticed"] for day in days):
+                    remove_own_assignment(self._db, assignment, self._now)
 
     def _mark_previous(self, key: UserCertification, previous: sqlite3.Row | None, prior_state: str) -> None:
         is_valid = previous and previous["expires"] > self._now

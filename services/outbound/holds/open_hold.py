@@ -5,6 +5,7 @@ from datetime import datetime
 from operator import attrgetter
 from typing import Final, Self
 
+from services.outbound.holds.kinds.assignments import AssignmentRemovals
 from services.outbound.holds.kinds.base import HoldSource
 from services.outbound.holds.kinds.leavers import Erasures, Suspensions
 from services.outbound.holds.kinds.repairs import PurgedTraining, Repairs
@@ -26,6 +27,7 @@ SOURCES: Final[Mapping[HoldKind, type[HoldSource]]] = {
     HoldKind.REPAIRS: Repairs,
     HoldKind.PURGED_TRAINING: PurgedTraining,
     HoldKind.RESETS: HoldSource,
+    HoldKind.ASSIGNMENT_REMOVALS: AssignmentRemovals,
     HoldKind.ERASURES: Erasures,
 }
 

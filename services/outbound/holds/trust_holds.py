@@ -64,6 +64,8 @@ class TrustHolds:
         async with self._work.reading() as connection:
             kinds = await hold_store.list_kinds(connection, self._trust.vpd)
         for kind in kinds:
+            if SOURCES[kind].is_listed_by_lms:
+                continue
             async with self._work.unit() as uow:
                 hold = await self._open(uow, kind)
                 await hold.save()

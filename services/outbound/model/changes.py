@@ -17,7 +17,7 @@ Operation = Literal[
     "link_accounts", "adopt", "set_idnumbers", "reactivate", "ensure_account", "update_account", "suspend",
     "send_login_messages", "put_hierarchy", "adopt_jobs", "restore_jobs", "put_job_assignment", "remove_job_assignment",
     "withdraw_completion", "withdraw_evidence", "record_completion", "add_evidence", "unlink_accounts", "retract_links",
-    "approve_resets",
+    "approve_resets", "remove_assignments",
 ]  # fmt: skip
 """The drivers' operations, in the order in which the changes of one batch are executed."""
 ChangeCause = Literal["esr", "link", "drift", "reversal"]

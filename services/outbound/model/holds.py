@@ -57,11 +57,18 @@ class HoldKind(StrEnum):
     REPAIRS = ("repairs", "The LMS gets the bridge's values.", "The LMS stays as it is.")
     PURGED_TRAINING = ("purged-training", "The training is written to the LMS again.", "It stays purged.")
     RESETS = ("resets", "The LMS archives the learners' work and resets their courses.", "They are not reset.")
+    ASSIGNMENT_REMOVALS = (
+        "assignment-removals",
+        "The bridge's own assignments are removed from the LMS. Every completion is kept.",
+        "The people stay assigned, and must renew the training.",
+    )
     ERASURES = ("erasures", "The next retention step erases the people from the bridge.", "They are not erased.")
     GO_LIVE = ("go-live", "The stage is written, if a fresh plan lists the same.", "Nothing is written.")
 
 
 SURGE_KINDS: Final = (HoldKind.ACCOUNT_UPDATES, HoldKind.JOB_UPDATES, HoldKind.ESR_COMPLETIONS)
+KINDS_SINCE_0_4: Final = (*SURGE_KINDS, HoldKind.ASSIGNMENT_REMOVALS)
+"""These are stored apart, because 0.3 fails on a kind that it does not know."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -19,6 +19,7 @@ from services.outbound.store import desired_store
 from services.outbound.store.to_lms import retry_store, site_store
 from services.outbound.store.to_lms.site_store import LmsConnectionState
 from services.outbound.sync.accounts import AccountSync
+from services.outbound.sync.assignments import AssignmentRemover
 from services.outbound.sync.context import SyncContext
 from services.outbound.sync.deferred_results import DeferredResultHandler
 from services.outbound.sync.driver_change import apply_driver_change
@@ -51,6 +52,7 @@ class LmsSession:
         self.site = context.site
         self.credentials = credentials
         self.training = TrainingSync(context)
+        self.assignments = AssignmentRemover(context)
         self.checker = Reconciler(context)
         self.planner = Planner(context)
         self.deferred_results = DeferredResultHandler(context.work, context.trust.vpd, self.site.channels)
@@ -223,7 +225,7 @@ class TrustSync:
         if not done and session.site.learning is not None:
             done = await session.training.run()
         if not done:
-            done = await _manage_resets(session)
+            done = await _manage_plugin_holds(session)
         if not done:
             await session.context.holds.drop_unneeded()
         if check and not done:
@@ -256,10 +258,11 @@ class TrustSync:
         session.checked = True
 
 
-async def _manage_resets(session: LmsSession) -> int:
+async def _manage_plugin_holds(session: LmsSession) -> int:
     approved = await manage_resets(session.context)
+    approved += await session.assignments.run()
     if approved:
-        session.health_due_at = 0.0  # the plugin has reported them as a problem
+        session.health_due_at = 0.0  # waiting resets and assignments' exceptions are among the plugin's problems
     return approved
 
 

@@ -46,7 +46,7 @@ PERSONAL_DATA: Final = (
         KEPT_WHILE_CURRENT,
     ),
     _by_person(schema.HELD_CHANGES, "changes that wait for approval", KEPT_WHILE_CURRENT),
-    _by_person(schema.HELD_SURGES, "updates and completions that wait for approval", KEPT_WHILE_CURRENT),
+    _by_person(schema.HELD_SURGES, "updates, completions and removals that wait for approval", KEPT_WHILE_CURRENT),
     _by_person(schema.DELIVERIES, "training sent to the LMS", KEPT_WHILE_CURRENT),
     _by_person(schema.TRAINING_HISTORY, "training completed in the LMS", KEPT_WHILE_CURRENT),
     _by_person(schema.OBSERVED_ACCOUNTS, "the account as last read from the LMS", KEPT_WHILE_CURRENT),

@@ -84,7 +84,7 @@ async def _call_driver(context: SyncContext, operation: str, changes: Sequence[C
 
 
 def _choose_driver(site: LmsDrivers, operation: str) -> Any:  # noqa: ANN401 - the operation names its method
-    if operation in _TRACED_AS or operation == "approve_resets":
+    if operation in _TRACED_AS or operation in ("approve_resets", "remove_assignments"):
         return site.learning
     if operation in _JOB_OPERATIONS:
         return site.jobs

@@ -12,6 +12,9 @@ from shared.db.unit_of_work import UnitOfWork
 class HoldSource:
     """One kind of change in one transaction. By default, the hold itself stores what has been released."""
 
+    is_listed_by_lms = False
+    """Whether nothing in the bridge's own tables can make a change unnecessary."""
+
     def __init__(self, kind: HoldKind, uow: UnitOfWork, trust: TrustConfig, now: datetime) -> None:
         self.kind = kind
         self.uow = uow

@@ -9,7 +9,7 @@ from typing import Final
 from sqlalchemy import ColumnElement, Table, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.model.holds import SURGE_KINDS, HeldChange, Hold, HoldKind
+from services.outbound.model.holds import KINDS_SINCE_0_4, HeldChange, Hold, HoldKind
 from services.outbound.store import counter_store
 from services.outbound.store.conditions import IS_UNDECIDED
 from services.outbound.store.schema import GUARDS, HELD_CHANGES, HELD_SURGES, HOLD_LISTS
@@ -114,7 +114,7 @@ async def close_guard_days(connection: AsyncConnection, vpd: str, now: datetime)
 
 
 def _get_table(kind: HoldKind) -> Table:
-    return HELD_SURGES if kind in SURGE_KINDS else HELD_CHANGES
+    return HELD_SURGES if kind in KINDS_SINCE_0_4 else HELD_CHANGES
 
 
 def _is_of_kind(vpd: str, kind: HoldKind) -> ColumnElement[bool]:

@@ -9,6 +9,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.store.conditions import ACCOUNT_BARRIER, IS_UNDECIDED, build_stage_condition
 from services.outbound.store.holds import suspension_store
+from services.outbound.store.holds.assignment_store import ASSIGNED_BEFORE
 from services.outbound.store.reports.reconciliation_report import RECONCILIATION_ISSUES
 from services.outbound.store.schema import (
     CANNOT_SIGN_IN,
@@ -85,6 +86,7 @@ async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig]
     upcoming = await suspension_store.find_days_to_be_held(connection, trusts, now.astimezone(LONDON).date())
     issues += [Issue(day.vpd, IssueKind.UPCOMING_SUSPENSIONS, day.unapproved, day.day.isoformat()) for day in upcoming]
     vpds = {"vpds": list(sites), "planning": [trust.vpd for trust in trusts if trust.is_planning]}
+    vpds["assigning_unset"] = [trust.vpd for trust in trusts if trust.lms.is_assigning_unset]
     times = {"day": now.date(), "overdue_since": now - MAX_PENDING_TIME, "long_ago": now - GRACE_PERIOD}
     rows = await connection.execute(_ISSUES, {**vpds, **times})
     return issues + [Issue(row.vpd, IssueKind(row.what), row.number, row.code) for row in rows]
@@ -217,6 +219,9 @@ WHERE vpd = ANY(CAST(:vpds AS text[])) AND {IS_UNDECIDED} AND kind NOT IN ('purg
 UNION ALL
 SELECT vpd, kind, '', count(*) FROM outbound.held_surges
 WHERE vpd = ANY(CAST(:vpds AS text[])) AND {IS_UNDECIDED} GROUP BY 1, 2
+UNION ALL
+SELECT t.vpd, '{IssueKind.TRAINING_ASSIGNS}', '', 1 FROM unnest(CAST(:assigning_unset AS text[])) AS t(vpd)
+WHERE {ASSIGNED_BEFORE}
 UNION ALL {RECONCILIATION_ISSUES}
 """)
 """A hold's kind is that of its issue. Purged training is among the differences, and resets are the site's problems."""

@@ -101,6 +101,8 @@ OPERATIONS: Final[Mapping[str, Operation]] = {
     "withdraw_completions": Operation("mutation", "completions_input", _OUTCOMES),
     "add_evidence": Operation("mutation", "evidence_input", _OUTCOMES),
     "withdraw_evidence": Operation("mutation", "evidence_input", _OUTCOMES),
+    "assignment_list": Operation("query", "list_input", {"records": {}, **_PAGING}),
+    "remove_assignments": Operation("mutation", "assignments_input", _OUTCOMES),
     "linked_accounts": Operation("query", "accounts_input", {"items": _LINKED_ACCOUNT}, "accounts"),
     "linked_account_list": Operation("query", "list_input", {"items": _LINKED_ACCOUNT, **_PAGING}, "account_list"),
     "site_accounts": Operation("query", "list_input", {"items": _LINKED_ACCOUNT, **_PAGING}),

@@ -2,19 +2,23 @@
 
 from collections.abc import AsyncIterator, Mapping, Sequence
 from dataclasses import replace
+from itertools import starmap
 from typing import Any, Final, Literal
 from zoneinfo import ZoneInfo
 
 import msgspec
 
 from shared.errors import LmsUnavailableError
+from shared.lms.assignment_port import OwnAssignment, RemovalEffect
 from shared.lms.products.totara.graphql.index import read_user
 from shared.lms.products.totara.plugin_client import (
+    ASSIGNMENTS_PROTOCOL_VERSION,
     CORRECTIONS_PROTOCOL_VERSION,
     LINKS_PROTOCOL_VERSION,
     MAX_ROWS_PER_CALL,
     PluginClient,
     PluginResponse,
+    fetch_protocol_version,
     require_protocol,
 )
 from shared.lms.writer_port import Candidate, ObservedTraining
@@ -23,6 +27,8 @@ _RECORDS_DECODER: Final = msgspec.json.Decoder(
     list[tuple[str, Literal["certification", "evidence"], str, str, str, Literal["bridge", "lms", ""], bool, str]]
 )
 """The plugin lists each record's values in the order of ``ObservedTraining``'s fields."""
+
+_ASSIGNMENTS_DECODER: Final = msgspec.json.Decoder(list[tuple[str, str, str, RemovalEffect, bool, bool]])
 
 
 async def list_accounts(plugin: PluginClient, prefix: str, zone: ZoneInfo) -> AsyncIterator[Sequence[Candidate]]:
@@ -72,6 +78,20 @@ async def list_training(
 def _drop_calculated_expiry(record: ObservedTraining) -> ObservedTraining:
     """Totara's import takes no expiry, so that of the bridge's certifications is always Totara's own."""
     return replace(record, expires_on="") if (record.kind, record.origin) == ("certification", "bridge") else record
+
+
+async def list_own_assignments(plugin: PluginClient, prefix: str) -> list[OwnAssignment]:
+    """Return the assignments that the bridge made. A plugin that cannot remove them lists none."""
+    if await fetch_protocol_version(plugin) < ASSIGNMENTS_PROTOCOL_VERSION:
+        return []
+    assignments: list[OwnAssignment] = []
+    async for page in _fetch_pages(plugin, "assignment_list", {"prefix": prefix}):
+        try:
+            records = _ASSIGNMENTS_DECODER.decode(page["records"])
+        except msgspec.DecodeError:
+            raise LmsUnavailableError("the plugin's list of assignments cannot be read") from None
+        assignments += starmap(OwnAssignment, records)
+    return assignments
 
 
 async def _require_listing(plugin: PluginClient) -> int:

@@ -10,6 +10,7 @@ from typing import Final
 from zoneinfo import ZoneInfo
 
 from shared.errors import LmsMisconfiguredError
+from shared.lms.assignment_port import OwnAssignment
 from shared.lms.linking_port import CompletionPreview
 from shared.lms.products.totara import health, plugin_listing
 from shared.lms.products.totara.plugin_client import (
@@ -170,6 +171,25 @@ class TotaraPlugin:
         """Withdraw evidence by its reference."""
         rows = [{"user": item.idnumber, "reference": item.reference} for item in evidence]
         return await self._send_rows("withdraw_evidence", rows)
+
+    @property
+    def keeps_assigning(self) -> bool:
+        """Whether the trust has people assigned when their training is recorded."""
+        return bool(self._assigns)
+
+    async def list_own_assignments(self, prefix: str) -> list[OwnAssignment]:
+        """Return the individual assignments that recording training has made."""
+        return await plugin_listing.list_own_assignments(self._plugin, prefix)
+
+    async def remove_assignments(self, assignments: Sequence[OwnAssignment]) -> list[OperationResult]:
+        """Remove assignments that are still as they were listed. Their completions move to the history."""
+        if await fetch_protocol_version(self._plugin) < ASSIGNMENTS_PROTOCOL_VERSION:  # the site has been restored
+            return [OperationResult("rejected", "plugin-old")] * len(assignments)
+        rows = [
+            {"user": item.idnumber, "certification": item.certification, "id": item.lms_id, "effect": item.effect}
+            for item in assignments
+        ]
+        return await self._send_rows("remove_assignments", rows)
 
     def list_accounts(self, prefix: str) -> AsyncIterator[Sequence[Candidate]]:
         """Yield pages of a trust's accounts, including those that HR Import manages."""
