@@ -250,6 +250,15 @@ TRUST_NOTES: Final = (
         revision=SURGES_REVISION,
     ),
     UpgradeNote(
+        "emptied-jobs",
+        "earlier releases emptied the organisation, position or manager of an adopted job where they had none to "
+        "write, so Totara may have unassigned training. That stops, but nothing is put back unasked",
+        "After the upgrade, follow 'Jobs that an earlier release emptied' in docs/reconciliation.md.",
+        rows="outbound.earlier_values WHERE (vpd, cause, kind) = (:vpd, 'link', 'job')",
+        counts="adopted jobs",
+        revision="outbound_0044",
+    ),
+    UpgradeNote(
         "withheld-leavers",
         "suspensions that were rejected for a coming day, or left out of its approval, are still held on that day. "
         "They appear undecided, because the two were stored alike",

@@ -41,6 +41,8 @@ class PutJob(BaseOperation):
     position: Text = ""
     manager: Text = ""
     manager_job: Text = ""
+    unknown: tuple[Literal["full_name", "start", "organisation", "position", "manager", "manager_job"], ...] = ()
+    """The values that an existing job keeps."""
 
 
 class RemoveJob(BaseOperation):
@@ -85,6 +87,8 @@ def _put_job(db: sqlite3.Connection, operation: PutJob) -> SandboxResult:
     existing = db.execute("select * from job where idnumber = ?", (operation.job,)).fetchone()
     if existing is not None and existing["account"] != operation.idnumber:
         raise RejectedError("job-of-another", "A job with this idnumber belongs to another account")
+    if existing is not None:
+        operation = operation.model_copy(update={name: existing[name] for name in operation.unknown})
     row = (
         operation.job,
         operation.idnumber,

@@ -38,6 +38,12 @@ class ExistingJob:
     job: JobAssignment
     snapshot: str
     """The driver's record of every value, for ``restore_jobs``."""
+    unnamed: tuple[str, ...] = ()
+    """The references that are set, but empty in ``job`` because their target has no idnumber."""
+    fills: tuple[str, ...] = ()
+    """The values that are not the bridge's, so that ``restore_jobs`` puts them back only where they are empty."""
+    only_fills: bool = False
+    """Whether ``restore_jobs`` leaves every other value, and a job that has gone, alone."""
 
 
 @dataclass(frozen=True, slots=True)

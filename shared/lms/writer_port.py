@@ -10,18 +10,19 @@ routed to its own driver.
 
 from collections.abc import AsyncIterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Literal, Protocol, runtime_checkable
+from typing import Final, Literal, Protocol, runtime_checkable
 
 from shared.lms import finding
 
 FieldKind = Literal["text", "menu", "checkbox", "date"]
+OPTIONAL_JOB_VALUES: Final = ("start", "organisation", "position", "manager", "manager_job")
 
 
 @dataclass(frozen=True, slots=True)
 class ProfileField:
     """A profile field of an account.
 
-    In ``value``, dates use ISO format and checkboxes are ``0`` or ``1``. An empty value clears the field.
+    In ``value``, dates use ISO format and checkboxes are ``0`` or ``1``.
     """
 
     name: str
@@ -55,6 +56,23 @@ class Account:
     """Whether the LMS's own HR import may update the account."""
     has_work_email: bool = field(default=False, compare=False)
     """Whether ``email`` is ESR's office address or was entered in the LMS, so that a home address is worse."""
+    cleared: tuple[str, ...] = field(default=(), compare=False)
+    """The profile fields, and ``middle_names``, that are empty because their source has cleared them."""
+
+    @property
+    def optional_values(self) -> dict[str, str]:
+        """The values that may be empty, by name."""
+        return {item.name: item.value for item in self.fields} | {"middle_names": self.middle_names}
+
+    @property
+    def unknown(self) -> set[str]:
+        """The names of the values without a source. A driver leaves them as the LMS has them."""
+        return {name for name, value in self.optional_values.items() if not value and name not in self.cleared}
+
+    @property
+    def known_fields(self) -> tuple[ProfileField, ...]:
+        """The profile fields to write. An empty one is to be cleared."""
+        return tuple(item for item in self.fields if item.value or item.name in self.cleared)
 
 
 @dataclass(frozen=True, slots=True)
@@ -113,8 +131,8 @@ class JobAssignment:
     """A person's job in the LMS. ``idnumber`` combines the trust and assignment ID, so it is unique site-wide.
 
     ``manager`` is the idnumber of the manager's account, and ``manager_job`` is the idnumber of their job assignment.
-    ``organisation`` and ``position`` are idnumbers of hierarchy items. Dates use ISO format. An empty string means no
-    value.
+    ``organisation`` and ``position`` are idnumbers of hierarchy items. Dates use ISO format. An empty ``end`` means
+    that the job is open. Any other empty value is unknown, unless ``cleared`` names it.
     """
 
     idnumber: str
@@ -126,6 +144,17 @@ class JobAssignment:
     position: str = ""
     manager: str = ""
     manager_job: str = ""
+    cleared: tuple[str, ...] = field(default=(), compare=False)
+    is_untitled: bool = field(default=False, compare=False)
+    """Whether ``full_name`` is a stand-in, which only a new job gets."""
+
+    @property
+    def unknown(self) -> set[str]:
+        """The names of the values without a source. A driver leaves them as the LMS has them."""
+        names = {name for name in OPTIONAL_JOB_VALUES if not getattr(self, name)}
+        if self.is_untitled:
+            names.add("full_name")
+        return names.difference(self.cleared)
 
 
 @dataclass(frozen=True, slots=True)

@@ -97,6 +97,10 @@ class ScriptedEsr(SandboxEsr):
         with self._department() as department:
             department.rehire(person, self._clock.today())
 
+    def add_second_post(self, person: str) -> None:
+        with self._department() as department:
+            department.add_bank_assignment(person, self._clock.today())
+
     def add_version(self, competence_id: str, new_id: str, name: str, first_day: date) -> None:
         """Define another version of a competence, with no end. The old one is left as it is."""
         with self._open() as stores:

@@ -97,6 +97,13 @@ class RealSite(RealProduct, Site):
     def remove_job(self, idnumber, job_idnumber):
         self.act("remove_job", user=idnumber, job=job_idnumber)
 
+    def place_job(self, idnumber, job_idnumber, organisation, position):
+        values = {}
+        for column, table, item in (("organisationid", "org", organisation), ("positionid", "pos", position)):
+            rows = self.select(f"SELECT id FROM {{{table}}} WHERE idnumber = :'item'", item=item)
+            values[column] = rows[0]["id"] if item else None
+        self._edit_job(idnumber, job_idnumber, values)
+
     def add_hierarchy_item(self, kind, idnumber):
         self.act("add_hierarchy_item", kind=kind, idnumber=idnumber)
 
@@ -111,8 +118,10 @@ class RealSite(RealProduct, Site):
             for row in rows
         ]
 
-    def import_files(self, folder, *, all_records=False):
-        return json.loads(self.act("import_files", folder=str(folder), all_records=all_records).splitlines()[-1])
+    def import_files(self, folder, *, all_records=False, erases=False):
+        return json.loads(
+            self.act("import_files", folder=str(folder), all_records=all_records, erases=erases).splitlines()[-1]
+        )
 
     def emails(self):
         self.act("send_messages")

@@ -82,6 +82,12 @@ class SimulatedSite(Site):
             db.execute("update job set managerjaid = null where managerjaid = ?", (job_id,))
             db.execute("delete from job where id = ?", (job_id,))
 
+    def place_job(self, idnumber, job_idnumber, organisation, position):
+        values = {}
+        for kind, item in (("organisation", organisation), ("position", position)):
+            values[kind] = self._find("item", kind=kind, idnumber=item)[0]["id"] if item else None
+        self._edit_job(idnumber, job_idnumber, values)
+
     def add_hierarchy_item(self, kind, idnumber):
         self.totara.add_item(kind, idnumber)
 
@@ -97,9 +103,10 @@ class SimulatedSite(Site):
             for row in self._find("job", userid=self.account(idnumber).id)
         ]
 
-    def import_files(self, folder, *, all_records=False):
+    def import_files(self, folder, *, all_records=False, erases=False):
         settings, lines_before = self.totara.settings, len(self.totara.log())
         earlier, settings.all_records = settings.all_records, all_records
+        settings.empty_erases = erases
         self.totara.run_hr_import(folder)
         settings.all_records = earlier
         errors = [line["info"] for line in self.totara.log()[lines_before:] if line["logtype"] == "error"]

@@ -197,16 +197,21 @@ class Site(ABC):
         """Delete a job assignment. Those that reported to it lose their manager."""
 
     @abstractmethod
+    def place_job(self, idnumber: Person, job_idnumber: str, organisation: str, position: str) -> None:
+        """Set a job assignment's organisation and position, by idnumber. An empty one is cleared."""
+
+    @abstractmethod
     def add_hierarchy_item(self, kind: Literal["organisation", "position"], idnumber: str) -> None: ...
 
     @abstractmethod
     def jobs(self, idnumber: Person) -> list[SiteJob]: ...
 
     @abstractmethod
-    def import_files(self, folder: Path, *, all_records: bool = False) -> list[str]:
+    def import_files(self, folder: Path, *, all_records: bool = False, erases: bool = False) -> list[str]:
         """Run HR Import on ``user.csv`` and ``jobassignment.csv`` in ``csv/ready``. Return the errors that it logs.
 
         Its delete action is to suspend. ``all_records`` is the setting "source contains all records".
+        With ``erases``, empty cells erase.
         """
 
     @abstractmethod

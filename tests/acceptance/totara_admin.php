@@ -121,7 +121,7 @@ final class admin_actions {
             set_config("source_$name", $source, 'totara_sync');
             $settings = ['allow_create' => 1, 'allow_update' => 1, 'allow_delete' => $deleteaction, 'updateidnumbers' => 0,
                 'sourceallrecords' => (int) $this->input['all_records'], 'fileaccessusedefaults' => 1,
-                'csvsaveemptyfields' => 0, 'allowduplicatedemails' => 0];
+                'csvsaveemptyfields' => (int) $this->input['erases'], 'allowduplicatedemails' => 0];
             foreach ($settings as $setting => $value) {
                 set_config($setting, $value, "totara_sync_element_$name");
             }

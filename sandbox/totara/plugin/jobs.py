@@ -13,6 +13,7 @@ from shared.common.json_types import Json
 MAX_IDNUMBER_LENGTH: Final = 100
 
 _REFERENCES: Final = {"organisation": "item", "position": "item", "managerjaid": "job"}
+_TOTARA_COLUMNS: Final = {"organisation": "organisationid", "position": "positionid"}
 
 
 def list_jobs(comparison: Comparison, params: Json) -> Json:
@@ -35,6 +36,8 @@ def adopt_job(comparison: Comparison, row: Json) -> Json:
 def restore_job(comparison: Comparison, row: Json) -> Json:
     """Write a snapshot back, creating the job assignment if it was deleted. References to deleted rows are cleared."""
     db, values = comparison.db, json.loads(row["snapshot"])
+    for name, column in _TOTARA_COLUMNS.items():
+        values.setdefault(name, values.pop(column, None))
     if not state.find(db, "user", id=values["userid"], deleted=0):
         return build_outcome("refused", "unknown-account")
     values |= {name: None for name, table in _REFERENCES.items() if not state.find(db, table, id=values[name])}
@@ -69,5 +72,7 @@ def _describe_job(comparison: Comparison, user: sqlite3.Row, job: sqlite3.Row) -
         "position": idnumbers["position"],
         "manager": managers[0]["key"] if managers else "",
         "manager_job": idnumbers["managerjaid"],
-        "snapshot": json.dumps({name: value for name, value in dict(job).items() if name != "id"}),
+        "snapshot": json.dumps(
+            {_TOTARA_COLUMNS.get(name, name): value for name, value in dict(job).items() if name != "id"}
+        ),
     }

@@ -149,9 +149,16 @@ def list_values(account: Account | None) -> dict[str, str]:
 
 
 def set_values(account: Account, values: Mapping[str, Any]) -> Account:
-    """Return the account with some of the values that ``list_values`` names."""
+    """Return the account with some of the values that ``list_values`` names. An empty one is cleared."""
     fields = tuple(replace(item, value=values.get(item.name, item.value)) for item in account.fields)
-    return replace(account, fields=fields, **{name: values[name] for name in _VALUE_NAMES if name in values})
+    cleared = [name for name in account.cleared if name not in values]
+    cleared += [name for name in account.optional_values if values.get(name) == ""]
+    return replace(
+        account,
+        fields=fields,
+        cleared=tuple(cleared),
+        **{name: values[name] for name in _VALUE_NAMES if name in values},
+    )
 
 
 CANNOT_KEEP_IDNUMBER: Final = OperationResult("rejected", "cannot-keep-idnumber")

@@ -1,8 +1,9 @@
 """The stored state of organisations, positions and job assignments."""
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import date
+from typing import Any
 
 from services.outbound.model.drift import Drift
 from services.outbound.model.holds import HeldChange
@@ -50,6 +51,13 @@ class JobsRow:
     """What the LMS holds in place of the jobs that are about to be written, by the bridge's idnumber."""
     held_updates: Mapping[str, str] = field(default_factory=dict)
     """The fingerprint of each update that is held or rejected, by key."""
+    rejected_updates: Mapping[str, str] = field(default_factory=dict)
+    """Those of them that are rejected."""
+    targets: Mapping[str, ExistingJob] = field(default_factory=dict)
+    """The job in the LMS that each of the bridge's updates or takes over. An import may not have updated it yet."""
+    guessed: Collection[str] = ()
+    """The idnumbers whose target may be another post."""
+    is_planning: bool = False
     reviewed_until: date | None = None
     """The last day on which a stage's approval or a new link exempts its updates from the limits."""
     is_suspended_on_leaving: bool = True
@@ -99,3 +107,8 @@ class JobReferences:
     managers: Mapping[str, ManagerJobs]
     held_leavers: Mapping[str, HeldChange] = field(default_factory=dict)
     """The suspensions of these people and their managers that are held or rejected, by person ID."""
+
+
+def set_job_values(job: JobAssignment, values: Mapping[str, Any]) -> JobAssignment:
+    """Return the job with other values, by name."""
+    return replace(job, **values)

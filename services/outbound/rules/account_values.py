@@ -14,6 +14,7 @@ from services.outbound.model.changes import AccountChange
 from services.outbound.model.keys import TEMPORARY_NAME_PREFIX, is_retired, is_stand_in_address, make_stand_in_address
 from services.outbound.rules.desired_state import desired_account
 from services.outbound.rules.ownership import Part, keep_lms_values, list_lms_owned
+from services.outbound.rules.unknown_values import forget_unknown_values, mark_cleared_account
 from services.outbound.rules.updates import NO_NAME, keep_held_account_values
 from shared.codes import AccountCode
 from shared.config import TrustConfig
@@ -48,11 +49,15 @@ def build_desired_account(trust: TrustConfig, row: AccountRow, day: date) -> tup
             # It is not kept as the better address, because after an undo it is someone else's.
             current = replace(current, email="", has_work_email=False)
         desired = keep_lms_values(desired, current, owned, is_linked=row.is_linked)
+        if row.is_linked and current.first_name and not row.person.first_name.strip():
+            desired = replace(desired, first_name=current.first_name)
         if uses_shared_address(row, desired) and not row.is_linked and "email" not in owned:
             # A password reset would hand the account to whoever reads that mailbox.
             desired = replace(desired, email=make_stand_in_address(desired.idnumber), has_work_email=False)
     desired = keep_working_login(trust, row, desired, directory_name, is_name_unusable=is_name_unusable)
     desired = keep_held_account_values(row, desired)
+    if row.seen is not None:
+        desired = mark_cleared_account(desired, row.seen)
     warnings = _drop_unused(warnings, source, desired)
     warnings += _list_login_warnings(
         trust, row, desired, directory_name, is_address_invalid=AccountCode.A104 in warnings
@@ -85,6 +90,11 @@ def build_linked_account(trust: TrustConfig, row: AccountRow, candidate: Candida
         own_idnumber=None if candidate.lms_idnumber == desired.idnumber else candidate.lms_idnumber,
         is_imported=candidate.is_imported,
     )
+
+
+def build_first_written(trust: TrustConfig, row: AccountRow, linked: Account, day: date) -> Account:
+    """Return the values of a linked account that the bridge maintains from now on."""
+    return forget_unknown_values(linked, desired_account(trust.vpd, row.person, trust.accounts, day))
 
 
 def uses_shared_address(row: AccountRow, account: Account) -> bool:

@@ -5,7 +5,9 @@ from typing import Final, NamedTuple
 
 from services.outbound.model.accounts import list_values
 from services.outbound.model.changes import AccountChange, Change, SiteAbilities
+from services.outbound.model.jobs import set_job_values
 from services.outbound.rules.accounts import AccountDecision
+from services.outbound.rules.job_questions import show_value
 from services.outbound.rules.training import TrainingChange
 from shared.codes import AccountCode
 from shared.config import TrustConfig
@@ -85,8 +87,13 @@ def describe_hierarchy(change: Change[HierarchyItem]) -> Item:
 
 def describe_job(change: Change[JobAssignment], existing: ExistingJob | None) -> Iterator[Item]:
     """Yield a job's change. ``existing`` is the job that it would take over."""
-    before = _format_job(existing.job if existing else change.before)
-    after = "" if change.operation == "remove_job_assignment" else _format_job(change.after)
+    old = change.before
+    new = change.after
+    if existing:
+        old = set_job_values(existing.job, {name: show_value(existing, name) for name in existing.unnamed})
+        new = set_job_values(new, {name: getattr(old, name) for name in new.unknown})
+    before = _format_job(old)
+    after = "" if change.operation == "remove_job_assignment" else _format_job(new)
     if before != after:
         yield Item("job", change.key, before, after)
 

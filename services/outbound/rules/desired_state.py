@@ -88,6 +88,8 @@ def ended_jobs(current: Mapping[str, JobAssignment], person: Person) -> dict[str
             job.position,
             job.manager,
             job.manager_job,
+            job.cleared,
+            job.is_untitled,
         )
     return ended
 
@@ -111,6 +113,7 @@ def _job_assignment(vpd: str, person: Person, job: Job, policy: AccountPolicy) -
         idnumber=make_idnumber(vpd, job.assignment_id),
         account=make_idnumber(vpd, person.person_id),
         full_name=position_title(job.position_name) or job.assignment_number or job.assignment_id,
+        is_untitled=not position_title(job.position_name),
         start=job.start,
         end=job.end,
         organisation=make_idnumber(vpd, job.organisation_id) if job.organisation_id and policy.hierarchies else "",
@@ -121,7 +124,7 @@ def _job_assignment(vpd: str, person: Person, job: Job, policy: AccountPolicy) -
 
 
 def _profile_field(person: Person, manager: str, mapping: FieldMapping) -> ProfileField | None:
-    """Build a profile field, or return None if it is a menu that has no option for the value. Empty clears it."""
+    """Build a profile field, or return None if it is a menu that has no option for the value."""
     value = manager if mapping.source == "manager" else _field_value(person, mapping)
     value = mapping.values.get(value, value)
     if mapping.kind == "menu" and value and value not in mapping.options:

@@ -11,7 +11,7 @@ from datetime import date
 from typing import Final
 from unicodedata import normalize
 
-from services.outbound.model.accounts import AccountRow
+from services.outbound.model.accounts import AccountRow, set_values
 from services.outbound.model.changes import SiteAbilities
 from services.outbound.model.drift import (
     PURGE_CODES,
@@ -25,6 +25,7 @@ from services.outbound.model.keys import is_stand_in_address
 from services.outbound.rules.account_values import list_owned_by_lms
 from services.outbound.rules.accounts import AccountDecision, decide_account
 from services.outbound.rules.training_drift import TrainingComparison
+from services.outbound.rules.unknown_values import forget_hierarchies
 from shared.config import TrustConfig
 from shared.lms.linking_port import ExistingJob
 from shared.lms.product import Capability
@@ -109,7 +110,10 @@ def add_edits(trust: TrustConfig, decision: AccountDecision, current: Candidate)
     row = decision.row
     if row.seen and row.seen.suspended and decision.desired.suspended and not current.suspended:
         return replace(row, is_held=True)  # closing it again is a repair
-    edits = _list_edits(trust, row, row.seen, current) if row.seen else ()
+    edits: tuple[EditedValue, ...] = ()
+    if row.seen:
+        first_written = row.seen.unknown - decision.desired.unknown
+        edits = _list_edits(trust, row, set_values(row.seen, dict.fromkeys(first_written, "")), current)
     drift = Drift(row.person_id, Code.ACCOUNT_CHANGED, values=edits)
     return replace(row, edits=drift, is_found_suspended=current.suspended)
 
@@ -161,14 +165,14 @@ def _list_edits(trust: TrustConfig, row: AccountRow, last: Account, current: Can
     if "names" not in lms_owned:
         values.append(EditedValue("first_name", current.first_name, last.first_name))
         values.append(EditedValue("last_name", current.last_name, last.last_name))
-        if last.middle_names and current.middle_names is not None:
+        if "middle_names" not in last.unknown and current.middle_names is not None:
             values.append(EditedValue("middle_names", current.middle_names, last.middle_names))
     if "email" not in lms_owned and current.email and _differs(last.email.lower(), current.email.lower()):
         values.append(EditedValue("email", current.email, last.email))
     sets_auth = not row.is_linked and Capability.KEEPS_AUTH not in trust.lms.accounts_capabilities
     if sets_auth and "username" not in lms_owned and last.auth and current.auth:
         values.append(EditedValue("auth", current.auth, last.auth))
-    for item in last.fields:
+    for item in last.known_fields:
         empty = "0" if item.kind == "checkbox" else ""
         values.append(EditedValue(item.name, current.fields.get(item.name) or empty, item.value or empty))
     return tuple(value for value in values if _differs(value.written, value.in_lms))
@@ -192,14 +196,20 @@ def _compare_jobs(
         if item is None:
             yield Drift(person_id, Code.JOB_MISSING, "job", key)
         elif item.job != job:
-            drift = find_job_edits(person_id, job, item)
+            drift = find_job_edits(person_id, job if trust.accounts.hierarchies else forget_hierarchies(job), item)
             if drift.values:
                 yield drift
 
 
-def find_job_edits(person_id: str, job: JobAssignment, item: ExistingJob) -> Drift:
-    """Return how a job in the LMS differs from the one that was written. It may have no values."""
-    values = (EditedValue(name, getattr(item.job, name), getattr(job, name)) for name in _JOB_VALUES)
+def find_job_edits(person_id: str, job: JobAssignment, item: ExistingJob, update: JobAssignment | None = None) -> Drift:
+    """Return how a job in the LMS differs from the one that was written. It may have no values.
+
+    A value without a source counts only if the ``update`` is about to replace it.
+    """
+    unknown = job.unknown & (update or job).unknown
+    item = replace(item, fills=tuple(sorted(unknown)))
+    names = [name for name in _JOB_VALUES if name not in unknown]
+    values = [EditedValue(name, getattr(item.job, name), getattr(job, name)) for name in names]
     is_ignored = {name: "" < getattr(job, name) < _FIRST_STORABLE_DAY for name in ("start", "end")}
     key = _KEY.match(item.job.manager)
     if key and not job.idnumber.startswith(key[0]):  # handed over in a merger

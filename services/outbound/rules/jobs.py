@@ -14,10 +14,17 @@ from msgspec import structs
 from services.outbound.model.changes import Change, Outcome
 from services.outbound.model.drift import EditedValue
 from services.outbound.model.holds import Dependency, HeldChange, HoldKind
-from services.outbound.model.jobs import JobHolder, JobReferences, JobsResult, JobsRow
+from services.outbound.model.jobs import JobHolder, JobReferences, JobsResult, JobsRow, set_job_values
 from services.outbound.rules.dependencies import depend_on_leaver, depend_on_updates
 from services.outbound.rules.desired_state import desired_jobs, ended_jobs
 from services.outbound.rules.drift import find_job_edits
+from services.outbound.rules.job_questions import (
+    depend_on_questions,
+    describe_adoption,
+    describe_loss,
+    list_replacements,
+)
+from services.outbound.rules.unknown_values import mark_cleared_job
 from services.outbound.rules.updates import JOB_FIELDS, describe_job_removal, is_on_hold, list_job_updates
 from shared.config import TrustConfig
 from shared.lms.linking_port import ExistingJob
@@ -39,10 +46,31 @@ def decide_jobs(
     if suspension:
         desired = _keep_jobs_open(row, desired, suspension)
     changes = [_decide_put(row, job, references, today) for job in desired.values()]
+    awaits_successor = any(_awaits_adoption(row, job) for job in desired.values())
     for key, job in row.jobs.items():
-        if key not in desired:
-            changes.append(_decide_removal(row, job, today, is_replaced=bool(desired)))
+        if key not in desired and not awaits_successor:
+            changes.append(_decide_removal(row, job, desired, today))
     return [change for change in changes if change]
+
+
+def _awaits_adoption(row: JobsRow, job: JobAssignment) -> bool:
+    if job.idnumber not in row.guessed:
+        return False
+    return is_on_hold(describe_adoption(row, job, row.targets[job.idnumber]), row.held_updates)
+
+
+def _ask_before_put(row: JobsRow, job: JobAssignment, today: date) -> tuple[JobAssignment, tuple[Dependency, ...]]:
+    """Return the job without the values whose question is on hold, and the answers that it still needs."""
+    questions = []
+    if job.idnumber in row.guessed:
+        questions.append(describe_adoption(row, job, row.targets[job.idnumber]))
+    unwritten = replace(job, organisation="", position="")
+    for name, question in list_replacements(row, job).items():
+        if is_on_hold(question, row.held_updates):
+            job = _keep_value(job, unwritten, name)
+        else:
+            questions.append(question)
+    return job, depend_on_questions(row, questions, today)
 
 
 def _keep_jobs_open(
@@ -68,10 +96,12 @@ def _has_left(row: JobsRow) -> bool:
 
 
 def _decide_put(row: JobsRow, desired: JobAssignment, references: JobReferences, today: date) -> JobChange | None:
-    job = _without_missing_references(desired, references)
+    if _awaits_adoption(row, desired):
+        return None
+    job, on_answers = _ask_before_put(row, _without_missing_references(desired, references), today)
     written = row.jobs.get(job.idnumber)
     if written is None:
-        return _build_put(row, job, ())
+        return _build_put(row, job, on_answers)
     leavers = []
     if _has_left(row) and row.person_id not in references.held_leavers:
         leavers.append(row.person_id)
@@ -94,7 +124,7 @@ def _decide_put(row: JobsRow, desired: JobAssignment, references: JobReferences,
     on_updates = depend_on_updates(HoldKind.JOB_UPDATES, updates, row.reviewed_until, today)
     if manager is None or written.manager_job not in manager.jobs:
         row = _discount_lost_manager(row, written)
-    return _build_put(row, job, (*map(depend_on_leaver, leavers), *on_updates))
+    return _build_put(row, mark_cleared_job(job, written), (*map(depend_on_leaver, leavers), *on_updates, *on_answers))
 
 
 def _discount_lost_manager(row: JobsRow, written: JobAssignment) -> JobsRow:
@@ -121,15 +151,22 @@ def _list_limited_fields(row: JobsRow, written: JobAssignment, references: JobRe
 def _keep_value(job: JobAssignment, written: JobAssignment, name: str) -> JobAssignment:
     if name == "manager":
         return replace(job, manager=written.manager, manager_job=written.manager_job)
+    if name == "full_name":
+        return replace(job, full_name=written.full_name, is_untitled=written.is_untitled)
     return replace(job, **{name: getattr(written, name)})
 
 
-def _decide_removal(row: JobsRow, job: JobAssignment, today: date, *, is_replaced: bool) -> JobChange | None:
-    removal = describe_job_removal(row.person_id, job, is_replaced=is_replaced)
+def _decide_removal(
+    row: JobsRow, job: JobAssignment, desired: Mapping[str, JobAssignment], today: date
+) -> JobChange | None:
+    removal = describe_job_removal(row.person_id, job, is_replaced=bool(desired))
     depends_on = depend_on_updates(HoldKind.JOB_UPDATES, [removal], row.reviewed_until, today)
+    loss = describe_loss(row, job.idnumber, desired)
+    if loss:
+        depends_on = depend_on_questions(row, [loss], today)
     if _has_left(row):
         depends_on = (depend_on_leaver(row.person_id),)
-    elif is_on_hold(removal, row.held_updates):
+    elif is_on_hold(loss or removal, row.held_updates):
         return None
     existing = row.existing.get(job.idnumber)
     before = existing.job if existing else job
@@ -145,12 +182,19 @@ def _build_put(row: JobsRow, job: JobAssignment, depends_on: tuple[Dependency, .
     if existing and not written and row.has_been_grouped:  # a merge could not take it from this account
         edits = find_job_edits(row.person_id, job, existing)
         return structs.replace(change, overwrites=edits if edits.values else None)
+    if written and not existing and key in row.targets:
+        existing = _assume_imported(written, row.targets[key])
     if not (written and existing):
         return change
-    edits = find_job_edits(row.person_id, written, existing)
+    edits = find_job_edits(row.person_id, written, existing, job)
     kept, overwrites = edits.split(_list_repeatable_edits(row, job, existing), asdict(written), asdict(job))
-    found = replace(written, **edits.values_in_lms)
-    return structs.replace(change, after=replace(job, **kept), before=found, overwrites=overwrites)
+    found = set_job_values(written, edits.values_in_lms)
+    return structs.replace(change, after=set_job_values(job, kept), before=found, overwrites=overwrites)
+
+
+def _assume_imported(written: JobAssignment, listed: ExistingJob) -> ExistingJob:
+    """While an import may be pending, only the values that the bridge has never written are certain."""
+    return replace(listed, job=replace(written, **{name: getattr(listed.job, name) for name in written.unknown}))
 
 
 def _list_repeatable_edits(row: JobsRow, job: JobAssignment, existing: ExistingJob) -> list[EditedValue]:

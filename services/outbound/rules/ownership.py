@@ -83,12 +83,9 @@ def refresh_lms_values(current: Account, observed: Candidate, owned: frozenset[P
     if "username" in owned:
         current = replace(current, username=observed.username)
     if "names" in owned:
-        current = replace(
-            current,
-            first_name=observed.first_name,
-            middle_names=current.middle_names if observed.middle_names is None else observed.middle_names,
-            last_name=observed.last_name.rstrip(),
-        )
+        current = replace(current, first_name=observed.first_name, last_name=observed.last_name.rstrip())
+        if observed.middle_names is not None and "middle_names" not in current.unknown:
+            current = replace(current, middle_names=observed.middle_names)
     is_new_address = observed.email.casefold() not in ("", current.email.casefold())
     if is_new_address and ("email" in owned or is_working_address(observed.email)):
         current = replace(current, email=observed.email, has_work_email=True)

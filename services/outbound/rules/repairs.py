@@ -16,6 +16,7 @@ from services.outbound.model.holds import Dependency, HoldKind
 from services.outbound.model.keys import make_unlinked_idnumber
 from services.outbound.rules.reversal import merge_observed
 from services.outbound.rules.training import build_withdrawal
+from services.outbound.rules.unknown_values import forget_unknown_values
 from shared.lms.linking_port import AccountLink
 from shared.lms.writer_port import Account, Candidate, Certification, Evidence
 
@@ -62,7 +63,8 @@ def decide_repair(drift: Drift, written: Account, observed: Candidate | None, na
         return decide_idnumber_repair(drift, written)
     if code in EDIT_CODES:
         values = {edit.name: edit.written for edit in drift.values}
-        return _make_repair(drift, _build_edit(drift, merge_observed(written, observed), values, name))
+        current = forget_unknown_values(merge_observed(written, observed), written)
+        return _make_repair(drift, _build_edit(drift, current, values, name))
     return None
 
 

@@ -15,6 +15,7 @@ from services.outbound.model.jobs import JobsRow
 from services.outbound.model.keys import is_stand_in_address, make_stand_in_address, make_unlinked_idnumber
 from services.outbound.rules.account_values import list_owned_by_lms
 from services.outbound.rules.ownership import Part
+from services.outbound.rules.unknown_values import mark_cleared_account, mark_cleared_job
 from shared.config import TrustConfig
 from shared.lms.linking_port import AccountLink, ExistingJob, IdnumberChange
 from shared.lms.writer_port import Account, Candidate, JobAssignment
@@ -65,7 +66,7 @@ def build_restored(
     fields = tuple(
         original_fields.get(field.name, field) if field in written.fields else field for field in current.fields
     )
-    return replace(current, fields=fields, **changes)
+    return mark_cleared_account(replace(current, fields=fields, **changes), current)
 
 
 def build_retired(current: Account) -> Account:
@@ -122,11 +123,14 @@ def decide_job_reversal(
 ) -> list[Change[Any]]:
     """Return the changes that restore the jobs that were there before, and remove the others in ``written``."""
     existed = {value.key for value in earlier if value.job or value.adopted_job}
-    steps: list[tuple[Operation, object]] = [
-        ("restore_jobs", value.adopted_job) if value.adopted_job else ("put_job_assignment", value.job)
-        for value in earlier
-        if value.key in existed
-    ]
+    steps: list[tuple[Operation, object]] = []
+    for value in earlier:
+        last = written.get(value.key)
+        if value.adopted_job:
+            unknown = sorted(last.unknown) if last else []
+            steps.append(("restore_jobs", replace(value.adopted_job, fills=tuple(unknown))))
+        elif value.job:
+            steps.append(("put_job_assignment", mark_cleared_job(value.job, last or value.job)))
     steps += [("remove_job_assignment", job) for key, job in written.items() if key not in existed]
     return [Change(person_id, operation, job, cause="reversal") for operation, job in steps]
 
@@ -201,6 +205,7 @@ def find_earlier_account(values: Sequence[EarlierValue]) -> EarlierValue | None:
 
 def build_overwritten_value(drift: Drift, today: date) -> EarlierValue:
     """Return the record of what a repair overwrites."""
-    return EarlierValue(
-        drift.person_id, "drift", make_digest(drift.id, drift.fingerprint), drift=drift, overwritten_on=today
-    )
+    key = make_digest(drift.id, drift.fingerprint)
+    if drift.job and drift.job.only_fills:
+        key = f"emptied-jobs:{drift.reference}"  # as the migration that lists them has it
+    return EarlierValue(drift.person_id, "drift", key, drift=drift, overwritten_on=today)

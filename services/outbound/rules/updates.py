@@ -11,6 +11,7 @@ from services.outbound.model.accounts import AccountRow, list_values, set_values
 from services.outbound.model.holds import HeldChange, make_digest
 from services.outbound.model.jobs import JobsRow
 from services.outbound.model.keys import is_stand_in_address
+from services.outbound.rules.job_questions import QUESTION_GROUPS
 from shared.config.surges import SurgePolicy
 from shared.lms.writer_port import Account, JobAssignment
 
@@ -23,6 +24,8 @@ _JOB_REMOVED: Final = "job removed"
 
 def compute_update_limit(policy: SurgePolicy, group: str, accounts: int) -> int:
     """Return in how many accounts or jobs a field may be changed or emptied in a day without approval."""
+    if group in QUESTION_GROUPS:
+        return 0
     percent = policy.max_updates_percent
     if group.endswith((_EMPTIED, _JOB_REMOVED)):
         percent = policy.max_emptied_percent

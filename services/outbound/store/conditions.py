@@ -41,11 +41,12 @@ def build_kept_edits(kind: str) -> str:
         AND d.change->>'kind' = '{kind}' AND d.state IN ('held', 'returned'))"""
 
 
-def build_held_updates(kind: HoldKind) -> str:
+def build_held_updates(kind: HoldKind, *, only_rejected: bool = False) -> str:
     """Return an object with the fingerprints of the updates to the account ``a`` that are on hold, by key."""
+    state = "= 'rejected'" if only_rejected else "<> 'approved'"
     return f"""COALESCE((SELECT jsonb_object_agg(h.key, h.fingerprint) FROM (SELECT * FROM outbound.held_surges h
             WHERE (h.vpd, h.person_id) = (a.vpd, a.person_id) OFFSET 0) h
-        WHERE h.kind = '{kind}' AND h.state <> 'approved'), '{{}}')"""
+        WHERE h.kind = '{kind}' AND h.state {state}), '{{}}')"""
 
 
 def build_trust_condition(stage: Stage, vpd: str, is_planning: str = "CAST(:is_planning AS boolean)") -> str:

@@ -10,7 +10,7 @@ from services.outbound.model.changes import Change, Outcome
 from services.outbound.model.jobs import HierarchyRow, JobHolder, JobsRow
 from services.outbound.model.keys import make_idnumber
 from services.outbound.rules.hierarchy import decide_hierarchy
-from services.outbound.rules.job_adoption import pair_existing_jobs
+from services.outbound.rules.job_adoption import find_targets, list_adopted
 from services.outbound.rules.jobs import JobChange, decide_jobs, is_released, list_desired_jobs, record_jobs
 from services.outbound.rules.uncleared import compare_values, keeps_old_values, list_job_values
 from services.outbound.store.accounts import account_store, job_store
@@ -173,39 +173,26 @@ class JobSync(SyncWorker):
 async def decide_after_reading(
     context: SyncContext, rows: Sequence[JobsRow], *, is_forecast: bool = False
 ) -> JobDecision:
-    """Decide these people's jobs, knowing what each change would overwrite.
-
-    Once the bridge has written a job for someone, their other jobs are left alone.
-    """
+    """Decide these people's jobs, knowing what each change would overwrite or take over."""
     trust = context.trust
     today = context.work.clock.today()
     desired = {row.person_id: list_desired_jobs(trust, row) for row in rows}
     async with context.work.reading() as connection:
         references = await job_store.load_references(connection, trust, rows, desired, today, is_forecast=is_forecast)
     changes = {row.person_id: decide_jobs(row, desired[row.person_id], references, today) for row in rows}
-    sought = {
-        make_idnumber(trust.vpd, row.person_id): row
-        for row in rows
-        if _needs_read(context, row, changes[row.person_id])
-    }
+    sought = {make_idnumber(trust.vpd, row.person_id): row for row in rows if changes[row.person_id]}
     listed = await context.read_jobs(list(sought)) if sought else None
+    driver: object = context.site.jobs
+    may_be_stale = isinstance(driver, SupportsDeferredResults)  # an import may not have run yet
     adoptable: dict[tuple[str, str], ExistingJob] = {}
     for account, jobs in (listed or {}).items():
-        row = replace(sought[account], existing={existing.job.idnumber: existing for existing in jobs})
-        changes[row.person_id] = decide_jobs(row, desired[row.person_id], references, today)
-        if row.is_linked and not row.jobs:
-            pairs = pair_existing_jobs(row.person, desired[row.person_id], jobs, today.isoformat())
-            adoptable |= {(row.person_id, idnumber): existing for idnumber, existing in pairs.items()}
+        person_id = sought[account].person_id
+        row = find_targets(trust, sought[account], desired[person_id], jobs, today.isoformat())
+        if not may_be_stale:
+            row = replace(row, existing={existing.job.idnumber: existing for existing in jobs})
+        changes[person_id] = decide_jobs(row, desired[person_id], references, today)
+        adoptable |= {(person_id, idnumber): existing for idnumber, existing in list_adopted(row).items()}
     return JobDecision(desired, list(chain.from_iterable(changes.values())), adoptable)
-
-
-def _needs_read(context: SyncContext, row: JobsRow, changes: Sequence[JobChange]) -> bool:
-    if changes and row.is_linked and not row.jobs:
-        return True
-    may_overwrite = any(change.before or row.has_been_grouped for change in changes)
-    driver: object = context.site.jobs
-    # An import's jobs may be out of date.
-    return may_overwrite and not isinstance(driver, SupportsDeferredResults)
 
 
 def _choose_claimants(puts: Sequence[JobChange], rows: Mapping[str, JobsRow]) -> dict[str, JobsRow]:

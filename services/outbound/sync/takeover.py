@@ -18,7 +18,7 @@ from services.outbound.model.accounts import CANNOT_KEEP_IDNUMBER, AccountRow
 from services.outbound.model.changes import EarlierValue, build_link_change
 from services.outbound.model.keys import make_idnumber
 from services.outbound.model.mergers import Transfer
-from services.outbound.rules.account_values import build_linked_account
+from services.outbound.rules.account_values import build_first_written, build_linked_account
 from services.outbound.rules.accounts import decide_takeover
 from services.outbound.rules.desired_state import desired_jobs
 from services.outbound.rules.job_adoption import decide_carry_over
@@ -67,6 +67,10 @@ class AccountTakeover(SyncWorker):
         failures = {key: item for key, item in outcomes.items() if isinstance(item, OperationResult)}
         await self.give_back([key for key, result in failures.items() if result.status == "rejected"])
         await self._carry_jobs_over([row for row in known if self._has_our_jobs(outcomes.get(row.person_id))])
+        for row in known:
+            linked = outcomes.get(row.person_id)
+            if isinstance(linked, Account):
+                outcomes[row.person_id] = build_first_written(self._trust, row, linked, self._work.clock.today())
         outcomes |= refusals
         return {row.person_id: outcomes.get(row.person_id, _NO_ACCOUNT) for row in rows}
 

@@ -9,6 +9,7 @@ from services.outbound.holds.kinds.base import HoldSource
 from services.outbound.model.changes import Change, SiteAbilities
 from services.outbound.model.holds import ALL_GROUPS, HeldChange, Limits, Verdict
 from services.outbound.rules.accounts import decide_account
+from services.outbound.rules.job_questions import QUESTION_GROUPS, is_still_asked, list_waiting_removals
 from services.outbound.rules.jobs import decide_jobs, list_desired_jobs
 from services.outbound.rules.updates import compute_update_limit
 from services.outbound.store.accounts import account_store, job_store, people_store
@@ -60,6 +61,28 @@ class AccountUpdates(Updates):
 
 class JobUpdates(Updates):
     """Updates and removals of job assignments."""
+
+    async def propose(self, stored: Mapping[str, HeldChange]) -> Iterable[HeldChange]:
+        proposed = list(await super().propose(stored))
+        questions = [change for change in stored.values() if change.subject in QUESTION_GROUPS]
+        if not (questions and self.trust.syncs_jobs):
+            return proposed
+        people = await job_store.load_people(self.connection, self.trust, [item.person_id for item in questions])
+        rows = {row.person_id: row for row in people}
+        asked = []
+        for question in questions:
+            row = rows.get(question.person_id)
+            if row and is_still_asked(question, row, list_desired_jobs(self.trust, row)):
+                asked.append(replace(question, group=question.subject))
+        # Releasing a removal that waits for an answer would queue the person again and again.
+        waiting = set()
+        for question in asked:
+            waiting.update(list_waiting_removals(question, rows[question.person_id]))
+        return [change for change in proposed if change.key not in waiting] + asked
+
+    async def follow_decision(self, verdict: Verdict, changes: Sequence[HeldChange]) -> None:
+        people = [change.person_id for change in changes if change.subject in QUESTION_GROUPS]
+        await account_store.apply(self.connection, self.vpd, Transition.REQUEUE_JOBS, people)
 
     async def release(self, changes: Sequence[HeldChange]) -> None:
         await super().release(changes)

@@ -12,7 +12,7 @@ from services.outbound.model.jobs import JobsRow
 from services.outbound.model.keys import make_idnumber
 from services.outbound.model.matches import StoredMatch
 from services.outbound.model.mergers import PendingHandover
-from services.outbound.rules.account_values import build_linked_account, list_owned_by_lms
+from services.outbound.rules.account_values import build_first_written, build_linked_account, list_owned_by_lms
 from services.outbound.rules.accounts import AccountDecision, decide_account, decide_takeover, decide_with_taken_values
 from services.outbound.rules.descriptions import Item, describe_account, describe_job
 from services.outbound.rules.job_adoption import decide_carry_over
@@ -91,6 +91,7 @@ class AccountPreview(SyncWorker):
         if not candidate:
             return None
         account = build_linked_account(self._trust, row, candidate, self._work.clock.today())
+        account = build_first_written(self._trust, row, account, self._work.clock.today())
         if account.own_idnumber is None or self._abilities.can_link:
             return account
         if not decide_takeover(self._trust, row.person_id, account):

@@ -22,6 +22,7 @@ from services.outbound.model.jobs import (
 )
 from services.outbound.model.keys import make_idnumber
 from services.outbound.rules.ownership import list_lms_owned
+from services.outbound.rules.unknown_values import forget_hierarchies
 from services.outbound.store.accounts import account_store
 from services.outbound.store.accounts.account_store import Transition
 from services.outbound.store.conditions import (
@@ -161,20 +162,23 @@ def _to_jobs_row(trust: TrustConfig, row: Row[Any]) -> JobsRow:
         file_no=row.file_no,
         person=msgspec.convert(row.person, Person),
         closed=account is not None and account.suspended,
-        jobs={key: _to_job(job) for key, job in row.jobs.items()},
+        jobs={key: _to_job(trust, job) for key, job in row.jobs.items()},
         refused=row.jobs_refused,
         is_linked=is_linked,
         is_lms_owned="jobs" in lms_owned,
         has_been_grouped=row.has_been_grouped,
         drift=msgspec.convert(row.drift, list[Drift]),
         held_updates=row.held_updates,
+        rejected_updates=row.rejected_updates,
+        is_planning=trust.is_planning,
         reviewed_until=row.reviewed_until,
         is_suspended_on_leaving=trust.accounts.suspend_on_termination and "suspended" not in lms_owned,
     )
 
 
-def _to_job(stored: Mapping[str, Any]) -> JobAssignment:
-    return msgspec.convert(stored, UnverifiedJob if "is_unverified" in stored else JobAssignment)
+def _to_job(trust: TrustConfig, stored: Mapping[str, Any]) -> JobAssignment:
+    job: JobAssignment = msgspec.convert(stored, UnverifiedJob if "is_unverified" in stored else JobAssignment)
+    return job if trust.accounts.hierarchies else forget_hierarchies(job)
 
 
 async def find_other_holders(connection: AsyncConnection, vpd: str, jobs: Mapping[str, str]) -> list[JobHolder]:
@@ -231,7 +235,8 @@ _REQUEUE_ORPHANS: Final = text(f"{_REQUEUE_BY_PARENT} AND h.seen->>'parent' <> '
 _SELECT_PEOPLE: Final = (
     "SELECT a.person_id, a.revision, a.file_no, a.person, a.seen, a.matched, a.jobs, a.jobs_refused, "
     f"a.own_person IS NOT NULL AS has_been_grouped, {build_kept_edits('job')} AS drift, "
-    f"{build_held_updates(HoldKind.JOB_UPDATES)} AS held_updates, a.reviewed_until "
+    f"{build_held_updates(HoldKind.JOB_UPDATES)} AS held_updates, a.reviewed_until, "
+    f"{build_held_updates(HoldKind.JOB_UPDATES, only_rejected=True)} AS rejected_updates "
     "FROM outbound.accounts a WHERE a.vpd = :vpd"
 )
 

@@ -70,6 +70,6 @@ _INSERT: Final = build_bulk_insert(EARLIER_VALUES, _COLUMNS, scalars=("vpd", "ca
 
 _OVERWRITTEN: Final = text("""
 SELECT value FROM outbound.earlier_values WHERE vpd = :vpd AND cause = 'repair'
-    AND (person_id, key) > (:person_id, :key) AND :only IN ('', person_id, key)
+    AND (person_id, key) > (:person_id, :key) AND :only IN ('', person_id, key, split_part(key, ':', 1))
     AND :day IN ('', value->>'overwritten_on') ORDER BY person_id, key LIMIT :limit
 """)

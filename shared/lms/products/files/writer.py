@@ -46,6 +46,9 @@ _JOB_COLUMNS: Final = (
     "manager_idnumber",
     "manager_job_idnumber",
 )
+_JOB_REFERENCES: Final = {name.removesuffix("_idnumber"): name for name in _JOB_COLUMNS}
+_CLEARED_COLUMNS: Final = ("user_idnumber", "job_idnumber", "column")
+"""An empty cell cannot say whether its value is unknown or has been cleared, so another file lists the cleared ones."""
 
 
 class FilesDriver:
@@ -104,6 +107,10 @@ class FilesDriver:
 
     async def put_job_assignment(self, jobs: Sequence[JobAssignment]) -> list[OperationResult]:
         """Write a file of job assignments to create or update."""
+        cleared = []
+        for job in jobs:
+            cleared += [(job.account, job.idnumber, _JOB_REFERENCES.get(name, name)) for name in job.cleared]
+        await self._write("clear_value", _CLEARED_COLUMNS, cleared)
         return await self._write("put_job_assignment", _JOB_COLUMNS, [_job_row(job) for job in jobs])
 
     async def remove_job_assignment(self, jobs: Sequence[JobAssignment]) -> list[OperationResult]:
@@ -135,6 +142,11 @@ class FilesDriver:
     async def _write_accounts(self, operation: str, accounts: Sequence[Account]) -> list[OperationResult]:
         names = sorted({field.name for account in accounts for field in account.fields})
         header = (*_ACCOUNT_COLUMNS, *(f"profile_{name}" for name in names))
+        columns = {name: f"profile_{name}" for name in names} | {"middle_names": "middlename"}
+        cleared = []
+        for account in accounts:
+            cleared += [(account.idnumber, "", column) for name, column in columns.items() if name in account.cleared]
+        await self._write("clear_value", _CLEARED_COLUMNS, cleared)
         return await self._write(operation, header, [_account_row(account, names) for account in accounts])
 
     async def _write(

@@ -222,7 +222,9 @@ def _parse_training(payload: Json) -> ObservedTraining:
 
 
 def _account_payload(operation: str, account: Account) -> Json:
-    core_fields = {"middlename": account.middle_names, "auth": account.auth}
+    core_fields = {"auth": account.auth}
+    if "middle_names" not in account.unknown:
+        core_fields["middlename"] = account.middle_names
     return {
         "operation": operation,
         "idnumber": account.idnumber,
@@ -231,7 +233,7 @@ def _account_payload(operation: str, account: Account) -> Json:
         "lastname": account.last_name,
         "email": account.email,
         "account_type": account.account_type,
-        "fields": core_fields | {field.name: field.value for field in account.fields},
+        "fields": core_fields | {field.name: field.value for field in account.known_fields},
     }
 
 
@@ -278,4 +280,5 @@ def _job_payload(item: JobAssignment) -> Json:
         "position": item.position,
         "manager": item.manager,
         "manager_job": item.manager_job,
+        "unknown": sorted(item.unknown),
     }

@@ -1,5 +1,6 @@
 """The operations of ``linking_port`` that both of Totara's accounts drivers get from the plugin."""
 
+import json
 from collections.abc import AsyncIterator, Mapping, Sequence
 from typing import Any, Final
 from zoneinfo import ZoneInfo
@@ -23,6 +24,9 @@ PROTECTED_USER_IDS: Final = ("1", "2")
 
 MAX_SLOW_ROWS_PER_CALL: Final = 50
 """For rows that each hash a password and send an e-mail, or compare a user's training."""
+
+_REFERENCE_COLUMNS: Final = {"organisation": "organisationid", "position": "positionid", "manager": "managerjaid"}
+_SNAPSHOT_COLUMNS: Final = _REFERENCE_COLUMNS | {"full_name": "fullname", "start": "startdate"}
 
 
 class PluginAccountOperations:
@@ -95,8 +99,19 @@ class PluginAccountOperations:
 
     async def restore_jobs(self, jobs: Sequence[ExistingJob]) -> list[OperationResult]:
         """Write snapshots back. A job assignment that has been deleted is created again."""
-        rows = [{"id": job.lms_id, "snapshot": job.snapshot} for job in jobs]
-        return await self._send_rows("restore_jobs", rows, "restore job assignments", size=MAX_SLOW_ROWS_PER_CALL)
+        listed = await self.list_jobs([item.job.account for item in jobs if item.fills])
+        current = {(item.job.account, item.lms_id): item for item in listed}
+        rows = {}
+        for index, item in enumerate(jobs):
+            present = current.get((item.job.account, item.lms_id))
+            if present:
+                rows[index] = {"id": item.lms_id, "snapshot": _merge_snapshots(item, present)}
+            elif not item.only_fills:
+                rows[index] = {"id": item.lms_id, "snapshot": item.snapshot}
+        purpose = "restore job assignments"
+        sent = await self._send_rows("restore_jobs", list(rows.values()), purpose, size=MAX_SLOW_ROWS_PER_CALL)
+        results = dict(zip(rows, sent, strict=True))
+        return [results.get(index, OperationResult("applied")) for index in range(len(jobs))]
 
     async def send_login_messages(self, messages: Sequence[LoginMessage]) -> list[OperationResult]:
         """Have Totara send e-mails. Only a manual account that has never signed in gets an invitation."""
@@ -137,7 +152,23 @@ class PluginAccountOperations:
         return results
 
 
-def _read_job(item: Mapping[str, str]) -> ExistingJob:
+def _read_job(item: Mapping[str, Any]) -> ExistingJob:
     values = {name: item[name] for name in ("start", "end", "organisation", "position", "manager", "manager_job")}
     job = JobAssignment(item["idnumber"], item["user"], item["name"], **values)
-    return ExistingJob(item["id"], job, item["snapshot"])
+    columns = json.loads(item["snapshot"])
+    unnamed = [name for name, column in _REFERENCE_COLUMNS.items() if _is_set(columns.get(column)) and not item[name]]
+    return ExistingJob(item["id"], job, item["snapshot"], tuple(unnamed))
+
+
+def _merge_snapshots(earlier: ExistingJob, present: ExistingJob) -> str:
+    old = json.loads(earlier.snapshot)
+    new = json.loads(present.snapshot)
+    merged = dict(new if earlier.only_fills else old)
+    for name, column in _SNAPSHOT_COLUMNS.items():
+        if name in earlier.fills:
+            merged[column] = new[column] if _is_set(new.get(column)) else old.get(column)
+    return json.dumps(merged)
+
+
+def _is_set(value: object) -> bool:
+    return bool(value) and value != "0"

@@ -22,7 +22,7 @@ _TAG = re.compile(r"<(?!\s)")
 
 
 def normalise_account(account: Account) -> Account:
-    """Normalise the account's values to NFC and strip them, because Moodle stores them as sent."""
+    """Normalise the account's known values to NFC and strip them, because Moodle stores them as sent."""
     return replace(
         account,
         idnumber=_normalise_text(account.idnumber),
@@ -35,7 +35,7 @@ def normalise_account(account: Account) -> Account:
             replace(profile_field, value=_normalise_text(profile_field.value))
             if profile_field.kind == "text"
             else profile_field
-            for profile_field in account.fields
+            for profile_field in account.known_fields
         ),
     )
 

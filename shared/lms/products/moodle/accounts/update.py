@@ -47,7 +47,8 @@ class AccountUpdater:
 
     def cache_middle_names(self, account: Account) -> None:
         """Cache the middle names that Moodle accepted. It never returns them, so there is nothing else to compare."""
-        self._middle_names[account.idnumber] = account.middle_names
+        if "middle_names" not in account.unknown:
+            self._middle_names[account.idnumber] = account.middle_names
 
     async def find(self, idnumbers: Iterable[str]) -> tuple[ResultsByIdnumber, dict[str, MoodleUser]]:
         """Return results for the accounts that cannot be changed, and the accounts that can."""
@@ -83,7 +84,7 @@ class AccountUpdater:
 
     def _build_entry(self, row: MoodleUser, account: Account) -> UserEntry:
         entry = diff_account(row, account)
-        if self._middle_names.get(account.idnumber) == account.middle_names:
+        if "middle_names" in account.unknown or self._middle_names.get(account.idnumber) == account.middle_names:
             return entry
         return UserEntry({**entry.values, "middlename": account.middle_names}, entry.custom)
 

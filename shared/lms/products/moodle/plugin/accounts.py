@@ -2,6 +2,7 @@
 
 from collections.abc import AsyncIterator, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from typing import Final
 
 from shared.errors import LmsMisconfiguredError
@@ -135,9 +136,18 @@ class PluginAccounts:
         return self.list_accounts("")
 
     async def _save_accounts(self, accounts: Sequence[Account], size: int, *, creates: bool) -> list[OperationResult]:
-        rows = [_to_row(account) for account in accounts if _can_send(account)]
+        sendable = await self._repeat_middle_names([account for account in accounts if _can_send(account)])
+        rows = [_to_row(account) for account in sendable]
         results = iter(await self._change_accounts("save_accounts", rows, size, create=creates))
         return [next(results) if _can_send(item) else OperationResult("rejected", "value-invalid") for item in accounts]
+
+    async def _repeat_middle_names(self, accounts: Sequence[Account]) -> list[Account]:
+        """The plugin always writes middle names, so an account with unknown ones is sent those that it has."""
+        sought = [AccountSearchCriteria(account.idnumber) for account in accounts if "middle_names" in account.unknown]
+        names: dict[str, str | None] = {}
+        for criteria, candidates in zip(sought, await self.find_candidates(sought), strict=True):
+            names |= {item.idnumber: item.middle_names for item in candidates if item.idnumber == criteria.idnumber}
+        return [replace(item, middle_names=names.get(item.idnumber) or item.middle_names) for item in accounts]
 
     async def _change_accounts(
         self, function: str, rows: Sequence[object], size: int = MAX_ROWS_PER_CALL, **options: object

@@ -51,7 +51,7 @@ def build_update(account: Account, current: Candidate, dates: DateCorrector) -> 
     ``auth`` is left unchanged: single sign-on methods cannot be set, but accounts that use one can be updated.
     Suspended accounts stay suspended.
     """
-    extra_values: dict[str, Any] = {"custom_fields": _custom_fields(account.fields, current.fields, dates)}
+    extra_values: dict[str, Any] = {"custom_fields": _custom_fields(account.known_fields, current.fields, dates)}
     if account.suspended:
         extra_values["suspended"] = True
     return build_edit(current, _core_fields(account) | extra_values)
@@ -89,7 +89,7 @@ def verify_account(account: Account, user: Mapping[str, Any], returned: Candidat
         return NOT_KEPT
     mismatches = [
         profile_field
-        for profile_field in account.fields
+        for profile_field in account.known_fields
         if (seen := returned.fields.get(profile_field.name, "")) != profile_field.value
         and not (profile_field.kind == "checkbox" and (profile_field.value or "0") == (seen or "0"))
     ]
@@ -103,13 +103,12 @@ def verify_account(account: Account, user: Mapping[str, Any], returned: Candidat
 
 
 def _core_fields(account: Account) -> dict[str, Any]:
-    return {
-        "username": account.username,
-        "firstname": account.first_name,
-        "lastname": account.last_name,
-        "middlename": account.middle_names,
-        **({"email": account.email} if account.email else {}),
-    }
+    values = {"username": account.username, "firstname": account.first_name, "lastname": account.last_name}
+    if "middle_names" not in account.unknown:
+        values["middlename"] = account.middle_names
+    if account.email:
+        values["email"] = account.email
+    return values
 
 
 def _custom_fields(

@@ -16,6 +16,7 @@ JOB: Final[Mapping[str, Any]] = {
 }  # fmt: skip
 
 _RESULT: Final = {"job_assignment": JOB}
+_INPUT_NAMES: Final = {"full_name": "fullname", "start": "start_date"}
 
 CREATE: Final = (
     "mutation($input: totara_job_create_job_assignment_input!) "
@@ -116,6 +117,8 @@ class JobAssignmentWriter:
     def _build_update(self, job: JobAssignment) -> Document:
         manager = {"idnumber": job.manager_job, "user": self._user_reference(job.manager)} if job.manager else None
         values = self._values(job) | {"manager": manager}
+        for name in job.unknown:
+            values.pop(_INPUT_NAMES.get(name, name), None)
         return {"query": UPDATE, "variables": {"target": self._reference(job), "input": values}}
 
     def _build_create(self, job: JobAssignment) -> Document:
@@ -143,13 +146,14 @@ class JobAssignmentWriter:
         if result is None or has_missing_fields(result, _RESULT):
             return OperationResult("unknown", "fields-missing")
         returned = result["job_assignment"]
-        days = [int(returned[name]) if returned[name] else None for name in ("startdate", "enddate")]
-        # Totara stores repeated spaces, but returns them as one.
-        same = (returned["fullname"] or "").split() == job.full_name.split() and days == [
-            self._to_timestamp(job.start),
-            self._to_timestamp(job.end),
-        ]
-        if not same or (managed and bool(job.manager) != bool(returned["managerjaid"])):
+        is_kept = {
+            # Totara stores repeated spaces, but returns them as one.
+            "full_name": (returned["fullname"] or "").split() == job.full_name.split(),
+            "start": int(returned["startdate"] or 0) == (self._to_timestamp(job.start) or 0),
+            "end": int(returned["enddate"] or 0) == (self._to_timestamp(job.end) or 0),
+            "manager": not managed or bool(job.manager) == bool(returned["managerjaid"]),
+        }
+        if not all(is_kept[name] for name in is_kept.keys() - job.unknown):
             return OperationResult("rejected", "not-kept")
         return OperationResult("applied")
 

@@ -117,7 +117,7 @@ class AccountWriter:
         for day in {
             profile_field.value
             for account in shifted
-            for profile_field in account.fields
+            for profile_field in account.known_fields
             if self._is_date_shifted(account, profile_field)
         }:
             self._dates.record_mismatch(day)

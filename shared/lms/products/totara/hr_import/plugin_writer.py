@@ -4,7 +4,7 @@ from collections.abc import AsyncIterator, Collection, Mapping, Sequence
 
 from shared.common.clock import Clock
 from shared.lms.account_settings import LinkSettings
-from shared.lms.linking_port import IdnumberChange
+from shared.lms.linking_port import ExistingJob, IdnumberChange
 from shared.lms.products.totara.drop_folder import DropFolder
 from shared.lms.products.totara.graphql.plugin_index import PluginAccountCache
 from shared.lms.products.totara.hr_import.state import ImportState
@@ -68,3 +68,11 @@ class PluginHrImport(HrImport, PluginAccountOperations):
 
     async def _find_linked_accounts(self, keys: Collection[str]) -> Mapping[str, Candidate]:
         return await self._index.find_linked_accounts(keys)
+
+    async def _read_accounts(self, keys: Sequence[str]) -> Sequence[Candidate]:
+        return await self._index.fetch_accounts_by("idnumbers", keys)
+
+    async def _read_jobs(self, keys: Sequence[str]) -> Sequence[ExistingJob]:
+        if keys and await self.can_link():
+            return await self.list_jobs(keys)
+        return []

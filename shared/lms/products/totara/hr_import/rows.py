@@ -6,8 +6,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import date
 from typing import Final
 
+from shared.lms.products.totara.rules import is_iso_date
 from shared.lms.products.totara.settings import HrImportSettings
-from shared.lms.writer_port import Account, HierarchyItem, JobAssignment
+from shared.lms.writer_port import Account, Candidate, HierarchyItem, JobAssignment
 
 Row = dict[str, str]
 """A row's values by column name, excluding ``timemodified``."""
@@ -52,6 +53,21 @@ def account_row(account: Account, settings: HrImportSettings) -> Row:
             format_date(profile_field.value, settings) if profile_field.kind == "date" else profile_field.value
         )
     return row
+
+
+def list_kept_cells(account: Account, current: Candidate, columns: Sequence[str], settings: HrImportSettings) -> Row:
+    """Return the LMS's own values for the columns without a source, for a site where an empty cell erases."""
+    cells = {}
+    if "middle_names" in account.unknown:
+        cells["middlename"] = current.middle_names or ""
+    known = {item.name for item in account.known_fields}
+    texts = {item.name for item in account.fields if item.kind != "date"}
+    for name, value in current.fields.items():
+        column = f"customfield_{name}"
+        if column in columns and name not in known:
+            is_date = name not in texts and is_iso_date(value)
+            cells[column] = format_date(value, settings) if is_date else value
+    return cells
 
 
 def suspended_row(idnumber: str) -> Row:

@@ -10,6 +10,7 @@ from dataclasses import replace
 from typing import Final, Literal
 
 from shared.common.clock import Clock
+from shared.lms.linking_port import ExistingJob
 from shared.lms.products.totara.drop_folder import DropFolder
 from shared.lms.products.totara.hr_import import rows
 from shared.lms.products.totara.hr_import.hierarchy import HierarchyWriter
@@ -30,6 +31,7 @@ from shared.lms.products.totara.rules import (
 )
 from shared.lms.products.totara.settings import TotaraSiteSettings
 from shared.lms.writer_port import (
+    OPTIONAL_JOB_VALUES,
     Account,
     AccountSearchCriteria,
     Candidate,
@@ -137,11 +139,14 @@ class HrImport:
 
     async def put_job_assignment(self, jobs: Sequence[JobAssignment]) -> list[OperationResult]:
         """Write rows that create or update job assignments."""
+        jobs, erasing = await self._repeat_unknown_values(jobs)
         jobs, link_errors = await self._address_jobs([normalise_job(job) for job in jobs])
         errors = [error or validate_job(job) for job, error in zip(jobs, link_errors, strict=True)]
         owners: dict[str, str] = {}
         desired: dict[str, JobAssignment] = {}
         for index, job in enumerate(jobs):
+            if job.idnumber in erasing:
+                errors[index] = "would-erase"
             if not errors[index] and owners.setdefault(job.idnumber, job.account) != job.account:
                 errors[index] = "job-taken"  # HR Import would confuse the two people's jobs
             if not errors[index] and not rows.is_encodable(rows.job_row(job, self._settings), self._settings):
@@ -172,6 +177,35 @@ class HrImport:
         del keys
         return {}
 
+    async def _read_accounts(self, keys: Sequence[str]) -> Sequence[Candidate]:
+        """Return these accounts, which takes the plugin."""
+        del keys
+        return []
+
+    async def _read_jobs(self, keys: Sequence[str]) -> Sequence[ExistingJob]:
+        """Return these accounts' jobs, which takes the plugin."""
+        del keys
+        return []
+
+    async def _repeat_unknown_values(self, jobs: Sequence[JobAssignment]) -> tuple[list[JobAssignment], set[str]]:
+        """Return the jobs with the LMS's values where a cell would erase them, and those where that is impossible."""
+        at_risk = {"full_name"}
+        if not self.ignores_empty_values("jobs"):
+            at_risk.update(OPTIONAL_JOB_VALUES)
+        listed = await self._read_jobs([job.account for job in jobs if job.unknown & at_risk])
+        current = {(item.job.account, item.job.idnumber): item for item in listed}
+        filled = list(jobs)
+        erasing = set()
+        for index, job in enumerate(jobs):
+            existing = current.get((job.account, job.idnumber))
+            if existing is None:
+                continue
+            names = job.unknown & at_risk
+            filled[index] = replace(job, **{name: getattr(existing.job, name) or getattr(job, name) for name in names})
+            if names.intersection(existing.unnamed):
+                erasing.add(job.idnumber)
+        return filled, erasing
+
     async def _address_jobs(self, jobs: Sequence[JobAssignment]) -> tuple[list[JobAssignment], list[str]]:
         """Return the jobs with the idnumbers that HR Import knows people by, and an error code for each."""
         linked = await self._find_linked_accounts({key for job in jobs for key in (job.account, job.manager)})
@@ -200,15 +234,28 @@ class HrImport:
         accounts = [_fill_blanks(account, linked.get(account.idnumber)) for account in accounts]
         errors = [self._validate(account, linked.get(account.idnumber)) for account in accounts]
         desired = {item.idnumber: item for item, error in zip(accounts, errors, strict=True) if not error}
-        duplicates = find_duplicates(desired)
-        desired = {key: account for key, account in desired.items() if key not in duplicates}
+        refusals = find_duplicates(desired)
+        desired = {key: account for key, account in desired.items() if key not in refusals}
         reactivates = forced and self._settings.delete_mode == "keep"
         overrides = {"suspended": "0"} if reactivates else {}
         file_rows = {key: self._build_row(account, linked.get(key)) | overrides for key, account in desired.items()}
+        if not self.ignores_empty_values("accounts"):
+            await self._repeat_unknown_cells(desired, file_rows)
+        unencodable = [key for key, row in file_rows.items() if not rows.is_encodable(row, self._settings)]
+        for key in unencodable:
+            refusals[key] = "would-erase"
+            del file_rows[key], desired[key]
         await self._uploader.deliver_users(file_rows, forced=forced)
         self._accounts |= desired
-        codes = [error or duplicates.get(account.idnumber) for account, error in zip(accounts, errors, strict=True)]
+        codes = [error or refusals.get(account.idnumber) for account, error in zip(accounts, errors, strict=True)]
         return [OperationResult("rejected", code) if code else ACCEPTED for code in codes]
+
+    async def _repeat_unknown_cells(self, accounts: Mapping[str, Account], file_rows: dict[str, rows.Row]) -> None:
+        columns = rows.user_columns(file_rows.values(), self._settings)
+        for current in await self._read_accounts(list(file_rows)):
+            row = file_rows.get(current.idnumber)
+            if row and row["deleted"] == "0":
+                row.update(rows.list_kept_cells(accounts[current.idnumber], current, columns, self._settings))
 
     def _build_row(self, account: Account, linked: Candidate | None) -> rows.Row:
         if linked is not None:

@@ -24,18 +24,24 @@ def consume(folder: Path) -> Iterator[tuple[str, dict[str, str]]]:
 async def open_account_rig(driver: str, folder: Path) -> AsyncIterator[Rig]:
     accounts: dict[str, Candidate] = {}
     jobs: dict[str, JobAssignment] = {}
+    job_rows: dict[str, dict[str, str]] = {}
 
     async def load_files() -> None:
         for operation, row in consume(folder):
-            key = row["idnumber"]
-            if operation in ("ensure_account", "update_account"):
-                fields = {name.removeprefix("profile_"): value for name, value in row.items()}
+            key = row.get("idnumber", "")
+            if operation == "clear_value":
+                del accounts[row["user_idnumber"]].fields[row["column"].removeprefix("profile_")]
+            elif operation in ("ensure_account", "update_account"):
+                fields = dict(accounts[key].fields) if key in accounts else {}
+                fields |= {name.removeprefix("profile_"): value for name, value in row.items() if value}
+                del fields["lastname"]
                 names = row["username"], row["firstname"], row["lastname"]
                 accounts[key] = Candidate(key, key, *names, row["email"], fields=fields)
             elif operation in ("suspend", "reactivate"):
                 accounts[key] = replace(accounts[key], suspended=operation == "suspend")
             elif operation == "put_job_assignment":
-                jobs[key] = JobAssignment(*row.values())
+                job_rows.setdefault(key, row).update({name: value for name, value in row.items() if value})
+                jobs[key] = JobAssignment(*job_rows[key].values())
             elif operation == "remove_job_assignment":
                 jobs.pop(key, None)
 

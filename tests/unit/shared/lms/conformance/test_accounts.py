@@ -13,6 +13,7 @@ from shared.lms.writer_port import (
     Account,
     AccountSearchCriteria,
     JobAssignment,
+    MayIgnoreEmptyValues,
     OperationResult,
     ProfileField,
     SupportsDeferredResults,
@@ -245,6 +246,18 @@ async def test_username_in_use_is_rejected_as_username_taken(rig: Rig) -> None:
     assert rig.seen(FERN.idnumber) is None
 
 
+@every_driver
+async def test_unknown_values_stay_and_cleared_ones_go(rig: Rig) -> None:
+    await final_statuses(rig, await rig.accounts.ensure_account([FERN]))
+    before = rig.seen(FERN.idnumber)
+    bare = replace(FERN, last_name="Renamed", middle_names="", fields=(FERN.fields[0], ProfileField("ninumber", "")))
+    await final_statuses(rig, await rig.accounts.update_account([bare]))
+    assert rig.seen(FERN.idnumber) == replace(before, last_name="Renamed")
+
+    await final_statuses(rig, await rig.accounts.update_account([replace(bare, cleared=("ninumber",))]))
+    assert bool(rig.seen(FERN.idnumber).fields.get("ninumber")) == isinstance(rig.accounts, MayIgnoreEmptyValues)
+
+
 # Job assignments
 
 PORTER = JobAssignment("999-41", FERN.idnumber, "Porter", start="2026-01-05", organisation="O1", position="P1")
@@ -256,9 +269,10 @@ async def test_job_is_created_updated_and_removed(rig: Rig) -> None:
     assert (await rig.jobs.put_job_assignment([PORTER]))[0].is_successful
     await rig.settle()
     assert rig.seen_jobs(FERN.idnumber) == [PORTER]
-    assert (await rig.jobs.put_job_assignment([replace(PORTER, full_name="Head Porter")]))[0].is_successful
+    only_a_title = JobAssignment(PORTER.idnumber, FERN.idnumber, "Head Porter")
+    assert (await rig.jobs.put_job_assignment([only_a_title]))[0].is_successful
     await rig.settle()
-    assert [job.full_name for job in rig.seen_jobs(FERN.idnumber)] == ["Head Porter"]
+    assert rig.seen_jobs(FERN.idnumber) == [replace(PORTER, full_name="Head Porter")]
     for _ in range(2):
         assert (await rig.jobs.remove_job_assignment([PORTER]))[0].is_successful
         await rig.settle()

@@ -39,7 +39,9 @@ TOM = Account("999-9000002", "tom", "Tom", 'Quote"d, Name', "tom@trust.example",
 
 def expected_candidate(account: Account, number: int = 1) -> Candidate:
     """Return the candidate that the sandbox should report for an account."""
-    built_in = {"account_type": account.account_type, "middlename": account.middle_names, "auth": account.auth}
+    built_in = {"account_type": account.account_type, "auth": account.auth}
+    if account.middle_names:
+        built_in["middlename"] = account.middle_names
     return Candidate(
         lms_id=str(number),
         idnumber=account.idnumber,

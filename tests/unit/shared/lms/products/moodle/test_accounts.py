@@ -101,10 +101,12 @@ async def test_unreadable_middle_names_are_sent_until_accepted_once(tmp_path: Pa
     async with open_moodle(site) as first:
         await first.driver.ensure_account([ZOE])
     async with open_moodle(site) as later:
-        assert await later.driver.update_account([replace(ZOE, middle_names="")]) == [APPLIED]
+        assert await later.driver.update_account([replace(ZOE, middle_names="", cleared=("middle_names",))]) == [
+            APPLIED
+        ]
         assert later.account("999-1")["middlename"] == ""
         writes = later.count_writes()
-        await later.driver.update_account([replace(ZOE, middle_names="")])
+        await later.driver.update_account([replace(ZOE, middle_names="", cleared=("middle_names",))])
         assert later.count_writes() == writes
 
 
@@ -294,6 +296,7 @@ async def test_a_day_comes_back_as_the_same_day_summer_or_winter(it: MoodleHarne
 async def test_emptied_fields_are_erased_and_need_not_be_there(it: MoodleHarness) -> None:
     await it.driver.ensure_account([ZOE])
     empty = replace(ZOE, fields=tuple(replace(field, value="") for field in ZOE.fields))
+    empty = replace(empty, cleared=tuple(empty.unknown))
     assert await it.driver.update_account([empty]) == [APPLIED]
     assert it.account("999-1")["fields"] == {"volunteer": "0"}
     writes = it.count_writes()

@@ -77,9 +77,10 @@ async def test_search_for_many_people_takes_one_call(site, writer):
     accounts = build_accounts(200)
     await writer.check()
     await writer.ensure_account(accounts)
+    earlier = len(list_calls(site, "find_accounts"))
     found = await writer.find_candidates([AccountSearchCriteria("", email=item.email.upper()) for item in accounts])
     assert [[candidate.idnumber for candidate in match] for match in found] == [[item.idnumber] for item in accounts]
-    assert len(list_calls(site, "find_accounts")) == 1
+    assert len(list_calls(site, "find_accounts")) == earlier + 1
 
 
 async def test_preview_keeps_a_persons_course_in_one_call_and_writes_nothing(site, writer):
@@ -108,7 +109,8 @@ async def test_listings_are_read_to_their_last_page(writer, monkeypatch):
 async def test_lost_reply_keeps_the_earlier_results_and_a_retry_sends_no_second_password(
     site, writer, fault, monkeypatch
 ):
-    accounts, run_call = build_accounts(101), site.call
+    accounts = [replace(account, middle_names="Ann") for account in build_accounts(101)]
+    run_call = site.call
 
     def lose_second_reply(*args):
         setattr(site.faults, fault, int(len(site.calls) == 2))

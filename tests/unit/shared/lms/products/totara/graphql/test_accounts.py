@@ -186,7 +186,7 @@ async def test_profile_fields_are_kept_and_empty_ones_erased(site: SandboxTotara
     assert stored is not None
     assert stored.fields == {field.name: field.value for field in fields}
     erased = tuple(replace(field, value="") for field in fields)
-    assert await driver.update_account([replace(ZOE, fields=erased)]) == [APPLIED]
+    assert await driver.update_account([replace(ZOE, fields=erased, cleared=tuple(stored.fields))]) == [APPLIED]
     stored = read_account(site, "999-1")
     assert stored is not None
     assert stored.fields == {}

@@ -54,7 +54,9 @@ async def test_dates_come_out_right_whatever_the_time_zone_of_the_service_accoun
 
 async def test_only_non_empty_fields_are_cleared(site: SandboxTotara, driver: TotaraGraphql) -> None:
     await driver.ensure_account([DATED])
-    empty = replace(ZOE, fields=(ProfileField("dob", "", "date"), ProfileField("ninumber", "")))
+    empty = replace(
+        ZOE, fields=(ProfileField("dob", "", "date"), ProfileField("ninumber", "")), cleared=("dob", "ninumber")
+    )
     for _ in range(2):  # Totara rejects the whole update if it clears a field that is already empty
         assert await driver.update_account([empty]) == [APPLIED]
     assert site.users()[0]["fields"] == {"esrnumber": "E1"}

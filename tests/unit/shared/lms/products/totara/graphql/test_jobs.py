@@ -6,7 +6,7 @@ import pytest
 
 from sandbox.totara.site import SandboxTotara
 from shared.lms.products.totara.graphql.writer import TotaraGraphql
-from shared.lms.writer_port import HierarchyItem, JobAssignment, OperationResult
+from shared.lms.writer_port import OPTIONAL_JOB_VALUES, HierarchyItem, JobAssignment, OperationResult
 from tests.unit.shared.lms.conformance.rig_totara import read_jobs
 from tests.unit.shared.lms.products.totara.graphql.conftest import APPLIED, TOM, ZOE, rejected
 
@@ -39,7 +39,7 @@ async def test_days_of_jobs_are_the_sites_days_wherever_the_service_account_is(
 async def test_removed_job_fields_are_cleared(site: SandboxTotara, driver: TotaraGraphql) -> None:
     await driver.ensure_account([ZOE, TOM])
     await driver.put_job_assignment([NURSE, BOSS])
-    bare = JobAssignment("J1", "999-1", "Nurse")
+    bare = JobAssignment("J1", "999-1", "Nurse", cleared=OPTIONAL_JOB_VALUES)
     assert await driver.put_job_assignment([bare]) == [APPLIED]
     assert read_jobs(site, "999-1") == [bare]
 
