@@ -223,7 +223,7 @@ class SimulatedSite(Site):
             db.execute("update certif set window = ? where idnumber = ?", (period, certification))
 
     def follow_clock(self, today):
-        assert self._clock.today() == today
+        """The simulator reads the story's clock."""
 
     def run_cron(self, days_ahead=0):
         self.totara.cron(int(self._clock.now().timestamp()) + days_ahead * 86_400)

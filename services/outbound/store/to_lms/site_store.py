@@ -176,7 +176,7 @@ class DriverStateStorage:
 
 
 async def list_certifications_in_use(connection: AsyncConnection, vpd: str, among: Sequence[str]) -> list[str]:
-    """Return those of these certifications that ESR's live training leads to."""
+    """Return those of these certifications that ESR's live training leads to, or that have a mapped completion."""
     return list(await connection.scalars(_IN_USE, {"vpd": vpd, "certifications": among}))
 
 
@@ -244,4 +244,7 @@ _DELETE: Final = text(
 _IN_USE: Final = text("""
 SELECT DISTINCT content->>'certification' FROM outbound.deliveries
 WHERE vpd = :vpd AND ended = '' AND content->>'certification' = ANY(CAST(:certifications AS text[]))
+UNION
+SELECT c->>'certification' FROM outbound.training_history, jsonb_array_elements(completions) c
+WHERE vpd = :vpd AND c->>'mapped' = 'true' AND c->>'certification' = ANY(CAST(:certifications AS text[]))
 """)
