@@ -11,7 +11,6 @@ defined('MOODLE_INTERNAL') || die();
  * One that an administrator has given a due date, or has removed and made again, is the administrator's.
  */
 final class own_assignments {
-
     private const ROWS_PER_PAGE = 5000;
 
     /** A learner who has not opened a certification's courses for this long has given up. */
@@ -59,7 +58,7 @@ final class own_assignments {
     public static function remove(array $input): array {
         self::load_libraries();
         $rows = operations::rows($input, ['user', 'certification', 'id', 'effect']);
-        return operations::run_locked(function() use ($rows) {
+        return operations::run_locked(function () use ($rows) {
             $users = people::by_key(array_column($rows, 'user'));
             // Compare first, because moving a record to the history hides that a person has just edited it.
             foreach (array_chunk(array_column($users, 'id'), comparison::USERS_PER_BATCH) as $userids) {
@@ -167,7 +166,7 @@ final class own_assignments {
                        AND l.timemodified - i.timecreated BETWEEN 0 AND ?
                        AND " . $DB->sql_compare_text('l.description', 255) . " = $entry
               GROUP BY ua.userid, ua.programid";
-        operations::run_locked(function() use ($DB, $USER, $sql, $setting) {
+        operations::run_locked(function () use ($DB, $USER, $sql, $setting) {
             $DB->execute($sql, [ASSIGNTYPE_INDIVIDUAL, $USER->id, $USER->id, self::IMPORT_SECONDS]);
             set_config($setting, 1, 'local_esrbridge');
         });

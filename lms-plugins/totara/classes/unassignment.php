@@ -10,7 +10,6 @@ defined('MOODLE_INTERNAL') || die();
  * the user is assigned again.
  */
 final class unassignment {
-
     /**
      * Does what Totara's assignment::remove() does, which needs a capability to manage every assignment.
      *

@@ -17,6 +17,7 @@ HELD_FILE = VALID_FILE | {
     "reason": "212 of 4000 people held are not in it; it waits for an operator",
 }  # fmt: skip
 HOLDS = ("suspensions", "esr-withdrawals", "lms-withdrawals", "purged-training", "resets", "erasures", "repairs")
+HOLDS += ("assignment-removals",)
 CHECKSUM = "0123456789abcdef"
 SUSPENSION = {
     "key": "9000001",
