@@ -21,7 +21,7 @@ PROFILES_REVISION: Final = "outbound_0041"
 """The revision since which ESR's lines are translated, in 0.4.0."""
 SURGES_REVISION: Final = "outbound_0042"
 """The revision since which surges wait, in 0.4.0."""
-ASSIGNING_REVISION: Final = "outbound_0043"
+ASSIGNING_REVISION: Final = "outbound_0044"
 """The revision since which recording training need not assign anyone, in 0.4.0."""
 
 
