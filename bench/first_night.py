@@ -5,8 +5,10 @@ services run as separate processes. The site is a simulator, unless the environm
 """
 
 import argparse
+import re
 import tempfile
 import time
+from collections import defaultdict
 from contextlib import ExitStack
 from dataclasses import dataclass, field
 from datetime import datetime
@@ -32,6 +34,7 @@ PEOPLE: Final = 7_000
 CHECKED_PEOPLE: Final = 11
 TIMEOUT_SECONDS: Final = 3 * 3600
 
+_GRAPHQL_OPERATION: Final = re.compile(r"\{ (\w+)")
 _DELIVERED: Final = "SELECT count(*) FROM outbound.deliveries WHERE state = 'delivered'"
 
 
@@ -40,6 +43,8 @@ class SiteUsage:
     """The start and end of each call that a site received."""
 
     calls: list[tuple[float, float]] = field(default_factory=list)
+    by_operation: defaultdict[str, list[float]] = field(default_factory=lambda: defaultdict(list))
+    """The seconds of each call."""
 
     def count_busy_seconds(self, since: float) -> float:
         """Return how long the site was answering at least one call."""
@@ -60,6 +65,8 @@ def create_proxy(url: str, usage: SiteUsage) -> FastAPI:
         headers = {name: request.headers[name] for name in ("content-type", "authorization") if name in request.headers}
         response = await client.post(f"{url}/{path}", content=body, headers=headers)
         usage.calls.append((started, time.perf_counter()))
+        operation = _GRAPHQL_OPERATION.search(body.decode())
+        usage.by_operation[operation[1] if operation else path].append(time.perf_counter() - started)
         return Response(response.content, response.status_code, media_type="application/json")
 
     return app

@@ -37,6 +37,10 @@ final class admin_actions {
         cache_helper::purge_all();
     }
 
+    public function purge_all_caches() {
+        purge_all_caches();
+    }
+
     public function add_certification() {
         global $DB;
         $methods = ['completion' => CERTIFRECERT_COMPLETION, 'expiry' => CERTIFRECERT_EXPIRY, 'fixed' => CERTIFRECERT_FIXED];

@@ -1,0 +1,1 @@
+"""The speed of a first night on a real Totara site."""
