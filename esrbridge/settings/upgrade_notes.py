@@ -259,6 +259,14 @@ TRUST_NOTES: Final = (
         revision="outbound_0044",
     ),
     UpgradeNote(
+        "prior-learning",
+        "with Totara's plugin 6.0, a completion by RPL or with an unexplained date will wait for approval, and not "
+        "count until ESR has it. What ESR has already stays",
+        "Choose with 'basis' in the mappings, and list what was sent (docs/prior-learning.md).",
+        concerns=lambda trust: "totara-plugin" in trust.lms.drivers,
+        revision=SURGES_REVISION,
+    ),
+    UpgradeNote(
         "withheld-leavers",
         "suspensions that were rejected for a coming day, or left out of its approval, are still held on that day. "
         "They appear undecided, because the two were stored alike",

@@ -10,6 +10,7 @@ from services.competency.store import PersonKey
 from services.competency.translation.history import TrainingHistory
 from shared import events
 from shared.accounting import Fate
+from shared.common.basis import DOUBTS
 from shared.db.unit_of_work import UnitOfWork
 from shared.events import Cause
 
@@ -168,6 +169,7 @@ def _build_completion_event(key: PersonKey, decision: Decision, revision: int) -
         method=decision.method,
         course=decision.course,
         newer_removed=decision.provenance.newer_removed,
+        basis=decision.provenance.completion_basis,
         doubt=_describe_doubt(decision),
         reason=decision.reason,
     )
@@ -175,7 +177,10 @@ def _build_completion_event(key: PersonKey, decision: Decision, revision: int) -
 
 def _describe_doubt(decision: Decision) -> str:
     """An impossible date without a warning about the expiry is an edit that was not applied."""
+    doubts = []
+    if decision.provenance.is_doubted:
+        doubts.append(DOUBTS[decision.provenance.completion_basis])
     conflict = decision.provenance.conflict
     if decision.warnings and conflict and conflict[0] == events.ConflictCode.IMPOSSIBLE_DATE:
-        return "the expiry is years beyond the renewal period"
-    return ""
+        doubts.append("the expiry is years beyond the renewal period")
+    return "; ".join(doubts)

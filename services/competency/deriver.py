@@ -113,7 +113,8 @@ class DecisionDeriver:
             if not stored and not person_facts:  # no training facts now or in the past
                 continue
             earlier = all_decisions(stored)
-            decided = decide(known, person_facts, catalogues[key[0]], earlier, day, list_refusals(stored))
+            confirmed = {entry.decision.key: entry.confirmed_day for entry in stored.values() if entry.answer}
+            decided = decide(known, person_facts, catalogues[key[0]], earlier, day, list_refusals(stored), confirmed)
             keep_arrivals(decided, earlier)
             changes.holdings[key] = compute_holdings(catalogues[key[0]], decided, known.recalls)
             withdraws = mappings[key[0]].on_removal == "withdraw"
@@ -263,10 +264,18 @@ def _apply_decision(
     if stored is not None and before == decision:
         return []
     revision = stored.revision if stored else 0
-    if before is None or before.content != decision.content or _has_news_of_copies(decision, before):
+    has_changed = before is None or before.content != decision.content or _has_news_of_copies(decision, before)
+    if has_changed or (stored is not None and _has_news_for_hold(decision, stored)):
         revision += 1
         publisher.publish(decision, before, revision, publisher.cause)
     return [(key, StoredDecision(decision, revision))]
+
+
+def _has_news_for_hold(decision: Decision, stored: StoredDecision) -> bool:
+    """Whether a doubt has come or gone before ESR got the completion. Afterwards, a revision could resend it."""
+    if decision.verdict != "to_esr" or (stored.answer and not stored.is_withdrawn_from_esr):
+        return False
+    return decision.provenance.is_doubted != stored.decision.provenance.is_doubted
 
 
 def _has_news_of_copies(decision: Decision, before: Decision) -> bool:

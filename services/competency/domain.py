@@ -14,6 +14,7 @@ import msgspec
 from services.competency.translation import shared_imports
 from services.competency.translation.acceptance import PersonState
 from services.competency.translation.achievements import Achievement, PersonContext, parse_achievement
+from services.competency.translation.basis_policy import apply_basis_rules
 from services.competency.translation.catalogue import Catalogue, Definition, version_family
 from services.competency.translation.certification_status import certification_statuses, flag_outdated_current_records
 from services.competency.translation.corrections import apply_corrections, decide_removals
@@ -58,12 +59,14 @@ def decide(
     before: PreviousDecisions,
     day: date = date.min,
     refusals: Mapping[str, str] | None = None,
+    confirmed: Mapping[str, str] | None = None,
 ) -> dict[tuple[str, str], Decision]:
     """Decide what each of one person's facts means.
 
     ``known`` is the person's state from ``people``. ``before`` holds all earlier decisions, including removed ones. An
     achievement that expired before the business ``day`` is not written to the LMS as a certification. ``refusals``
-    identifies, by decision key, the last item sent to ESR if ESR refused its content.
+    identifies, by decision key, the last item sent to ESR if ESR refused its content. ``confirmed`` has the day of
+    the training in each that ESR loaded.
     """
     person = known if isinstance(known, PersonState) else PersonState("employee" if known else "")
     all_facts = respell_certifications(facts, catalogue, before)
@@ -94,7 +97,7 @@ def decide(
     if lms.live or imported:
         in_esr = _group_by_competence(item for item in counting if _stands_in_esr(item, context))
         completions = [
-            decision
+            apply_basis_rules(decision, catalogue.mapping_set.basis, before, confirmed or {})
             for record in lms.live
             for decision in decide_completion(record, context, in_esr, before, is_copy=record.completion.key in copies)
         ]

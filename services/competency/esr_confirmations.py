@@ -46,6 +46,15 @@ def list_affected_people(confirmations: Iterable[ConfirmationEvent]) -> set[tupl
     }
 
 
+async def find_people_with_doubts(
+    connection: AsyncConnection, confirmations: Iterable[ConfirmationEvent]
+) -> set[tuple[str, str]]:
+    """Return the trust and person ID of each item whose completion counts only once ESR has it."""
+    keys = sorted({(event.vpd, event.person_id, event.key) for event in confirmations})
+    rows = await execute_bulk(connection, _DOUBTED, ("vpd", "person_id", "key"), keys)
+    return {(row.vpd, row.person_id) for row in rows}
+
+
 async def save_confirmations(
     connection: AsyncConnection, confirmations: Sequence[ConfirmationEvent], now: datetime
 ) -> None:
@@ -112,6 +121,13 @@ _UPSERT_CONFIRMATIONS: Final = text("""
     WHERE held.revision < excluded.revision OR (held.state = 'overdue' AND excluded.state <> 'overdue')
     RETURNING held.vpd, held.person_id, held.key
 """)
+
+_DOUBTED: Final = text(f"""
+SELECT t.vpd, t.person_id FROM {build_unnest("vpd", "person_id", "key")} CROSS JOIN LATERAL (
+    SELECT decision FROM competency.decisions
+    WHERE (vpd, person_id, source, key) = (t.vpd, t.person_id, 'lms', t.key) OFFSET 0) d
+WHERE d.decision -> 'provenance' ->> 'is_doubted' = 'true'
+""")  # noqa: S608 - made of constants
 
 _SUMMARISE: Final = text(f"""
 WITH last AS (

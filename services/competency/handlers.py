@@ -118,7 +118,9 @@ class CompetencyHandlers:
         if confirmations := esr_confirmations.filter_confirmations(received):
             async with self._work.engine.begin() as connection:
                 await esr_confirmations.save_confirmations(connection, confirmations, self._work.clock.now())
-            affected = dict.fromkeys(esr_confirmations.list_affected_people(confirmations), NO_CAUSE) | affected
+                answered = await esr_confirmations.find_people_with_doubts(connection, confirmations)
+            answered |= esr_confirmations.list_affected_people(confirmations)
+            affected = dict.fromkeys(answered, NO_CAUSE) | affected
         async with self._work.unit() as uow:
             mappings = await self.deriver.lock_mappings(uow, {vpd for vpd, _ in affected}) if affected else {}
             await self.deriver.derive_people(uow, mappings, affected)

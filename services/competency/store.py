@@ -38,6 +38,10 @@ class StoredDecision(msgspec.Struct, frozen=True, gc=False):
     """Whether the bridge has taken the completion out of ESR and not sent it again, as in a rollback."""
     refusal: str = ""
     """The file and position of the last item sent, if ESR refused its content."""
+    answer: str = ""
+    """The summary of ESR's answer to the last item sent, or that it is overdue."""
+    confirmed_day: str = ""
+    """The day of the training in that item, if ESR loaded it."""
 
 
 async def lock_people(connection: AsyncConnection, keys: Iterable[PersonKey]) -> dict[PersonKey, PersonState]:
@@ -145,10 +149,12 @@ async def load_decisions(
         _DECISIONS, {"vpd": [vpd for vpd, _ in ordered], "person_id": [person_id for _, person_id in ordered]}
     )
     by_person: dict[PersonKey, dict[tuple[str, str], StoredDecision]] = defaultdict(dict)
-    for vpd, person_id, revision, encoded, is_withdrawn, refused in rows.all():
+    for vpd, person_id, revision, encoded, is_withdrawn, refused, answer, confirmed_day in rows.all():
         decision = _DECISION.decode(encoded)
         refusal = refused[1] if refused and get_remedy(refused[0]) == "content" else ""
-        by_person[vpd, person_id][decision.identity] = StoredDecision(decision, revision, is_withdrawn, refusal)
+        by_person[vpd, person_id][decision.identity] = StoredDecision(
+            decision, revision, is_withdrawn, refusal, answer, confirmed_day
+        )
     return by_person
 
 
@@ -278,8 +284,16 @@ _REFUSED: Final = f"""CASE WHEN d.answer LIKE 'rejected %' OR d.answer LIKE 'cor
 ) END"""
 """The code and the item, if ESR rejected the last record sent."""
 
+_CONFIRMED_DAY: Final = f"""CASE WHEN d.answer NOT LIKE 'confirmed%' AND d.answer NOT LIKE 'correction confirmed%'
+    THEN ''
+    WHEN d.decision -> 'provenance' -> 'earlier_days' IS NULL THEN d.decision ->> 'achieved_on'
+    ELSE COALESCE((SELECT a.achieved_on FROM competency.answers a
+        WHERE (a.vpd, a.person_id, a.key) = (d.vpd, d.person_id, d.key) ORDER BY {LAST_SENT_FIRST} LIMIT 1), '') END"""
+"""Only a completion that was re-dated needs the look-up."""
+
 _DECISIONS: Final = text(
-    f"SELECT d.vpd, d.person_id, d.revision, CAST(d.decision AS text), {_IS_WITHDRAWN}, {_REFUSED} "
+    f"SELECT d.vpd, d.person_id, d.revision, CAST(d.decision AS text), {_IS_WITHDRAWN}, {_REFUSED}, d.answer, "
+    f"{_CONFIRMED_DAY} "
     f"FROM {_KEYS} CROSS JOIN LATERAL ("
     "SELECT * FROM competency.decisions d WHERE (d.vpd, d.person_id) = (t.vpd, t.person_id) OFFSET 0) d"
 )

@@ -78,7 +78,8 @@ def build(context: Context) -> Component:
             list_neighbours(context.config, trust),
         )
         sources[trust.vpd, "trust"] = NonStaffFileSource(work.clock)
-    pollers = [FeedPoller(work, trusts, archive.path, feed) for feed in list_feeds()]
+    reads_basis = not context.config.upgrade.find_lacking("0.4.0")
+    pollers = [FeedPoller(work, trusts, archive.path, feed, reads_basis=reads_basis) for feed in list_feeds()]
     slots = FileSlots()
     scanner = InboxScanner(work, sources, context.files, archive, context.settle_seconds, slots)
     collector = FileCollector(work, context.config, context.files, context.settle_seconds, scanner.would_overwrite)

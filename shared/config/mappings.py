@@ -9,6 +9,7 @@ from typing import Annotated, Any, Final, Literal, Self
 from pydantic import BaseModel, ConfigDict, Field, StringConstraints, WithJsonSchema, model_validator
 
 from shared.codes import Code
+from shared.common.basis import Basis
 from shared.common.config_types.days import Day
 from shared.config.documents import parse_json, parse_yaml, write_yaml
 from shared.formats.cstf import SUBJECTS, parse_core_skill
@@ -76,6 +77,26 @@ class DateRules(_Section):
 
     Until this is set, Date From counts and such achievements need attention.
     """
+
+
+BasisChoice = Literal["send", "keep-back", "ask"]
+
+
+class BasisRules(_Section):
+    """Whether completions that may not be training are sent to ESR, kept back, or wait for approval."""
+
+    prior_learning: BasisChoice = "ask"
+    """A completion that needed recognition of prior learning (RPL), which may be a waiver."""
+    unknown: BasisChoice = "ask"
+    """A completion whose date nothing that the learner did explains."""
+
+    def get_choice(self, basis: str) -> BasisChoice:
+        """Return what happens to a completion with this basis."""
+        if basis == Basis.PRIOR_LEARNING:
+            return self.prior_learning
+        if basis == Basis.UNKNOWN:
+            return self.unknown
+        return "send"
 
 
 class Renewal(_Section):
@@ -172,6 +193,8 @@ class MappingSet(_Section):
     """How the dates of training are calculated, and which side wins where they differ."""
     renewals: tuple[Renewal, ...] = ()
     """How the LMS renews certifications. Dates are predicted only for those listed."""
+    basis: BasisRules = BasisRules()
+    """What happens to completions that may not be training, such as waivers."""
     on_removal: Literal["report", "withdraw"] = "report"
     """Whether an achievement that ESR deletes stays in the LMS and is reported, or is withdrawn."""
     unassigned: Literal["assign", "evidence"] = "assign"
@@ -187,7 +210,7 @@ class MappingSet(_Section):
     @property
     def rules(self) -> tuple[Any, ...]:
         """The rules that affect everyone, whatever is mapped."""
-        return (self.accept, self.for_esr, self.dates, self.renewals, self.unassigned)
+        return (self.accept, self.for_esr, self.dates, self.renewals, self.basis, self.unassigned)
 
 
 class MappingCode(Code):

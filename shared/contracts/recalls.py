@@ -56,6 +56,9 @@ class Selection(RequestModel):
     file: Name | None = Field(default=None, description="The file that brought the training, or took it to ESR.")
     since: date | None = Field(default=None, description="The first day of arrival.")
     until: date | None = Field(default=None, description="The last day of arrival.")
+    basis: Literal["prior-learning", "unknown"] | None = Field(
+        default=None, description="Completions with this basis, except those that were kept back."
+    )
     origin: Origin | None = Field(default=None, description="Only training that began on this side.")
 
     def describe(self) -> str:
@@ -63,6 +66,7 @@ class Selection(RequestModel):
         parts = {
             f"mapping of {self.competence} to {self.certification}": self.competence,
             f"course {self.course}": self.course,
+            f"basis {self.basis}": self.basis,
             f"file {self.file}": self.file,
             f"arrived since {self.since}": self.since,
             f"until {self.until}": self.until,
@@ -263,7 +267,7 @@ COMMANDS: Final = (
     Command(
         "completions recall open",
         OPEN_RECALL,
-        "Select false training by mapping, course, file or period of arrival. Nothing changes until it is approved.",
+        "Select false training by mapping, course, basis, file or arrival. Nothing changes until it is approved.",
         text=(
             "Recall {number} waits for approval: {waiting:record} of {people:person/people}.",
             "next: esrbridge approvals show {target} recall-{number}",

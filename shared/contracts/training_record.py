@@ -12,7 +12,7 @@ PersonIds = Annotated[str, Field(max_length=2000, pattern=STORABLE, description=
 
 TrainingState = Literal[
     "counts", "replaced", "not_accepted", "future", "removed_in_esr", "removed_in_lms", "parked_person",
-    "parked_competence", "unmapped", "one_way", "undated", "recalled",
+    "parked_competence", "unmapped", "one_way", "undated", "recalled", "doubted",
 ]  # fmt: skip
 """Whether training counts for compliance, or why not. ``replaced``: other training of the same kind lasts longer."""
 

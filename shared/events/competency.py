@@ -171,6 +171,8 @@ class CertificationCompleted(Event, frozen=True, kw_only=True):
     """Explains the expiry date."""
     newer_removed: int = 0
     """How often a newer record has left ESR. Each allows one more attempt if ESR answered that it held a newer one."""
+    basis: str = ""
+    """What the LMS reported that it rests on, such as ``attendance`` or ``prior-learning``, if anything."""
     doubt: str = ""
     """Why it waits for an operator's approval before it is sent, if it does."""
     approved: bool = False

@@ -74,3 +74,5 @@ class ReaderContext(Generic[SettingsT]):
     """Applies the site's rate limit."""
     is_live: bool = True
     """False while the trust only plans, when the LMS has none of its accounts yet."""
+    reads_basis: bool = True
+    """False while a release that ignores a completion's basis runs. The plugin reports it afterwards."""

@@ -42,6 +42,8 @@ class ReadStatus:
     is_relisted: bool = False
     """Whether the completion was already there after the last restore, which may have brought it back."""
     course: str = ""
+    basis: str = ""
+    """A value of ``shared.common.basis.Basis``, or empty if the LMS does not report one."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -139,6 +139,12 @@ class RealSite(RealProduct, Site):
     def delete_account(self, idnumber, days_ago=0):
         self.act("delete_account", user=idnumber, seconds=days_ago * 86_400)
 
+    def complete_course(self, idnumber, certification, day, route):
+        self.act("complete_course", user=idnumber, certification=certification, time=to_timestamp(day), route=route)
+
+    def edit_course(self, idnumber, certification, *, is_rpl):
+        self.act("edit_course", user=idnumber, certification=certification, is_rpl=is_rpl)
+
     def redate(self, idnumber, certification, old_day, new_day, rows="all"):
         new_time = to_timestamp(new_day)
         self.act("redate", user=idnumber, certification=certification, day=str(old_day), time=new_time, rows=rows)

@@ -136,6 +136,13 @@ class SimulatedSite(Site):
             timemodified=self.totara._now() - days_ago * 86_400,
         )
 
+    def complete_course(self, idnumber, certification, day, route):
+        if self.totara.learner_completes(self._username(idnumber), certification, to_timestamp(day)):
+            self.totara.set_course_route(self._username(idnumber), certification, route)
+
+    def edit_course(self, idnumber, certification, *, is_rpl):
+        self.totara.set_course_route(self._username(idnumber), certification, "rpl" if is_rpl else "manager")
+
     def redate(self, idnumber, certification, old_day, new_day, rows="all"):
         self.totara.redate_completion(
             self._username(idnumber), certification, old_day, to_timestamp(new_day), **_select_rows(rows)

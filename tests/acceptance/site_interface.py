@@ -155,6 +155,17 @@ class Site(ABC):
         """
         self._complete(idnumber, certification, to_timestamp(when))
 
+    @abstractmethod
+    def complete_course(self, idnumber: Person, certification: str, day: date, route: str) -> None:
+        """Assign someone, and complete the certification's only course.
+
+        ``route`` is ``activity``, ``manager``, ``upload``, ``rpl``, or ``activity-rpl`` for one of its two activities.
+        """
+
+    @abstractmethod
+    def edit_course(self, idnumber: Person, certification: str, *, is_rpl: bool) -> None:
+        """Change that course's status in the course completion editor, keeping its date."""
+
     def certified_on(self, idnumber: Person, certification: str) -> date | None:
         """Return the day that the Record of Learning shows, whether or not the person is assigned."""
         record = self.record(idnumber, certification) or self.unassigned_record(idnumber, certification)

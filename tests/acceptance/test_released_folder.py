@@ -21,6 +21,7 @@ REJECTED = {"0.3.0": {"repairs"}}
 """By release, the holds whose rejection it recorded. They need no more attention."""
 STILL_ASSIGNING = {(vpd, "training-assigns"): None for vpd in ("901", "903")}
 """902 has recorded no training."""
+PRIOR_LEARNING = {(vpd, "prior-learning"): None for vpd in ("901", "902", "903")}
 EXPECTED_CHANGES = {
     "0.2.0": {
         **{(vpd, "totara-plugin"): None for vpd in ("901", "902", "903")},
@@ -32,8 +33,9 @@ EXPECTED_CHANGES = {
         ("901", "stricter-files"): None,
         ("901", "retention"): None,
         **STILL_ASSIGNING,
+        **PRIOR_LEARNING,
     },
-    "0.3.0": {("901", "surges"): None, ("902", "surges"): None, **STILL_ASSIGNING},
+    "0.3.0": {("901", "surges"): None, ("902", "surges"): None, **STILL_ASSIGNING, **PRIOR_LEARNING},
 }
 """By release, what ``check`` lists for each trust, with its count."""
 

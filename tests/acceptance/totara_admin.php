@@ -8,6 +8,7 @@ require_once($CFG->dirroot . '/totara/certification/lib.php');
 require_once($CFG->dirroot . '/totara/program/lib.php');
 require_once($CFG->dirroot . '/totara/cohort/lib.php');
 require_once($CFG->dirroot . '/user/lib.php');
+require_once(__DIR__ . '/totara_courses.php');
 
 final class admin_actions {
     private $input;
@@ -352,6 +353,17 @@ final class admin_actions {
         self::check(certif_set_state_certified($this->program->id, $this->user->id));
         $DB->delete_records('prog_completion', ['coursesetid' => $setid]);
         $DB->delete_records('prog_courseset', ['id' => $setid]);
+    }
+
+    public function complete_course() {
+        $course = new test_course($this->program->idnumber);
+        $course->add_to($this->program->id);
+        $this->assign();
+        $course->complete($this->user, $this->input['time'], $this->input['route']);
+    }
+
+    public function edit_course() {
+        (new test_course($this->program->idnumber))->edit($this->user, $this->input['is_rpl']);
     }
 
     public function redate() {

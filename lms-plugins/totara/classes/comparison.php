@@ -27,9 +27,10 @@ final class comparison {
      * @param int[] $userids
      * @param \stdClass[] $changes what the bridge has just recorded or withdrawn, at most one for each user and
      *     certification: userid, certifid, day, and for a recorded one priorstate and priortimedue
+     * @param bool $rechecksbases whether to look for corrections to a known day's basis, which only the feed needs
      * @return array the users' days, by user id, certification id and day
      */
-    public static function run(array $userids, array $changes = []): array {
+    public static function run(array $userids, array $changes = [], bool $rechecksbases = false): array {
         global $DB;
         if (!$userids) {
             return [];
@@ -49,6 +50,7 @@ final class comparison {
             $records = self::load_records($users, $programs);
             [$days] = self::update_days($stored, $records, $changes, $users, $programs);
         }
+        basis_finder::update($days, $rechecksbases);
         $transaction = $DB->start_delegated_transaction();
         self::save_days($stored, $days);
         if ($deletedids = array_keys(array_filter(array_column($users, 'deleted', 'id')))) {
@@ -119,7 +121,7 @@ final class comparison {
         $unmatched = array_column(self::flatten($stored), null, 'id');
         $newrows = [];
         foreach (self::flatten($days) as $row) {
-            if (isset($row->id) && $row == $unmatched[$row->id]) {
+            if (isset($row->id) && $row == $unmatched[$row->id] && $row->basis === $unmatched[$row->id]->basis) {
                 unset($unmatched[$row->id]);
             } else {
                 $newrows[] = array_merge(days::DEFAULTS, array_diff_key((array) $row, ['id' => 0]));
@@ -136,7 +138,7 @@ final class comparison {
         return $groups;
     }
 
-    private static function flatten(array $groups): array {
+    public static function flatten(array $groups): array {
         $rows = [];
         array_walk_recursive($groups, function($row) use (&$rows) {
             $rows[] = $row;

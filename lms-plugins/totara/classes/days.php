@@ -27,7 +27,7 @@ final class days {
     const DEFAULTS = [
         'userid' => 0, 'certifid' => 0, 'timecompleted' => 0, 'timeexpires' => 0, 'state' => self::PRESENT, 'origin' => 'lms',
         'timereplaced' => 0, 'currentid' => 0, 'historyid' => 0, 'windowopen' => 0, 'priorstate' => 0, 'priortimedue' => 0,
-        'noticedms' => 0,
+        'noticedms' => 0, 'basis' => null,
     ];
 
     /** Totara's values of renewalstatus. */
@@ -116,7 +116,7 @@ final class days {
                 $days[$day] = $this->create_day($values + $prior + ['origin' => 'bridge']);
             } else {
                 $origin = $old && $old->state === self::REMOVED ? $old->origin : 'lms'; // A person may be undoing a removal.
-                $days[$day] = $added[$day] = $this->create_day($values + ['origin' => $origin]);
+                $days[$day] = $added[$day] = $this->create_day($values + ['origin' => $origin, 'basis' => self::inherit_basis($old)]);
             }
         }
         $missing = [];
@@ -136,6 +136,7 @@ final class days {
         foreach ($missing as $day => $old) {
             if (isset($edits[$day])) {
                 $edits[$day]->origin = $old->origin;
+                $edits[$day]->basis = self::inherit_basis($old);
                 $edits[$day]->timereplaced = $old->timecompleted;
             } else if ($records && self::has_lapsed($old, end($records))) {
                 unset($days[$day]);
@@ -167,6 +168,13 @@ final class days {
             }
         }
         return $days;
+    }
+
+    /**
+     * Giving a waiver another day, or entering it again, does not make it training. Anything else is examined afresh.
+     */
+    private static function inherit_basis(?\stdClass $old): ?string {
+        return $old && $old->basis === basis::PRIOR_LEARNING ? $old->basis : null;
     }
 
     private function create_day(array $values): \stdClass {

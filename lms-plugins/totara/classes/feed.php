@@ -17,7 +17,7 @@ final class feed {
     /**
      * Returns the next changes, including removals.
      *
-     * @param array $input cursor (empty on the first call), prefix of users' keys, limit
+     * @param array $input cursor (empty on the first call), prefix of users' keys, limit, with_basis
      * @return array items, cursor for the next call, more, and restarted: the cursor was unknown or has expired
      */
     public static function read_changes(array $input): array {
@@ -34,7 +34,7 @@ final class feed {
             return self::read($input, false);
         });
         foreach ($page['items'] as &$item) {
-            unset($item['origin'], $item['replaces'], $item['relisted']);
+            unset($item['origin'], $item['replaces'], $item['relisted'], $item['basis']);
         }
         return $page;
     }
@@ -42,11 +42,12 @@ final class feed {
     private static function read(array $input, bool $withremovals): array {
         $limit = min(self::MAX_ROWS, max(1, (int) ($input['limit'] ?? self::MAX_ROWS)));
         $prefix = (string) ($input['prefix'] ?? '');
+        $withbasis = !empty($input['with_basis']);
         $cursor = cursor::parse((string) ($input['cursor'] ?? ''));
         $deadline = microtime(true) + comparison::SECONDS_PER_CALL;
         while ($cursor->compareduserid !== cursor::ALL_COMPARED && microtime(true) < $deadline) {
             $userids = self::select_users($prefix, $cursor->compareduserid);
-            comparison::run($userids);
+            comparison::run($userids, [], true);
             $cursor->compareduserid = count($userids) < comparison::USERS_PER_BATCH ? cursor::ALL_COMPARED : end($userids);
         }
         $rows = [];
@@ -55,10 +56,10 @@ final class feed {
             if ($cursor->relistedbeforems === cursor::RELISTING) {
                 $cursor->relistedbeforems = clock::milliseconds() + 1;
             }
-            $rows = self::select_rows($cursor, $prefix, $limit, $withremovals);
+            $rows = self::select_rows($cursor, $prefix, $limit, $withremovals, $withbasis);
             self::mark_relisted($rows, $cursor->relistedbeforems);
             $more = count($rows) === $limit;
-            $cursor->advance($rows ? (int) end($rows)->id : 0, $withremovals, $more);
+            $cursor->advance($rows ? (int) end($rows)->id : 0, $withremovals, $withbasis, $more);
         }
         return [
             'items' => array_map([self::class, 'format_row'], array_values($rows)),
@@ -89,7 +90,7 @@ final class feed {
         return array_keys($DB->get_records_sql($sql, $params, 0, comparison::USERS_PER_BATCH));
     }
 
-    private static function select_rows(cursor $cursor, string $prefix, int $limit, bool $withremovals): array {
+    private static function select_rows(cursor $cursor, string $prefix, int $limit, bool $withremovals, bool $withbasis): array {
         global $DB;
         $unread = "status <> 'removed' AND id > :afterid";
         $params = ['afterid' => $cursor->afterid, 'firstid' => $cursor->afterid];
@@ -97,6 +98,11 @@ final class feed {
             $unread = "($unread) OR (status = 'removed' AND id > :afterremovalid AND noticedms >= :skipbefore)";
             $params['firstid'] = min($cursor->afterid, $cursor->afterremovalid);
             $params += ['afterremovalid' => $cursor->afterremovalid, 'skipbefore' => $cursor->skipremovalsbeforems];
+        }
+        if ($withbasis) {
+            $unread = "($unread) OR (basis <> '' AND id > :afterbasisid)";
+            $params['firstid'] = min($params['firstid'], $cursor->afterbasisid);
+            $params['afterbasisid'] = $cursor->afterbasisid;
         }
         $where = "id > :firstid AND ($unread) AND " . $DB->sql_like('useridnumber', ':pattern');
         $where .= ' AND ' . tenant::user_condition('userid');
@@ -137,6 +143,7 @@ final class feed {
             'origin' => (string) $row->origin,
             'replaces' => clock::day($row->timereplaced),
             'relisted' => !empty($row->relisted),
+            'basis' => (string) $row->basis,
         ];
     }
 }

@@ -21,7 +21,7 @@ final class statuses {
     /** The columns that can change, with their empty values. */
     const EMPTY_VALUES = [
         'status' => 'gone', 'timecompleted' => 0, 'timeexpires' => 0, 'timewindowopens' => 0, 'origin' => null,
-        'timereplaced' => 0, 'noticedms' => 0,
+        'timereplaced' => 0, 'noticedms' => 0, 'basis' => null,
     ];
 
     /**
@@ -118,6 +118,7 @@ final class statuses {
                 'timewindowopens' => $row->iscurrent ? $row->timewindowopens : 0,
                 'origin' => $day->origin ?? null,
                 'timereplaced' => $day->timereplaced ?? 0,
+                'basis' => $day->basis ?? null,
             ];
         }
         foreach ($days as $day) {

@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8" ?>
-<XMLDB PATH="local/esrbridge/db" VERSION="20261226" COMMENT="Tables of the ESR Bridge plugin"
+<XMLDB PATH="local/esrbridge/db" VERSION="20261231" COMMENT="Tables of the ESR Bridge plugin"
     xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
     xsi:noNamespaceSchemaLocation="../../../lib/xmldb/xmldb.xsd"
 >
@@ -18,6 +18,7 @@
         <FIELD NAME="origin" TYPE="char" LENGTH="6" NOTNULL="false" SEQUENCE="false" COMMENT="bridge, lms, or null if unknown"/>
         <FIELD NAME="timereplaced" TYPE="int" LENGTH="10" NOTNULL="true" DEFAULT="0" SEQUENCE="false" COMMENT="The time of completion before a person edited it"/>
         <FIELD NAME="noticedms" TYPE="int" LENGTH="15" NOTNULL="true" DEFAULT="0" SEQUENCE="false" COMMENT="When a removal was noticed, in milliseconds"/>
+        <FIELD NAME="basis" TYPE="char" LENGTH="20" NOTNULL="false" SEQUENCE="false" COMMENT="What the completion rests on; as in its day"/>
       </FIELDS>
       <KEYS>
         <KEY NAME="primary" TYPE="primary" FIELDS="id"/>
@@ -55,6 +56,7 @@
         <FIELD NAME="priorstate" TYPE="int" LENGTH="2" NOTNULL="true" DEFAULT="0" SEQUENCE="false" COMMENT="The completion state before the bridge recorded it; 0 if unknown"/>
         <FIELD NAME="priortimedue" TYPE="int" LENGTH="10" NOTNULL="true" DEFAULT="0" SEQUENCE="false" COMMENT="The due date before the bridge recorded it"/>
         <FIELD NAME="noticedms" TYPE="int" LENGTH="15" NOTNULL="true" DEFAULT="0" SEQUENCE="false" COMMENT="When it entered this state, in milliseconds"/>
+        <FIELD NAME="basis" TYPE="char" LENGTH="20" NOTNULL="false" SEQUENCE="false" COMMENT="What the completion rests on; null until examined, empty if nothing records it"/>
       </FIELDS>
       <KEYS>
         <KEY NAME="primary" TYPE="primary" FIELDS="id"/>

@@ -38,5 +38,15 @@ function xmldb_local_esrbridge_upgrade($oldversion) {
         upgrade_plugin_savepoint(true, 2026122601, 'local', 'esrbridge');
     }
 
+    if ($oldversion < 2026123100) {
+        $field = new xmldb_field('basis', XMLDB_TYPE_CHAR, '20');
+        foreach ([new xmldb_table('local_esrbridge_standing'), new xmldb_table('local_esrbridge_day')] as $table) {
+            if (!$manager->field_exists($table, $field)) {
+                $manager->add_field($table, $field);
+            }
+        }
+        upgrade_plugin_savepoint(true, 2026123100, 'local', 'esrbridge');
+    }
+
     return true;
 }

@@ -28,6 +28,12 @@ class TotaraCompletionEditor(TotaraCertifications):
                 certs.assign(db, *key, self._now())
                 self._save_current(db, key, record)
 
+    def set_course_route(self, username: str, certification: str, route: str) -> None:
+        """Record or correct how the course behind the current completion was completed, such as by ``rpl``."""
+        with database.transaction(self._path) as db:
+            key = self._key(db, username, certification)
+            certs.record_event(db, certs.get_record(db, *key).completed, certs.COURSE_EVENT, *key, route)
+
     def open_window(self, username: str, certification: str) -> None:
         """Open a certified user's renewal window early, which copies the record to the history."""
         with database.transaction(self._path) as db:

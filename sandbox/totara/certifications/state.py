@@ -72,6 +72,8 @@ WINDOW_OPEN: Final = "window open"
 EXPIRED: Final = "expired"
 
 COMPLETED_EVENT: Final = "program_completed"
+COURSE_EVENT: Final = "course_completed"
+"""The course log's entry for a certification's course, at the time of completion. Its text says how it was done."""
 PURGE_EVENT: Final = "data_purged"
 """The record of a purge of a user's data in one certification."""
 EDIT_EVENT: Final = "completion_edited"

@@ -11,6 +11,7 @@ from sandbox.plugin_feed import NO_DATES, create_token, update_feed
 from sandbox.site_calendar import SiteCalendar
 from sandbox.totara import state
 from sandbox.totara.certifications import state as certs
+from sandbox.totara.plugin.bases import update_bases
 from sandbox.totara.plugin.tables import PRESENT, REMOVED, SELECT_COMPLETIONS, WITHDRAWN, calculate_expiry
 from shared.common.json_types import Json
 
@@ -68,6 +69,7 @@ class Comparison:
             self.db.execute("delete from plugin_link where userid = ?", (user["id"],))
         if update_feed(self.db, user, reported, statuses, self.now - user["timemodified"] if user["deleted"] else 0):
             create_token(self.db)
+        update_bases(self.db, self.calendar, user["id"], self._read_log)
 
     def _update_days(self, key: Json, records: list[sqlite3.Row], stored: Days, change: BridgeChange | None) -> Days:
         observed = self._observe_days(records, stored)

@@ -25,6 +25,8 @@ class Cursor(NamedTuple):
     """Whether this read's comparison is done."""
     relisted_before: int = 0
     """When the comparison after the last restart ended."""
+    bases_after: int = 0
+    """The last row that was read with its basis."""
 
 
 def read_page(comparison: Comparison, params: Json, *, with_removals: bool) -> Json:
@@ -42,14 +44,19 @@ def read_page(comparison: Comparison, params: Json, *, with_removals: bool) -> J
     if token and not is_known:
         cursor = cursor._replace(relisted_before=time.time_ns())
     limit = min(params.get("limit") or MAX_ROWS_PER_PAGE, MAX_ROWS_PER_PAGE)
+    bases_after = cursor.bases_after if params.get("with_basis") else cursor.after
+    selection = {"prefix": params.get("prefix") or "", "with_removals": with_removals, "limit": limit}
     rows = db.execute(
-        "select * from plugin_status where id > min(:after, :removals_after) and instr(user, :prefix) = 1 and "
+        "select * from plugin_status left join plugin_basis using (id) "
+        "where id > min(:after, :removals_after, :bases_after) and instr(user, :prefix) = 1 and "
         "iif(status = 'removed', :with_removals and id > :removals_after and noticed >= :skip_removals_before, "
-        "id > :after) order by id limit :limit",
-        cursor._asdict() | {"prefix": params.get("prefix") or "", "with_removals": with_removals, "limit": limit},
+        "id > :after or basis <> '' and id > :bases_after) order by id limit :limit",
+        cursor._asdict() | selection | {"bases_after": bases_after},
     ).fetchall()
     has_more, last = len(rows) == limit, rows[-1]["id"] if rows else 0
     cursor = cursor._replace(after=max(cursor.after, last), is_paging=int(has_more))
+    if params.get("with_basis"):
+        cursor = cursor._replace(bases_after=max(bases_after, last))
     if with_removals:
         issued = cursor.issued if has_more else time.time_ns()
         cursor = cursor._replace(removals_after=max(cursor.removals_after, last), issued=issued)
@@ -61,6 +68,7 @@ def read_page(comparison: Comparison, params: Json, *, with_removals: bool) -> J
                 "completed_at": calendar.to_timestamp_text(row["completed"]),
                 "expires_on": calendar.to_day(row["expires"]),
                 "window_opens_on": calendar.to_day(row["opens"]),
+                "basis": row["basis"] or "",
                 "relisted": _is_relisted(comparison, row, cursor.relisted_before),
             }
             for row in rows

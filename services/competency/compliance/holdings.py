@@ -5,7 +5,7 @@
 * An LMS completion counts as the competences it is mapped to in the ESR direction, whether or not they are sent to ESR,
   with the mapping's expiry. So does one known only from a certification report, but an expired or assigned row with no
   expiry has lost its dates and is ignored.
-* Recalled training does not count.
+* Recalled training does not count. Nor does a completion with a doubted basis, until ESR has it.
 * A copy never counts by itself. The LMS's copy of an achievement is ignored. ESR's copy of a completion stands in for
   it only while the LMS still has the completion.
 * The same competence achieved on the same day is the same training from two sources: an expiry takes precedence over
@@ -15,7 +15,7 @@
 """
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from datetime import date
 from typing import Final
 
@@ -76,11 +76,19 @@ def _never_expires(decision: Decision, day: date, catalogue: Catalogue) -> bool:
     return definition is None or catalogue.esr_expiry(definition, day).known
 
 
-def _lms_holdings(decisions: Iterable[Decision], catalogue: Catalogue, recalls: RecallMarks) -> Iterator[Holding]:
+def _lms_holdings(decisions: Collection[Decision], catalogue: Catalogue, recalls: RecallMarks) -> Iterator[Holding]:
     completions = {
         (decision.certification, decision.provenance.day, decision.provenance.lms_expiry)
         for decision in decisions
-        if decision.provenance.completion and not (decision.provenance.is_copy or decision.provenance.is_undated)
+        if decision.provenance.completion
+        and not (decision.provenance.is_copy or decision.provenance.is_undated)
+        and not decision.provenance.is_uncounted
+    }
+    # A completion that stands for several competences may have been approved as only one.
+    uncounted = {
+        (decision.certification, decision.provenance.day, decision.competence_id)
+        for decision in decisions
+        if decision.provenance.is_uncounted and decision.verdict == "to_esr"
     }
     for certification, completed_on, lms_expiry in completions:
         day = date.fromisoformat(completed_on)
@@ -88,7 +96,9 @@ def _lms_holdings(decisions: Iterable[Decision], catalogue: Catalogue, recalls: 
             if row.certification != certification or not row.to_esr or not row.covers(day):
                 continue
             definition = catalogue.definition_for(row)
-            if definition and not recalls.covers_completion(certification, completed_on, definition.competence_id):
+            if definition is None or (certification, completed_on, definition.competence_id) in uncounted:
+                continue
+            if not recalls.covers_completion(certification, completed_on, definition.competence_id):
                 expiry = catalogue.expiry(row, definition, day, date.fromisoformat(lms_expiry) if lms_expiry else None)
                 if expiry.known:
                     yield Holding(definition.competence_id, day, expiry.day)

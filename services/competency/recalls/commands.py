@@ -84,7 +84,7 @@ class RecallCommands:
         self, connection: AsyncConnection, vpd: str, selection: Selection, entries: Sequence[RecallEntry]
     ) -> None:
         """Refuse to recall the whole of a mapping that is in force, because it would go on making false records."""
-        if not selection.competence or selection.course or selection.file or selection.since:
+        if not selection.competence or selection.course or selection.basis or selection.file or selection.since:
             return
         catalogue = await load_catalogue(connection, vpd, await load_active_mappings(connection, vpd, self._config))
         today = self._work.clock.today()
@@ -92,7 +92,7 @@ class RecallCommands:
             raise DecisionError("this mapping is still in force. Correct or remove it first, and then recall it")
 
     async def _resolve(self, vpd: str, selection: Selection) -> Criteria:
-        criteria = Criteria(course=selection.course or "", origin=selection.origin or "")
+        criteria = Criteria(course=selection.course or "", basis=selection.basis or "", origin=selection.origin or "")
         if selection.competence and selection.certification:
             async with self._work.reading() as connection:
                 definitions = await load_definitions(connection, vpd)
@@ -126,5 +126,5 @@ def _check_selection(selection: Selection) -> None:
         raise DecisionError("a mapping needs both its competence and its certification. Or select a course instead")
     if selection.until and not (selection.since and selection.since <= selection.until):
         raise DecisionError("a period needs a first day, which is not after its last")
-    if not (selection.competence or selection.course or selection.file or selection.since):
-        raise DecisionError("select the training by a mapping, a course, a file or a period of arrival")
+    if not (selection.competence or selection.course or selection.basis or selection.file or selection.since):
+        raise DecisionError("select the training by a mapping, a course, a basis, a file or a period of arrival")

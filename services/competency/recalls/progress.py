@@ -51,7 +51,7 @@ class ProgressReader:
         memberships: dict[RowList, bool] = {
             "all": True,
             "outstanding": is_recalled and (entry.is_due or has_copy),
-            "origins": is_recalled and standing.is_at_origin and not record.is_mapping,
+            "origins": is_recalled and standing.is_at_origin and not (record.is_mapping or record.is_prior_learning),
             "untrained": bool(lacks),
             "left": bool(left_on) and entry.state in ("waiting", "approved"),
         }

@@ -5,10 +5,12 @@ from dataclasses import dataclass, field
 from datetime import date
 
 from services.competency.translation.arrival import get_arrival, identify_origin
+from services.competency.translation.basis_policy import KEPT_BACK
 from services.competency.translation.catalogue import Catalogue
 from services.competency.translation.decision import Decision
 from services.competency.translation.provenance import LmsCopy
 from services.competency.translation.recall_marks import RECALLED, RecalledCopy, RecalledRecord
+from shared.common.basis import Basis
 
 CompletionKey = tuple[str, str]
 """A person ID and a decision's key."""
@@ -22,6 +24,7 @@ class Criteria:
     certification: str = ""
     """With ``competence_ids``, a mapping."""
     course: str = ""
+    basis: str = ""
     origin: str = ""
     files: Mapping[str, Collection[int]] | None = None
     """The numbers of the files that brought it, by source."""
@@ -40,6 +43,8 @@ def select_records(person_id: str, decisions: Sequence[Decision], criteria: Crit
         if decision.why == RECALLED or criteria.origin not in ("", decision.source):
             continue
         if criteria.sent is not None and (decision.source == "esr" or (person_id, decision.key) not in criteria.sent):
+            continue
+        if criteria.basis and (decision.provenance.completion_basis != criteria.basis or decision.why == KEPT_BACK):
             continue
         arrival = arrivals.get(identify_origin(decision))
         if criteria.files is not None and arrival not in criteria.files[decision.source]:
@@ -126,6 +131,7 @@ def _select_completion(decision: Decision, others: Sequence[Decision], criteria:
         competence_id=decision.competence_id,
         competence_name=decision.competence_name,
         is_mapping=bool(criteria.certification),
+        is_prior_learning=decision.provenance.completion_basis == Basis.PRIOR_LEARNING,
         copies=tuple(copies),
     )
 

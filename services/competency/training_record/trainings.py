@@ -148,6 +148,8 @@ def _explain_uncounted(decisions: Sequence[Decision], expires_on: str, catalogue
     originals = [item for item in decisions if item.verdict != "removed" and not item.provenance.is_copy]
     if not originals:  # at most the LMS's copy is left, and a copy never counts by itself
         return "removed_in_esr"
+    if all(item.provenance.is_uncounted for item in originals) and originals[0].provenance.is_mapped:
+        return "doubted"
     if all(item.source == "lms" and not item.competence_id for item in originals):
         rows = [row for row in catalogue.mapping_set.mappings if row.certification == originals[0].certification]
         if not originals[0].provenance.is_mapped:

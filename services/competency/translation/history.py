@@ -49,7 +49,8 @@ def summarise_history(decisions: Iterable[Decision], sent_competences: Collectio
         if not provenance.day or provenance.is_copy:
             continue
         if decision.verdict != "withdrawn":
-            completion = LmsCompletion(name, provenance.day, provenance.lms_expiry, provenance.is_mapped)
+            is_restorable = provenance.is_mapped and not provenance.is_uncounted
+            completion = LmsCompletion(name, provenance.day, provenance.lms_expiry, is_restorable)
             completions[name, provenance.day] = max(completion, completions.get((name, provenance.day), completion))
         elif decision.why == "removed":
             removed.add(LmsCompletion(name, provenance.day))

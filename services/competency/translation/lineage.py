@@ -80,6 +80,16 @@ class Lineage:
             return False
         return record.origin == "bridge" if record.origin else key in self._copied_days
 
+    def find_basis(self, record: LmsRecord) -> str:
+        """Return a completion's basis. It outlasts a plugin that no longer knows it, as after a reinstallation."""
+        if record.basis:
+            return record.basis
+        for day in (record.day, *record.earlier_days):
+            for known in self._by_day.get((record.completion.certification_idnumber, day.isoformat()), ()):
+                if known.completion_basis:
+                    return known.completion_basis
+        return ""
+
     def assign_identities(self, records: Sequence[LmsRecord]) -> Mapping[str, str]:
         """Return the identity of each live completion by its key. An edited one keeps the identity it had."""
         identities: dict[str, str] = {}

@@ -39,6 +39,8 @@ class LmsRecord(msgspec.Struct, gc=False):
     """The day that someone has changed it to, if that cannot be right. The edit is then not applied."""
     extended_to: date | None = None
     """The later expiry that its current row has been given while the renewal window was open."""
+    basis: str = ""
+    """The last basis reported for its day. A row without one, or a completion file, takes nothing away."""
 
     @property
     def certification_day(self) -> CertificationDay:
@@ -79,6 +81,7 @@ def read_lms_records(facts: Iterable[Fact], today: date | None = None) -> LmsRec
     _undo_rejected_withdrawals(by_key)
     records.removed.extend(_merge_rows(by_key, rows, today))
     _choose_expiries(by_key, [row for _, row in records.rows])
+    _add_bases(by_key.values(), [row for _, row in records.rows])
     records.withdrawals.extend(record for record in by_key.values() if record.completion.withdrawn)
     for record in by_key.values():
         if record.completion.withdrawn:
@@ -211,6 +214,16 @@ def _choose_expiries(by_key: dict[str, LmsRecord], rows: list[ReportRow]) -> Non
         elif row.expires_on and row is newest[row.user_idnumber, row.certification_idnumber]:
             expiry = row.expires_on
         record.completion, record.last_expiry = msgspec.structs.replace(record.completion, expires_on=expiry), expiry
+
+
+def _add_bases(records: Iterable[LmsRecord], rows: Iterable[ReportRow]) -> None:
+    bases: dict[CertificationDay, str] = {}
+    for row in rows:
+        completion = row.completion if row.basis else None
+        if completion and completion.has_day:
+            bases[row.certification_idnumber, completion.day] = row.basis
+    for record in records:
+        record.basis = bases.get(record.certification_day, "")
 
 
 def _follow_edits(start: CertificationDay, replaced: dict[CertificationDay, date]) -> tuple[date, ...]:

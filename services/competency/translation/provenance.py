@@ -57,6 +57,11 @@ class Provenance(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     """Whether the expiry for ESR leaves out any extension. Earlier releases sent them, and those are not taken back."""
     is_undated: bool = False
     """Whether it is known only from a report row that has lost its expiry, and so does not count for compliance."""
+    completion_basis: str = ""
+    is_doubted: bool = False
+    """Whether the trust sends nothing with this basis unasked."""
+    is_uncounted: bool = False
+    """Whether it is doubted and ESR does not have it. It is then not counted, shared or written back to the LMS."""
     is_mapped: bool = False
     ignores_case: bool = False
     """Whether an unmapped completion may take a mapping with other capitals. Those of earlier releases may not."""

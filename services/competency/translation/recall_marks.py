@@ -28,6 +28,8 @@ class RecalledRecord(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     competence_name: str
     is_mapping: bool = False
     """Whether the training is genuine, and only joining this competence to this certification was wrong."""
+    is_prior_learning: bool = False
+    """If so, it may rightly stay in the LMS, where it exempts the person."""
     copies: tuple[RecalledCopy, ...] = ()
 
     def is_of_element(self, element_id: str, competence_id: str) -> bool:

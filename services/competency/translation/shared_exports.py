@@ -80,10 +80,12 @@ def _list_completions(
         for provenance in (decision.provenance for decision in source.decisions)
         if provenance.completion and not (provenance.is_copy or provenance.is_undated)
     }
+    uncounted = {decision.provenance.identity for decision in source.decisions if decision.provenance.is_uncounted}
+    kept_back = uncounted - {training.identity for training in earlier}  # only a recall takes back what was shared
     for record in source.completions:
         completion, identity = record.completion, identities.get(record.completion.key)
         certification, day = completion.certification_idnumber, record.day.isoformat()
-        if identity is None or source.recalls.covers_completion(certification, day):
+        if identity is None or identity in kept_back or source.recalls.covers_completion(certification, day):
             continue
         is_shared_site = link.purpose == "shared-site"
         training = SharedTraining(

@@ -58,6 +58,7 @@ def decide_completion(
         day=record.day.isoformat(),
         lms_expiry=record.last_expiry.isoformat() if record.last_expiry else "",
         is_undated=record.is_undated,
+        completion_basis="" if is_copy else context.lineage.find_basis(record),
         is_mapped=is_mapped,
         ignores_case=not (is_mapped or keeps_spelling(identity, before)),
         conflict=None if is_copy else _describe_impossible_edit(record),
@@ -282,12 +283,13 @@ def deduplicate_for_esr(
 ) -> list[Decision]:
     """Send a completion to ESR only once when several certifications map to the same competence.
 
-    One module may count towards two such certifications. A completion sent earlier takes precedence.
+    One module may count towards two such certifications. A completion sent earlier takes precedence. One that may
+    be a waiver never stands in for training.
     """
 
-    def order(decision: Decision) -> tuple[bool, str]:
+    def order(decision: Decision) -> tuple[bool, bool, str]:
         previous = before.get(decision.identity)
-        return (previous is None or previous.verdict != "to_esr", decision.key)
+        return (previous is None or previous.verdict != "to_esr", decision.provenance.is_uncounted, decision.key)
 
     tolerance = timedelta(days=catalogue.mapping_set.dates.same_within_days)
     sent_days: dict[tuple[str, ...], list[date]] = defaultdict(list)
@@ -302,7 +304,8 @@ def deduplicate_for_esr(
         if same and order(decision)[0]:
             reason = f"another completion already sends {same[0]} to ESR"
             results.append(replace(decision, verdict="held_by_esr", why="told", reason=reason))
-        else:
+            continue
+        if not decision.provenance.is_uncounted:
             sent_days[family].append(day)
-            results.append(decision)
+        results.append(decision)
     return results

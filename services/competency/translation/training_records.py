@@ -103,6 +103,7 @@ class ReportRow(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """Who wrote the completion; empty if the LMS cannot tell."""
     relisted: Literal["yes", ""] = ""
     """Whether the completion was in the LMS when it was restored, so that the row is no news of it."""
+    basis: str = ""
 
     @property
     def completion(self) -> Completion | None:

@@ -180,8 +180,13 @@ def _format_statuses(statuses: Sequence[ReadStatus], cursor: str, *, is_relisted
             "origin": status.origin,
             "relisted": "yes" if is_relisted or status.is_relisted else "",
             "course_idnumber": status.course,
+            "basis": status.basis,
         }
         for status in statuses
     ]
-    has_courses = any(status.course for status in statuses)
-    return to_csv_bytes((*STATUS_COLUMNS, "course_idnumber") if has_courses else STATUS_COLUMNS, rows)
+    columns = list(STATUS_COLUMNS)
+    if any(status.course for status in statuses):
+        columns.append("course_idnumber")
+    if any(status.basis for status in statuses):
+        columns.append("basis")
+    return to_csv_bytes(columns, rows)

@@ -42,11 +42,13 @@ class FeedPoller:
         *,
         pace: PollSettings | None = None,
         transport: httpx2.AsyncBaseTransport | None = None,
+        reads_basis: bool = True,
     ) -> None:
         self.name = feed.name
         self._work = work
         self._archive_path = archive_path
         self._feed = feed
+        self._reads_basis = reads_basis
         self._product = next(product.name for product in PRODUCTS if feed in product.feeds)
         self._local_locks: defaultdict[ReadLock, asyncio.Lock] = defaultdict(asyncio.Lock)
         polls = {
@@ -83,6 +85,7 @@ class FeedPoller:
             partial(create_secret_reader, trust.vpd),
             transport,
             is_live=trust.mode == "live",
+            reads_basis=self._reads_basis,
         )
         # Closing the transport only drops its connections. It keeps its rate limit and is reused for the next poll.
         async with self._acquire(self._feed.get_lock(trust.vpd, trust.lms)) as is_held, aclosing(transport):

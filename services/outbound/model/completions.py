@@ -9,6 +9,7 @@ from services.outbound.model.esr_holdings import Amendments, EsrFeed, SentComple
 from services.outbound.model.esr_records import NO_CONTEXT, CompletionContent, ItemContext, person_columns
 from services.outbound.model.esr_state import CompletionItem
 from services.outbound.model.holds import make_digest
+from shared.common.basis import DOUBTS
 from shared.esr.abilities import Abilities
 from shared.events import Change, Person, PersonState
 
@@ -185,7 +186,15 @@ class CompletionCase:
     @property
     def fingerprint(self) -> str:
         """Identifies what ESR would be told. A decision about sending it lasts while this stays the same."""
+        if self.doubtful_basis:  # a waiver that is corrected to training is fresh news
+            return make_digest(*self.desired.content.achievement, self.doubtful_basis)
         return make_digest(*self.desired.content.achievement)
+
+    @property
+    def doubtful_basis(self) -> str:
+        """Its basis, if that may not be training."""
+        basis: str = self.event_data.get("basis", "")
+        return basis if basis in DOUBTS else ""
 
     @property
     def is_rejected(self) -> bool:

@@ -46,7 +46,7 @@ class HoldKind(StrEnum):
     ESR_COMPLETIONS = (
         "esr-completions",
         "The completions go to ESR with the next file.",
-        "They are not sent. They count for compliance until they are corrected in the LMS or recalled.",
+        "They are not sent. Unless their basis is in doubt, they count for compliance until corrected or recalled.",
     )
     LMS_WITHDRAWALS = ("lms-withdrawals", "The training is removed from the LMS.", "It stays in the LMS.")
     ESR_WITHDRAWALS = (

@@ -31,8 +31,10 @@ def describe_completion(case: CompletionCase, today: date) -> HeldChange:
     doubt = case.doubt
     state: HoldState = "held" if doubt else "new"
     after = f"{_format_dates(content.achieved_on, content.expires_on)}, from {course}"
+    group = course
     if doubt:
         after += f" ({doubt})"
+        group = case.doubtful_basis or _DOUBTFUL
     before = "not sent"
     if case.items and case.items[-1].is_load:
         sent = case.items[-1].content
@@ -45,7 +47,7 @@ def describe_completion(case: CompletionCase, today: date) -> HeldChange:
         before=before,
         after=after,
         state=state,
-        group=_DOUBTFUL if doubt else course,
+        group=group,
         is_counted=not doubt and not _is_induction(case, today),
         revision=case.revision,
     )

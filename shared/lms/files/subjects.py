@@ -63,6 +63,7 @@ SUBJECTS: Final = {
             "replaces",
             "origin",
             "relisted",
+            "basis",
         ),
         ("user_idnumber", "certification_idnumber", "status"),
         ("completed_at", "expires_on", "window_opens_on"),

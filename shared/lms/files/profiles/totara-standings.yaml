@@ -29,4 +29,5 @@ columns:
   replaces: {header: replaces, needed: nothing}
   origin: {header: origin, needed: nothing}
   relisted: {header: relisted, needed: nothing}
+  basis: {header: basis, needed: nothing}
   method: {fixed: e-Learning}

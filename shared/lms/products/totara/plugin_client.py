@@ -75,6 +75,7 @@ _JOB: Final = {
     **_fields("organisation", "position", "manager", "manager_job", "snapshot"),
 }
 _STATUS: Final = _fields("user", "certification", "status", "completed_at", "expires_on", "window_opens_on")
+_CHANGE: Final = {**_STATUS, **_fields("origin", "replaces", "relisted")}
 _PAGING: Final = _fields("cursor", "more")
 
 OPERATIONS: Final[Mapping[str, Operation]] = {
@@ -92,10 +93,9 @@ OPERATIONS: Final[Mapping[str, Operation]] = {
     "account_list": Operation("query", "list_input", {"items": _ACCOUNT, **_PAGING}),
     "training_list": Operation("query", "list_input", {"records": {}, **_PAGING}),
     "standings": Operation("query", "standings_input", {"items": _STATUS, "restarted": {}, **_PAGING}),
-    "changes": Operation(
-        "query",
-        "standings_input",
-        {"items": {**_STATUS, **_fields("origin", "replaces", "relisted")}, "restarted": {}, **_PAGING},
+    "changes": Operation("query", "standings_input", {"items": _CHANGE, "restarted": {}, **_PAGING}),
+    "changes_with_basis": Operation(
+        "query", "standings_input", {"items": {**_CHANGE, "basis": {}}, "restarted": {}, **_PAGING}, "changes"
     ),
     "record_completions": Operation("mutation", "completions_input", _OUTCOMES),
     "withdraw_completions": Operation("mutation", "completions_input", _OUTCOMES),

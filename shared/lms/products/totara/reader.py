@@ -21,20 +21,20 @@ from shared.lms.status_feed import StatusPage, read_status_feed
 class StatusReader:
     """Reads all statuses on the first poll and only changes afterwards.
 
-    A protocol 1 plugin reports no edits, removals or origins.
+    A protocol 1 plugin reports no edits, removals or origins, and one before protocol 6 no basis.
     """
 
     def __init__(self, context: ReaderContext[TotaraSiteSettings]) -> None:
         self._vpd = context.vpd
         self._store = context.store
+        self._reads_basis = context.reads_basis
         secret = context.open_secret(context.settings.plugin_secret)
         self._plugin = create_plugin_client(context.settings, secret, context.transport)
 
     async def read(self) -> bool:
         """Save all changes since the stored cursor, and the list of certifications."""
         protocol = await fetch_protocol_version(self._plugin)
-        has_corrections = protocol >= CORRECTIONS_PROTOCOL_VERSION
-        fetch_page = partial(self._fetch_page, "changes" if has_corrections else "standings")
+        fetch_page = partial(self._fetch_page, self._choose_operation(protocol))
         await read_status_feed(self._store, fetch_page, partial(self._list_certifications, protocol))
         return False
 
@@ -42,8 +42,16 @@ class StatusReader:
         """Close connections."""
         await self._plugin.close()
 
+    def _choose_operation(self, protocol: int) -> str:
+        if protocol >= ASSIGNMENTS_PROTOCOL_VERSION and self._reads_basis:
+            return "changes_with_basis"
+        return "changes" if protocol >= CORRECTIONS_PROTOCOL_VERSION else "standings"
+
     async def _fetch_page(self, operation: str, cursor: str) -> StatusPage:
-        page = await self._plugin.request(operation, {"cursor": cursor, "prefix": f"{self._vpd}-"})
+        params: dict[str, object] = {"cursor": cursor, "prefix": f"{self._vpd}-"}
+        if operation == "changes_with_basis":
+            params["with_basis"] = True
+        page = await self._plugin.request(operation, params)
         return StatusPage([_to_status(item) for item in page["items"]], page["cursor"], page["more"], page["restarted"])
 
     async def _list_certifications(self, protocol: int) -> list[ListedCertification]:
@@ -63,4 +71,5 @@ def _to_status(item: Mapping[str, str]) -> ReadStatus:
         replaces=item.get("replaces", ""),
         origin=item.get("origin", ""),
         is_relisted=bool(item.get("relisted")),
+        basis=item.get("basis", ""),
     )

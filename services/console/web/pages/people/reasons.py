@@ -44,6 +44,10 @@ _NOT_COUNTING: Final[dict[str, tuple[str, Fix | None]]] = {
         "The LMS has a completion {day}, but its certification is not mapped to an ESR competence.",
         notes.MAPPINGS,
     ),
+    "doubted": (
+        "The completion {day} rests on prior learning or has an unexplained date, so it counts only once ESR has it.",
+        Fix(("approvals",), "View the approvals"),
+    ),
     "one_way": ("The LMS has a completion {day}, but its mapping only goes from ESR to the LMS.", notes.MAPPINGS),
     "undated": ("The training {day} has no expiry date that can be worked out, so it does not count.", notes.MAPPINGS),
 }

@@ -1,0 +1,87 @@
+"""A course that was completed by recognition of prior learning (RPL) is not training until the trust says so."""
+
+import pytest
+
+from tests.acceptance.trust import RESUSCITATION, account
+
+
+def list_held(trust):
+    return {change["person_id"] for change in trust.run("approvals show", "esr-completions", "--json")["changes"]}
+
+
+def decide(trust, verdict, *options, hold="esr-completions"):
+    checksum = trust.run("approvals show", hold, "--json")["checksum"]
+    trust.run(f"approvals {verdict}", hold, "--checksum", checksum, "--why", "checked", "--json", *options)
+
+
+def list_trained(trust, people):
+    """Return those whom ESR has as trained, with which compliance must agree."""
+    in_esr = {person for person in people if trust.esr.days(person, RESUSCITATION)}
+    assert {person for person, _ in trust.compliance()} == in_esr
+    return in_esr
+
+
+def complete_by(trust, *routes):
+    people = [trust.employ() for _ in routes]
+    trust.run_nights()
+    for person, route in zip(people, routes, strict=True):
+        trust.lms.complete_course(account(person), "RESUS", trust.ago(20), route)
+    return people
+
+
+def test_rpl_waits_for_a_decision_or_a_correction_and_an_upload_does_not(trust):
+    people = complete_by(trust, "activity", "upload", "rpl", "activity-rpl", "rpl")
+    learner, uploaded, exempt, experienced, mistaken = people
+    trust.run_nights(2)
+    assert (list_held(trust), list_trained(trust, people)) == ({exempt, experienced, mistaken}, {learner, uploaded})
+
+    decide(trust, "approve", "--only", experienced)
+    decide(trust, "reject", "--only", "prior-learning")
+    trust.lms.edit_course(account(mistaken), "RESUS", is_rpl=False)
+    trust.run_nights(2)
+    assert (list_trained(trust, people), trust.people_needing_attention()) == (set(people) - {exempt}, set())
+    assert trust.lms.certified_on(account(exempt), "RESUS") == trust.ago(20)
+
+
+def test_rpl_that_was_kept_back_is_sent_when_the_trust_chooses_that(trust):
+    trust.settings["basis"] = {"prior_learning": "keep-back"}
+    people = complete_by(trust, "rpl")
+    trust.run_nights(2)
+    assert (list_held(trust), list_trained(trust, people), trust.people_needing_attention()) == (set(), set(), set())
+
+    trust.settings["basis"] = {"prior_learning": "send"}
+    trust.run_nights(2)
+    assert list_trained(trust, people) == set(people)
+
+
+@pytest.mark.parametrize("is_planning", [False, True])
+def test_a_first_load_does_not_send_rpl(trust, is_planning):
+    trust.settings["mode"] = "plan" if is_planning else "live"
+    learner, exempt = people = [trust.employ(), trust.employ()]
+    for person, route in ((learner, "activity"), (exempt, "rpl")):
+        trust.lms.add_account(account(person))
+        trust.lms.complete_course(account(person), "RESUS", trust.ago(20), route)
+    trust.run_nights()
+    for stage in ("accounts", "training", "completions") if is_planning else ():
+        trust.run("plan", "--json", code=None)
+        decide(trust, "approve", hold=f"go-live-{stage}")
+    trust.run_nights(2)
+    assert (list_held(trust), list_trained(trust, people)) == ({exempt}, {learner})
+
+
+def test_what_turns_out_to_be_rpl_stays_in_esr_until_it_is_recalled(trust):
+    learner, exempt = people = complete_by(trust, "manager", "manager")
+    trust.run_nights(2)
+    sent = trust.received_by_esr()
+    trust.lms.edit_course(account(exempt), "RESUS", is_rpl=True)
+    trust.run_nights()
+    assert (trust.received_by_esr(), list_held(trust), list_trained(trust, people)) == (sent, set(), set(people))
+
+    trust.run("completions recall open", "--basis", "prior-learning", "--why", "waivers")
+    rows = trust.run("completions recall show", 1)["rows"]
+    assert [(row["person_id"], row["in_esr"]) for row in rows] == [(exempt, "copy")]
+    decide(trust, "approve", hold="recall-1")
+    trust.run_nights(2)
+    assert list_trained(trust, people) == {learner}
+    assert trust.run("completions recall show", 1, "--list", "origins")["rows"] == []
+    assert "recall-origins" not in str(trust.report)

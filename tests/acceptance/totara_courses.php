@@ -1,0 +1,90 @@
+<?php
+// Real courses for totara_admin.php, completed with the calls that Totara's own pages make.
+
+foreach (['course/lib', 'course/modlib', 'lib/completionlib', 'lib/csvlib.class', 'totara/completionimport/lib'] as $library) {
+    require_once("$CFG->dirroot/$library.php");
+}
+
+// phpcs:ignore PSR1.Classes.ClassDeclaration.MissingNamespace
+final class test_course {
+    private const RPL_TEXT = 'Exempt on medical grounds';
+
+    public $course;
+
+    /** Finds a course, or creates it with activities that must all be completed. */
+    public function __construct(string $name, int $activities = 2) {
+        global $DB;
+        if ($this->course = $DB->get_record('course', ['idnumber' => $name])) {
+            return;
+        }
+        $this->course = create_course((object) ['fullname' => $name, 'shortname' => $name, 'idnumber' => $name,
+            'enablecompletion' => 1, 'category' => $DB->get_field('course_categories', 'MIN(id)', ['issystem' => 0])]);
+        for ($number = 0; $number < $activities; $number++) {
+            $module = add_moduleinfo((object) ['modulename' => 'label',
+                'module' => $DB->get_field('modules', 'id', ['name' => 'label']),
+                'section' => 0, 'visible' => 1, 'intro' => 'Part', 'introformat' => FORMAT_HTML, 'cmidnumber' => '',
+                'completion' => COMPLETION_TRACKING_MANUAL, 'completionview' => 0, 'completionexpected' => 0], $this->course);
+            $DB->insert_record('course_completion_criteria', ['course' => $this->course->id, 'module' => 'label',
+                'criteriatype' => COMPLETION_CRITERIA_TYPE_ACTIVITY, 'moduleinstance' => $module->coursemodule]);
+        }
+    }
+
+    /** Makes it the content of both paths of a certification that has none. */
+    public function add_to(int $programid) {
+        global $DB;
+        foreach ([CERTIFPATH_CERT, CERTIFPATH_RECERT] as $path) {
+            $key = ['programid' => $programid, 'certifpath' => $path];
+            if (!$DB->record_exists('prog_courseset', $key)) {
+                $setid = $DB->insert_record('prog_courseset', $key + ['label' => 'Course', 'sortorder' => $path,
+                    'contenttype' => CONTENTTYPE_MULTICOURSE, 'completiontype' => COMPLETIONTYPE_ALL]);
+                $DB->insert_record(
+                    'prog_courseset_course',
+                    ['coursesetid' => $setid, 'courseid' => $this->course->id, 'sortorder' => 1]
+                );
+            }
+        }
+    }
+
+    public function complete(stdClass $user, int $time, string $route) {
+        global $DB;
+        enrol_try_internal_enrol($this->course->id, $user->id, $DB->get_field('role', 'id', ['shortname' => 'student']));
+        $key = ['userid' => $user->id, 'course' => $this->course->id];
+        if ($route === 'upload') {
+            $this->upload($user, $time);
+        } else if ($route === 'rpl' || $route === 'manager') {
+            $completion = new completion_completion($key);
+            $completion->rpl = $route === 'rpl' ? self::RPL_TEXT : '';
+            $completion->mark_complete($time);
+        } else {
+            $criteria = $DB->get_records('course_completion_criteria', ['course' => $this->course->id], 'id');
+            foreach (array_keys($criteria) as $index => $id) {
+                $criterion = new completion_criteria_completion($key + ['criteriaid' => $id]);
+                $criterion->rpl = $route === 'activity-rpl' && $index === 0 ? self::RPL_TEXT : null;
+                $criterion->mark_complete($time);
+            }
+        }
+    }
+
+    /** Saves the completion with the call and the message of the course completion editor. */
+    public function edit(stdClass $user, bool $isrpl) {
+        $completion = \core_completion\helper::load_course_completion($this->course->id, $user->id);
+        $completion->status = $isrpl ? COMPLETION_STATUS_COMPLETEVIARPL : COMPLETION_STATUS_COMPLETE;
+        $completion->rpl = $isrpl ? self::RPL_TEXT : null;
+        if (!\core_completion\helper::write_course_completion($completion, 'Completion manually edited')) {
+            cli_error('Totara rejected the change. See the course completion log.');
+        }
+    }
+
+    private function upload(stdClass $user, int $time) {
+        set_config('csvdateformat', 'Y-m-d', 'totara_completionimport_course');
+        set_config('overrideactivecourse', COMPLETION_IMPORT_OVERRIDE_IF_NEWER, 'totara_completionimport_course');
+        $row = [$user->username, $this->course->shortname, $this->course->idnumber, date('Y-m-d', $time), 87];
+        $now = time();
+        $header = "username,courseshortname,courseidnumber,completiondate,grade\n";
+        \totara_completionimport\csv_import::basic_import($header . implode(',', $row), 'course', $now);
+        $task = new \totara_completionimport\task\import_course_completions_task();
+        $task->set_custom_data(['importtime' => $now]);
+        $task->execute();
+        (new \totara_program\task\completions_task())->execute();
+    }
+}

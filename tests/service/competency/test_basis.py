@@ -1,0 +1,40 @@
+"""A basis that is reported after its completion was published, as after an upgrade."""
+
+from sqlalchemy import text
+
+from shared import events
+from tests.service.competency.test_comparison import SECOND, confirmation, deliver_events
+from tests.service.competency.test_mapping_versions import VPD, running_rig
+
+DAY, OTHER_DAY = "2026-03-02", "2026-03-01"
+
+
+def status(person, day=DAY, **fields):
+    names = {"user_idnumber": f"{VPD}-{person}", "certification_idnumber": "FIRE"}
+    return "certification.upsert", names | {"completed_at": f"{day}T10:00:00"} | fields
+
+
+async def list_counted(rig, day):
+    query = text("SELECT person_id FROM competency.holdings WHERE CAST(achieved_on AS text) = :day")
+    async with rig.work.reading() as connection:
+        return set(await connection.scalars(query, {"day": day}))
+
+
+async def test_only_what_esr_does_not_have_waits_and_it_counts_once_confirmed(database, passwords):
+    async with running_rig(database, passwords) as rig:
+        await rig.hire("7", "8")
+        await rig.deliver_records(status("7"), status("8"))
+        await deliver_events(rig, confirmation(rig, "7"))
+        rig.published.clear()
+        await rig.deliver_records(status("7", basis="prior-learning"), status("8", basis="prior-learning"))
+        (event,) = [item for item in rig.published if not isinstance(item, events.TrainingHistoryChanged)]
+        assert (event.person_id, bool(event.doubt), await list_counted(rig, DAY) - {"3"}) == ("8", True, {"7"})
+
+        await deliver_events(rig, confirmation(rig, "8", achieved_on=DAY))
+        assert "8" in await list_counted(rig, DAY)
+
+        for _ in range(2):
+            await rig.deliver_records(status("8", OTHER_DAY, replaces=DAY))
+            assert "8" not in await list_counted(rig, OTHER_DAY)
+        await deliver_events(rig, confirmation(rig, "8", file=SECOND, change="correction", achieved_on=OTHER_DAY))
+        assert "8" in await list_counted(rig, OTHER_DAY)

@@ -1,0 +1,56 @@
+"""Completions whose basis may not be training."""
+
+import pytest
+
+from services.competency.compliance.holdings import compute_holdings
+from services.competency.domain import Catalogue, PersonState, decide
+from services.competency.translation.history import summarise_history
+from shared.config.mappings import BasisRules
+from tests.unit.services.competency.test_domain import FIRE_NAME, MAPPED, MOVING_NAME, catalogue, mapped
+from tests.unit.services.competency.test_provenance import FIRST, SECOND, TODAY, Rounds, row
+from tests.unit.services.competency.test_shared_training import export
+
+WAIVER = row(FIRST, 2, basis="prior-learning")
+
+
+def derive(facts, mappings=MAPPED, before=None, confirmed=None):
+    return decide(PersonState("employee"), facts, mappings, before or {}, TODAY, None, confirmed)
+
+
+@pytest.mark.parametrize(
+    ("basis", "is_training"), [("", True), ("upload", True), ("prior-learning", False), ("unknown", False)]
+)
+def test_only_training_is_counted_shared_and_written_back(basis, is_training):
+    fact = row(FIRST, 1, basis=basis)
+    rounds = Rounds(fact)
+    (completion,) = summarise_history(rounds.active.values()).completions
+    assert [bool(rounds.counted), bool(export(fact)), completion.mapped] == [is_training] * 3
+
+
+def test_a_basis_that_comes_later_withdraws_nothing_even_if_such_completions_are_kept_back():
+    rules = MAPPED.mapping_set.model_copy(update={"basis": BasisRules(prior_learning="keep-back")})
+    (decision,) = derive([WAIVER], Catalogue(MAPPED.definitions, rules), derive([row(FIRST, 1)])).values()
+    shared = export(row(FIRST, 1))
+    assert (decision.verdict, export(WAIVER, earlier=shared)) == ("to_esr", shared)
+
+
+@pytest.mark.parametrize("later", [row(FIRST, 3), row(SECOND, 3, replaces=FIRST), row(FIRST, 3, time="00:00:00")])
+def test_a_report_without_a_basis_does_not_make_a_waiver_training(later):
+    rounds = Rounds(WAIVER)
+    rounds.decide(later)
+    assert rounds.counted == []
+
+
+def test_a_waiver_does_not_stand_in_for_another_course_of_the_same_day():
+    mappings = catalogue(mapped("FIRE", name=FIRE_NAME), mapped("WARDEN", name=FIRE_NAME))
+    decided = derive([WAIVER, row(FIRST, 3, certification_idnumber="WARDEN")], mappings, derive([WAIVER], mappings))
+    assert "WARDEN" in {item.certification for item in decided.values() if item.verdict == "to_esr"}
+    assert len(compute_holdings(mappings, decided)) == 1
+
+
+def test_a_waiver_counts_only_as_the_competence_that_esr_loaded():
+    mappings = catalogue(mapped("FIRE", name=FIRE_NAME), mapped("FIRE", name=MOVING_NAME))
+    before = derive([WAIVER], mappings)
+    approved, _ = before.values()
+    decided = derive([WAIVER], mappings, before, {approved.key: str(FIRST)})
+    assert [holding.competence_id for holding in compute_holdings(mappings, decided)] == [approved.competence_id]
