@@ -100,7 +100,6 @@
     <exclude-pattern>/lms-plugins/totara/classes/login_messages\.php$</exclude-pattern>
     <exclude-pattern>/lms-plugins/totara/classes/operations\.php$</exclude-pattern>
     <exclude-pattern>/lms-plugins/totara/classes/people\.php$</exclude-pattern>
-    <exclude-pattern>/lms-plugins/totara/classes/preview\.php$</exclude-pattern>
     <exclude-pattern>/lms-plugins/totara/classes/site\.php$</exclude-pattern>
     <exclude-pattern>/lms-plugins/totara/classes/statuses\.php$</exclude-pattern>
     <exclude-pattern>/lms-plugins/totara/classes/tenant\.php$</exclude-pattern>

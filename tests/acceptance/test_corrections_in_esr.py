@@ -12,6 +12,7 @@ def test_corrected_date_replaces_the_one_in_the_lms(trust, corrected_days_ago):
     person, wrong, right = trust.employ(), trust.ago(40), trust.ago(corrected_days_ago)
     element = trust.esr.add(person, FIRE, wrong)
     trust.run_nights(2)
+    trust.lms.assign(account(person), "FIRE")
     assert trust.lms.certified_on(account(person), "FIRE") == wrong
 
     trust.esr.edit(element, date_from=right)

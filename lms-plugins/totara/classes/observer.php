@@ -9,7 +9,6 @@ defined('MOODLE_INTERNAL') || die();
  * Handles Totara's events.
  */
 final class observer {
-
     /**
      * Keeps a first assignment from restoring the bridge's completion once that has expired.
      *

@@ -12,7 +12,6 @@ defined('MOODLE_INTERNAL') || die();
  * in their Record of Learning, and makes it current when it assigns them.
  */
 final class record {
-
     /** @var \stdClass|null the row of certif_completion */
     public $current = null;
 
@@ -117,7 +116,7 @@ final class record {
     }
 
     public function find_history(string $day): array {
-        return array_filter($this->history, function($stored) use ($day) {
+        return array_filter($this->history, function ($stored) use ($day) {
             return clock::day((int) $stored->timecompleted) === $day;
         });
     }
@@ -158,8 +157,15 @@ final class record {
             // Totara would keep the last expiry. Its own learners cannot renew this early, but ESR's can.
             return max($lastexpiry, get_timeexpires($time, $terms->activeperiod));
         }
-        $base = get_certiftimebase($terms->recertifydatetype, $lastexpiry, $time, 0, $terms->activeperiod,
-            $terms->minimumactiveperiod, $terms->windowperiod);
+        $base = get_certiftimebase(
+            $terms->recertifydatetype,
+            $lastexpiry,
+            $time,
+            0,
+            $terms->activeperiod,
+            $terms->minimumactiveperiod,
+            $terms->windowperiod
+        );
         return get_timeexpires($base, $terms->activeperiod);
     }
 

@@ -9,13 +9,12 @@ defined('MOODLE_INTERNAL') || die();
  * Stores the completions that records have decided on. Like Totara's own import, it logs each and triggers no event.
  */
 final class record_writer {
-
-    const HISTORY = 'certif_completion_history';
+    private const HISTORY = 'certif_completion_history';
 
     /** edit_log tells a new completion from an edit by the words "user certified". */
-    const CERTIFIED = 'User certified by ESR Bridge';
+    private const CERTIFIED = 'User certified by ESR Bridge';
 
-    const ADDED = 'Completion added to history by ESR Bridge';
+    private const ADDED = 'Completion added to history by ESR Bridge';
 
     private $newhistory = [];
     private $newlog = [];
