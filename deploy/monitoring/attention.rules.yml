@@ -586,6 +586,28 @@ groups:
           summary: "Trust {{ $labels.vpd }}: unusually many job assignments would be removed, or have one field changed or emptied ({{ $value }} in total)"
           description: "Ask HR whether there has been a reorganisation. Then approve or reject the updates."
           runbook_url: docs/runbook.md#jobupdatesheld
+      - alert: TrainingAssigns
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="training-assigns"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: recording training still assigns people to its certification, so they must renew it in any job ({{ $value }} in total)"
+          description: "Set lms.plugin.assign to false to stop that, or to true to keep it."
+          runbook_url: docs/runbook.md#trainingassigns
+      - alert: AssignmentRemovalsHeld
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="assignment-removals"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: the LMS still has individual assignments that the bridge made when it recorded training ({{ $value }} in total)"
+          description: "Check who would stop being required to do the training. Then approve or reject the removals."
+          runbook_url: docs/runbook.md#assignmentremovalsheld
       - alert: EsrWithdrawalsHeld
         expr: >-
           max by (vpd) (esrbridge_attention{what="esr-withdrawals"}
