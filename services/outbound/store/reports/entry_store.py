@@ -166,12 +166,18 @@ _IS_WORKLIST_MATTER: Final = f"""EXISTS (
 A completion that is sent again can have a conflict again once ESR has shown it.
 """
 
+_HAS_KNOWN_CAUSE: Final = f"""(c->>'code' = '{ConflictCode.VALIDITY_DIFFERS}' AND EXISTS (
+    SELECT FROM outbound.differences g WHERE (g.vpd, g.person_id) = (h.vpd, h.person_id)
+        AND g.change->>'reference' = c->>'certification' AND g.change->>'completed_on' >= c->>'achieved_on'
+        AND g.state NOT IN ('noted', 'ignored')))"""
+"""SQL condition: conflict ``c`` follows from a difference, such as a purge or a loss, that has its own entry."""
+
 _FROM_COMPETENCY: Final = f"""
 SELECT h.vpd, 'competency', left(md5(concat_ws('/', h.person_id, c->>'code', c->>'key')), 16), md5(CAST(c AS text)),
     h.person_id, c->>'code', 'conflict', 'certification',
     COALESCE(NULLIF(c->>'certification', ''), c->>'competence_id'), c->>'achieved_on', '', '', c->>'message', '', ''
 FROM outbound.training_history h, jsonb_array_elements(h.conflicts) c WHERE h.vpd {_OF_TRUSTS} AND h.conflicts <> '[]'
-    AND NOT {_IS_WORKLIST_MATTER}
+    AND NOT {_IS_WORKLIST_MATTER} AND NOT {_HAS_KNOWN_CAUSE}
 """
 
 _FROM_UPGRADE: Final = f"""
