@@ -81,7 +81,7 @@ class AccountPolicy(_Section):
     fields: tuple[FieldMapping, ...] = ()
     """The LMS profile fields to fill."""
     jobs: bool = False
-    """Whether to sync job assignments and managers from ESR. Without ``hierarchies``, they name no organisation."""
+    """Whether to sync job assignments and managers from ESR. Organisations and positions need ``hierarchies``."""
     hierarchies: bool = False
     """Whether to sync organisations and positions from ESR."""
     suspend_on_termination: bool = True

@@ -991,8 +991,8 @@ class IssueKind(StrEnum):
     JOB_UPDATES = Declaration(
         "job-updates",
         since="0.4.0",
-        meaning="unusually many job assignments would be removed, or have one field changed or emptied",
-        advice="Ask HR whether there has been a reorganisation. Then approve or reject the updates.",
+        meaning="unusually many job assignments would change, or one that an administrator entered would be replaced",
+        advice="Check them with HR or the LMS's administrator. Then approve or reject the updates.",
         page="guards",
         command=Command("approvals list"),
         alert=Alert("JobUpdatesHeld", after="15m"),
@@ -1000,7 +1000,8 @@ class IssueKind(StrEnum):
         runbook="""
         [A mass update](approvals.md#surges) of jobs is on hold. It could change who must do which training. See the
         values with `esrbridge approvals show TARGET job-updates`. If they are wrong, reject them, and correct ESR or
-        the settings.
+        the settings. Some changes to [an administrator's jobs](accounts.md#jobs-that-an-administrator-entered) always
+        wait.
         """,
     )
     TRAINING_ASSIGNS = Declaration(
