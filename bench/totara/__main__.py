@@ -66,8 +66,8 @@ def report(ratio: float, goal: float) -> bool:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--people", type=int, default=250, help="with an account and training; 0 leaves them out")
-    parser.add_argument("--starters", type=int, default=60, help="who need an account and a job; 0 leaves them out")
+    parser.add_argument("--people", type=int, default=400, help="with an account and training; 0 leaves them out")
+    parser.add_argument("--starters", type=int, default=40, help="who need an account and a job; 0 leaves them out")
     parser.add_argument("--assigned", action="store_true", help="an audience assigns everyone before the night")
     options = parser.parse_args()
     if min(options.people, options.starters) < 0:

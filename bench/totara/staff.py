@@ -9,7 +9,7 @@ from bench.national.files import COMPETENCES_PER_PERSON, MAPPED, SUBJECTS
 from shared.common.clock import SystemClock
 from tests.acceptance.esr import ScriptedEsr
 from tests.acceptance.real_totara import RealSite
-from tests.acceptance.site_interface import NewAccount
+from tests.acceptance.site_interface import NewAccount, Site
 
 VPD: Final = "901"
 
@@ -32,7 +32,7 @@ class Staff:
             site.add_certification(subject.certification or "", subject.months // 12)
         site.add_accounts(self.accounts)
 
-    def assign(self, site: RealSite) -> None:
+    def assign(self, site: Site) -> None:
         """Assign everyone to every certification."""
         for subject in MAPPED:
             site.assign_group(subject.certification or "")

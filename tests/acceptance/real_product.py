@@ -41,13 +41,13 @@ class RealProduct:
         messages = [email.message_from_bytes(content, policy=email.policy.default) for content in contents]
         return [SiteEmail(message["To"].addresses[0].addr_spec, str(message["Subject"])) for message in messages]
 
-    def back_up(self):
+    def back_up(self) -> str:
         backup = f"{self._database}_{uuid.uuid4().hex[:12]}"
         self._administer(f'CREATE DATABASE "{backup}" TEMPLATE "{self._database}"')
         self._backups.append(backup)
         return backup
 
-    def restore(self, backup):
+    def restore(self, backup: str) -> None:
         if backup not in self._backups:
             raise ValueError(f"{backup} is not a backup of this site")
         self._administer(

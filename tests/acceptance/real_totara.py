@@ -15,6 +15,7 @@ from shared.common.clock import SystemClock
 from tests.acceptance.real_product import RealProduct, run_command
 from tests.acceptance.site_interface import (
     Site,
+    SiteEmail,
     SiteEvidence,
     SiteJob,
     SiteRecord,
@@ -123,7 +124,7 @@ class RealSite(RealProduct, Site):
             self.act("import_files", folder=str(folder), all_records=all_records, erases=erases).splitlines()[-1]
         )
 
-    def emails(self):
+    def emails(self) -> list[SiteEmail]:
         self.act("send_messages")
         return super().emails()
 
@@ -228,7 +229,7 @@ class RealSite(RealProduct, Site):
             self.follow_clock(SystemClock().today())
         super().close()
 
-    def run_cron(self, days_ahead=0):
+    def run_cron(self, days_ahead: int = 0) -> None:
         self.act("run_cron", days_ahead=days_ahead)
 
     def record(self, idnumber, certification):

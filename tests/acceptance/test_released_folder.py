@@ -27,6 +27,7 @@ EXPECTED_CHANGES = {
         **{(vpd, "totara-plugin"): None for vpd in ("901", "902", "903")},
         **{(vpd, code): None for vpd in ("901", "902") for code in ("changes-overdue", "new-comparisons", "surges")},
         ("901", "holds"): 4,
+        ("901", "emptied-jobs"): 1,
         ("901", "link-review"): 1,
         ("901", "cannot-sign-in"): 1,
         ("901", "ended-competence"): 1,
@@ -35,7 +36,13 @@ EXPECTED_CHANGES = {
         **STILL_ASSIGNING,
         **PRIOR_LEARNING,
     },
-    "0.3.0": {("901", "surges"): None, ("902", "surges"): None, **STILL_ASSIGNING, **PRIOR_LEARNING},
+    "0.3.0": {
+        ("901", "emptied-jobs"): 1,
+        ("901", "surges"): None,
+        ("902", "surges"): None,
+        **STILL_ASSIGNING,
+        **PRIOR_LEARNING,
+    },
 }
 """By release, what ``check`` lists for each trust, with its count."""
 

@@ -181,7 +181,7 @@ async def test_adopted_job_is_updated_and_restored(rig: PluginRig) -> None:
     assert summarise(await driver.adopt_jobs(adoptions)) == ["applied", "job-taken", "not-found"]
     await driver.put_job_assignment([JobAssignment("J1", LEARNER, "Sister")])
     await driver.remove_job_assignment([second.job])
-    assert site.jobs(LEARNER) == [SiteJob("J1", "Sister")]
+    assert site.jobs(LEARNER) == [SiteJob("J1", "Sister", days_ago(900), manager)]
     for _ in range(2):
         assert summarise(await driver.restore_jobs([first, second])) == ["applied"] * 2
         assert site.jobs(LEARNER) == before
