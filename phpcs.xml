@@ -93,7 +93,6 @@
     <exclude-pattern>/lms-plugins/totara/classes/evidence\.php$</exclude-pattern>
     <exclude-pattern>/lms-plugins/totara/classes/external\.php$</exclude-pattern>
     <exclude-pattern>/lms-plugins/totara/classes/feed\.php$</exclude-pattern>
-    <exclude-pattern>/lms-plugins/totara/classes/import\.php$</exclude-pattern>
     <exclude-pattern>/lms-plugins/totara/classes/jobs\.php$</exclude-pattern>
     <exclude-pattern>/lms-plugins/totara/classes/links\.php$</exclude-pattern>
     <exclude-pattern>/lms-plugins/totara/classes/listing\.php$</exclude-pattern>

@@ -263,7 +263,7 @@ TRUST_NOTES: Final = (
         "with Totara's plugin 6.0, a completion by RPL or with an unexplained date will wait for approval, and not "
         "count until ESR has it. What ESR has already stays",
         "Choose with 'basis' in the mappings, and list what was sent (docs/prior-learning.md).",
-        concerns=lambda trust: "totara-plugin" in trust.lms.drivers,
+        concerns=lambda trust: Capability.REPORTS_BASIS in trust.lms.learning_capabilities,
         revision=SURGES_REVISION,
     ),
     UpgradeNote(

@@ -53,6 +53,8 @@ class Capability(Flag):
     """The driver sets an account's authentication method only when it creates the account."""
     ASSIGNS = auto()
     """Recording training can assign the person, which makes it required. Before 0.4 it always did."""
+    REPORTS_BASIS = auto()
+    """The site's plugin can say what each completion rests on."""
 
 
 class FeedContent(Flag):

@@ -144,31 +144,12 @@ final class completions {
     }
 
     /**
-     * Writes rows atomically. If that fails, they are written one by one, so that a bad row does not block the others.
-     *
      * @param \stdClass[] $rows each with a different user and certification
      */
     private static function write_rows(array $rows, bool $assigns): array {
-        global $DB;
-        if (!$rows) {
-            return [];
-        }
-        $transaction = $DB->start_delegated_transaction();
-        try {
-            $outcomes = self::write_batch($rows, $assigns);
-            $transaction->allow_commit();
-            return $outcomes;
-        } catch (\Throwable $error) {
-            $DB->force_transaction_rollback();
-        }
-        if (count($rows) === 1) {
-            return [key($rows) => operations::outcome('refused', 'import-failed')];
-        }
-        $outcomes = [];
-        foreach ($rows as $index => $row) {
-            $outcomes += self::write_rows([$index => $row], $assigns);
-        }
-        return $outcomes;
+        return operations::write_atomically($rows, function(array $batch) use ($assigns) {
+            return self::write_batch($batch, $assigns);
+        });
     }
 
     private static function write_batch(array $rows, bool $assigns): array {

@@ -10,8 +10,8 @@ use totara_evidence\models\evidence_item;
 /**
  * Stores training that has no certification as evidence, in the same form as Totara's own import.
  *
- * The import creates a new item every time. So an item is first looked up by its reference, and is replaced if its
- * details have changed. The plugin's table names the items that should exist, which shows when a person deletes one.
+ * An item is looked up by its reference, and is replaced if its details have changed.
+ * The plugin's table names the items that should exist, which shows when a person deletes one.
  */
 final class evidence {
 
@@ -42,23 +42,41 @@ final class evidence {
                     $outcomes[$index] = operations::outcome('held');
                 } else {
                     self::delete($users[$index]->id, $idnumber, $items);
-                    $batch[$index] = [
-                        'username' => $users[$index]->username,
+                    $batch[$index] = (object) ['userid' => $users[$index]->id, 'fields' => [
                         'certificationshortname' => $name,
                         'certificationidnumber' => $idnumber,
-                        'completiondate' => $row['completed_on'],
-                        'duedate' => '',
-                    ];
+                        'completiondate' => (string) max(0, clock::midnight($row['completed_on'])),
+                    ]];
                 }
             }
-            $register = function(array $indexes) use ($users) {
-                self::register(self::load_items(array_column(array_intersect_key($users, array_flip($indexes)), 'id')));
-            };
-            foreach (import::run_rows($batch, $register) as $index => $code) {
-                $outcomes[$index] = operations::outcome($code ? 'refused' : 'added', $code);
-            }
-            return $outcomes;
+            return $outcomes + operations::write_atomically($batch, [self::class, 'create_items']);
         });
+    }
+
+    /**
+     * Creates items of the type that Totara's import uses. The import itself can take only one batch a second.
+     *
+     * @param \stdClass[] $items userid, and fields by short name
+     */
+    public static function create_items(array $items): array {
+        global $DB, $USER;
+        $typeid = $DB->get_field('totara_evidence_type', 'id', ['idnumber' => 'certificationcompletionimport'], MUST_EXIST);
+        $fieldids = $DB->get_records_menu('totara_evidence_type_info_field', ['typeid' => $typeid], '', 'shortname, id');
+        $values = [];
+        foreach ($items as $item) {
+            $source = $item->fields['certificationshortname'] === '' ? 'idnumber' : 'shortname';
+            $name = get_string("evidence_{$source}_certification", 'totara_completionimport', $item->fields["certification$source"]);
+            $id = $DB->insert_record('totara_evidence_item', [
+                'typeid' => $typeid, 'name' => $name, 'user_id' => $item->userid, 'status' => evidence_item::STATUS_ACTIVE,
+                'imported' => 1, 'created_by' => $USER->id, 'modified_by' => $USER->id, 'created_at' => time(), 'modified_at' => time(),
+            ]);
+            foreach ($item->fields as $shortname => $data) {
+                $values[] = ['evidenceid' => $id, 'fieldid' => $fieldids[$shortname], 'data' => clean_param($data, PARAM_TEXT)];
+            }
+        }
+        $DB->insert_records('totara_evidence_type_info_data', $values);
+        self::register(self::load_items(array_column($items, 'userid')));
+        return array_fill_keys(array_keys($items), operations::outcome('added'));
     }
 
     /**
@@ -122,7 +140,7 @@ final class evidence {
     }
 
     /**
-     * The import has no expiry field, so the expiry date goes into the name.
+     * This type of evidence has no expiry field, so the expiry date goes into the name.
      */
     private static function format_name(array $row): string {
         $until = $row['expires_on'] === '' ? '' : " (until {$row['expires_on']})";

@@ -102,6 +102,34 @@ final class operations {
     }
 
     /**
+     * Writes rows in one transaction. If that fails, they are written one by one, so that a bad row blocks no others.
+     *
+     * @param callable $write takes rows, and returns their outcomes with the same keys
+     */
+    public static function write_atomically(array $rows, callable $write): array {
+        global $DB;
+        if (!$rows) {
+            return [];
+        }
+        $transaction = $DB->start_delegated_transaction();
+        try {
+            $outcomes = $write($rows);
+            $transaction->allow_commit();
+            return $outcomes;
+        } catch (\Throwable $error) {
+            $DB->force_transaction_rollback();
+        }
+        if (count($rows) === 1) {
+            return [key($rows) => self::outcome('refused', 'import-failed')];
+        }
+        $outcomes = [];
+        foreach ($rows as $index => $row) {
+            $outcomes += self::write_atomically([$index => $row], $write);
+        }
+        return $outcomes;
+    }
+
+    /**
      * Runs a callback under the plugin's lock. Writes and comparisons share it, so neither sees half of the other.
      *
      * @return mixed the callback's result

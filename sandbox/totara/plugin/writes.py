@@ -1,4 +1,4 @@
-"""The plugin's writes. It records completions itself, and evidence through the site's own import."""
+"""The plugin's writes. Its evidence has the form of the site's own import."""
 
 import sqlite3
 import time

@@ -103,7 +103,7 @@ async def test_batches_that_are_too_large_are_sent_in_parts(tmp_path):
     assert await new_graphql(site).ensure_account(PEOPLE) == [APPLIED] * 40
     completions = [Certification(person.idnumber, "FIRE", "2026-10-01", "") for person in PEOPLE]
     assert await TotaraPlugin(new_plugin(site), "Europe/London").record_completion(completions) == [APPLIED] * 40
-    assert len(site.completions()) == 40
+    assert len(site.history()) == 40
 
 
 async def test_retry_after_in_the_middle_of_a_batch_is_not_lost():
