@@ -583,8 +583,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: unusually many job assignments would be removed, or have one field changed or emptied ({{ $value }} in total)"
-          description: "Ask HR whether there has been a reorganisation. Then approve or reject the updates."
+          summary: "Trust {{ $labels.vpd }}: unusually many job assignments would change, or one that an administrator entered would be replaced ({{ $value }} in total)"
+          description: "Check them with HR or the LMS's administrator. Then approve or reject the updates."
           runbook_url: docs/runbook.md#jobupdatesheld
       - alert: TrainingAssigns
         expr: >-
