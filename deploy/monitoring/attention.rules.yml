@@ -561,8 +561,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: completions for ESR need approval, because there are unusually many or an expiry looks mistyped ({{ $value }} in total)"
-          description: "Ask the course's owner whether the training took place. Then approve or reject the completions."
+          summary: "Trust {{ $labels.vpd }}: completions for ESR need approval: they may be waivers, are unusually many, or expire too late ({{ $value }} in total)"
+          description: "Check in the LMS whether the training took place. Then approve or reject the completions."
           runbook_url: docs/runbook.md#esrcompletionsheld
       - alert: AccountUpdatesHeld
         expr: >-

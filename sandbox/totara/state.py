@@ -29,6 +29,7 @@ create table if not exists job (
     fullname text not null default '', startdate integer, enddate integer, organisation integer, position integer,
     managerjaid integer, totarasync integer not null default 0, synctimemodified integer not null default 0,
     unique (userid, idnumber));
+create index if not exists job_manager on job (managerjaid);
 create table if not exists framework (kind text not null, idnumber text not null, primary key (kind, idnumber));
 create table if not exists item (
     id integer primary key autoincrement, kind text not null, idnumber text not null, fullname text not null,

@@ -112,7 +112,7 @@ def decide(
     decided += decide_removals(lms, context, before)
     decisions = {decision.identity: decision for decision in decided}
     if certifications.statuses and day != date.min and person.state != "leaver":
-        for decision in flag_disagreements(decided, lms, certifications.statuses, day):
+        for decision in flag_disagreements(decided, [*counting, *shared], lms, certifications.statuses, day):
             decisions[decision.identity] = decision
     for decision in retire_orphaned_copies(decisions, before, person.recalls):
         decisions[decision.identity] = decision

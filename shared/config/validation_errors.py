@@ -35,6 +35,7 @@ _MESSAGES: Final = {
     "string_pattern_mismatch": "is not in the expected format",
     **dict.fromkeys(("int_parsing", "int_type", "int_from_float"), "must be a whole number"),
     **dict.fromkeys(("float_parsing", "float_type"), "must be a number"),
+    "model_type": "must be a section with keys",
     **dict.fromkeys(("bool_parsing", "bool_type"), "must be true or false"),
 }
 """Replacements for pydantic's messages, by its error type."""

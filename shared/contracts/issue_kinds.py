@@ -953,15 +953,16 @@ class IssueKind(StrEnum):
     ESR_COMPLETIONS = Declaration(
         "esr-completions",
         since="0.4.0",
-        meaning="completions for ESR need approval, because there are unusually many or an expiry looks mistyped",
-        advice="Ask the course's owner whether the training took place. Then approve or reject the completions.",
+        meaning="completions for ESR need approval: they may be waivers, are unusually many, or expire too late",
+        advice="Check in the LMS whether the training took place. Then approve or reject the completions.",
         page="guards",
         command=Command("approvals list"),
         alert=Alert("EsrCompletionsHeld", after="15m"),
         topic=Topic.TRAINING,
         runbook="""
         A course or the whole trust has [far more completions than usual](approvals.md#surges), or one expires years too
-        late. Ask whether a course was edited, a mapping added or a file uploaded.
+        late. Ask whether a course was edited, a mapping added or a file uploaded. For
+        [prior learning](prior-learning.md), read the reason in the LMS.
 
         ```sh
         esrbridge approvals show TARGET esr-completions

@@ -7,7 +7,7 @@ A site whose plugin is missing or too old raises ListingUnsupportedError from an
 """
 
 from collections.abc import AsyncIterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Literal, Protocol, runtime_checkable
 
 from shared.lms.writer_port import Candidate, Certification, JobAssignment, OperationResult
@@ -44,6 +44,8 @@ class ExistingJob:
     """The values that are not the bridge's, so that ``restore_jobs`` puts them back only where they are empty."""
     only_fills: bool = False
     """Whether ``restore_jobs`` leaves every other value, and a job that has gone, alone."""
+    team_size: int = field(default=0, compare=False)
+    """How many jobs of open accounts report to it, if the LMS says."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -107,6 +107,32 @@ def test_job_that_an_administrator_entered_is_adopted_or_a_question(trust):
     assert trust.run("approvals list", "--json")["holds"] == []
 
 
+def test_managers_entered_by_hand_and_a_choice_of_jobs_are_questions(trust):
+    member, esr_manager = trust.employ_team()
+    managed, leader = trust.employ(), trust.employ()
+    starter = trust.esr.add_applicant(trust.first_day)
+    for person in (managed, leader):
+        trust.esr.edit_assignment(person, supervisor_person_id="", supervisor_assignment_id="")
+    trust.settings["accounts"] |= LINK_BY_NUMBER
+    leader_id = add_old_account(trust, leader)
+    trust.lms.add_job(leader_id, SiteJob("typed", "As typed"))
+    managed_id = add_old_account(trust, managed)
+    trust.lms.add_job(managed_id, SiteJob("typed", "As typed", manager=leader_id))
+    trust.run_nights()
+    for name in ("Fire warden", "Nurse"):
+        trust.lms.add_job(account(starter), SiteJob(name, name))
+    trust.esr.hire(starter)
+    for number, person in enumerate((esr_manager, managed, leader)):
+        trust.esr.edit_assignment(person, assignment_id=f"77{number}")
+    trust.run_nights()
+
+    changes = trust.run("approvals show", "job-updates", "--json")["changes"]
+    assert {change["person_id"] for change in changes} == {managed, leader, starter}
+    assert trust.lms.jobs(managed_id)[0].manager == leader_id
+    assert trust.lms.jobs(account(member))[0].manager == trust.lms.account(account(esr_manager)).id
+    assert [job.name for job in trust.lms.jobs(account(starter))] == ["Fire warden", "Nurse"]
+
+
 @pytest.mark.own_bridge
 def test_what_an_earlier_release_emptied_can_be_put_back(trust):
     assign_by_job(trust)

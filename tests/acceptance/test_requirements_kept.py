@@ -130,6 +130,19 @@ def test_early_renewal_counts_and_any_other_disagreement_needs_attention(trust):
     assert (trust.received_by_esr(), trust.people_needing_attention()) == ([], set())
 
 
+def test_shorter_period_in_totara_is_a_disagreement_unless_the_mapping_states_it(trust):
+    person = trust.employ()
+    trust.settings["mappings"][0] |= {"expiry": "local", "period": "1 year"}
+    trust.esr.add(person, FIRE, trust.ago(400))
+    trust.esr.add(person, RESUSCITATION, trust.ago(400), trust.ago(-30))
+    trust.run_nights()
+    for name in ("FIRE", "RESUS"):
+        trust.lms.assign(account(person), name)
+    trust.run_nights()
+    entries = trust.run("reconciliation list")
+    assert [(entry["code"], entry["reference"]) for entry in entries] == [("validity-differs", "RESUS")]
+
+
 def test_exception_on_a_mapped_certification_needs_attention(trust):
     site, person = trust.lms, trust.employ()
     site.add_certification("SGA-NEW", 3)

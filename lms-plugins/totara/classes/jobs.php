@@ -35,7 +35,9 @@ final class jobs {
         }
         [$in, $params] = $DB->get_in_or_equal(array_keys($users));
         $jobs = $DB->get_records_sql("SELECT j.*, o.idnumber AS organisation, p.idnumber AS posidnumber,
-                                             m.idnumber AS managerjob, m.userid AS managerid
+                                             m.idnumber AS managerjob, m.userid AS managerid,
+                                             (SELECT COUNT(*) FROM {job_assignment} t JOIN {user} u ON u.id = t.userid
+                                               WHERE t.managerjaid = j.id AND u.suspended = 0 AND u.deleted = 0) AS teamsize
                                         FROM {job_assignment} j
                                    LEFT JOIN {org} o ON o.id = j.organisationid
                                    LEFT JOIN {pos} p ON p.id = j.positionid
@@ -56,6 +58,7 @@ final class jobs {
                 'position' => (string) $job->posidnumber,
                 'manager' => $manager ? $manager->personkey : '',
                 'manager_job' => $manager ? $job->managerjob : '',
+                'team_size' => (int) $job->teamsize,
                 'snapshot' => json_encode(array_intersect_key((array) $job, array_flip(self::SNAPSHOT_COLUMNS))),
             ];
         }

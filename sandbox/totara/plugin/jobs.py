@@ -12,6 +12,9 @@ from shared.common.json_types import Json
 
 MAX_IDNUMBER_LENGTH: Final = 100
 
+_COUNT_TEAM: Final = (
+    "select count(*) from job join user u on u.id = userid where managerjaid = ? and not (suspended or deleted)"
+)
 _REFERENCES: Final = {"organisation": "item", "position": "item", "managerjaid": "job"}
 _TOTARA_COLUMNS: Final = {"organisation": "organisationid", "position": "positionid"}
 
@@ -61,7 +64,9 @@ def _describe_job(comparison: Comparison, user: sqlite3.Row, job: sqlite3.Row) -
     referenced = {name: state.find(db, table, id=job[name]) for name, table in _REFERENCES.items()}
     idnumbers = {name: rows[0]["idnumber"] if rows else "" for name, rows in referenced.items()}
     managers = [state.find(db, "plugin_user", id=row["userid"])[0] for row in referenced["managerjaid"]]
+    team = db.execute(_COUNT_TEAM, (job["id"],)).fetchone()
     return {
+        "team_size": team[0],
         "id": str(job["id"]),
         "user": user["key"],
         "idnumber": job["idnumber"],

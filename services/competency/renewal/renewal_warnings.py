@@ -46,7 +46,7 @@ class RenewalCode(codes.Code):
     )
     PAST_WINDOW = (
         "RW04",
-        "the renewal window is already open: the learner's progress would be reset within an hour",
+        "the renewal window is already open: an assigned learner's progress would be reset within an hour",
         "No action is needed if the learner should renew now.",
     )
     OLDER_THAN_HELD = (

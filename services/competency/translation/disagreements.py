@@ -9,6 +9,7 @@ from datetime import date, timedelta
 
 from msgspec.structs import replace
 
+from services.competency.translation.achievements import Achievement
 from services.competency.translation.certification_status import CertificationStatus
 from services.competency.translation.decision import Decision
 from services.competency.translation.lms_records import LmsRecords
@@ -16,7 +17,11 @@ from shared.events import ConflictCode
 
 
 def flag_disagreements(
-    decisions: Iterable[Decision], lms: LmsRecords, statuses: Mapping[str, CertificationStatus], today: date
+    decisions: Iterable[Decision],
+    achievements: Iterable[Achievement],
+    lms: LmsRecords,
+    statuses: Mapping[str, CertificationStatus],
+    today: date,
 ) -> Iterator[Decision]:
     """Yield the decisions that get a conflict, or a day on which to look again.
 
@@ -25,18 +30,21 @@ def flag_disagreements(
     by_certification = defaultdict(list)
     for decision in decisions:
         status = statuses.get(decision.certification)
-        is_assigned = status and status.row and status.is_assigned
-        if is_assigned and (decision.provenance.conflict or _counts_in_esr(decision, today)):
+        if status and status.row and status.is_assigned:
             by_certification[decision.certification].append(decision)
+    with_own_period = {row.certification for item in achievements for row in item.rows if row.expiry == "local"}
     for name, related in by_certification.items():
-        if any(decision.provenance.conflict for decision in related):
-            continue  # that already names the cause
-        lms_until = _find_last_day_in_lms(statuses[name], today)
-        longest = max(related, key=lambda decision: (_get_last_day(decision), decision.key))
-        if lms_until is None or lms_until == _get_last_day(longest):
+        in_esr = [decision for decision in related if _counts_in_esr(decision, today)]
+        if not in_esr or any(decision.provenance.conflict for decision in related):  # that would name the cause
             continue
-        if _is_settled(related, statuses[name], _list_shown_days(name, lms)):
-            yield _compare(longest, lms_until, today)
+        last_days = {item.key: _get_last_day(item, has_own_period=name in with_own_period) for item in in_esr}
+        longest = max(in_esr, key=lambda item: (last_days[item.key], item.key))
+        esr_until = last_days[longest.key]
+        lms_until = _find_last_day_in_lms(statuses[name], today)
+        if lms_until is None or lms_until == esr_until:
+            continue
+        if _is_settled(in_esr, statuses[name], _list_shown_days(name, lms)):
+            yield _compare(longest, esr_until, lms_until, today)
 
 
 def _counts_in_esr(decision: Decision, today: date) -> bool:
@@ -47,8 +55,9 @@ def _counts_in_esr(decision: Decision, today: date) -> bool:
     return decision.why in ("run_out", "window_open", "newer_in_lms", "newer_in_esr")
 
 
-def _get_last_day(decision: Decision) -> date:
-    last_day = decision.expires_on if decision.provenance.is_copy else decision.valid_until
+def _get_last_day(decision: Decision, *, has_own_period: bool) -> date:
+    """A trust that states its own period means to differ from ESR."""
+    last_day = decision.valid_until if has_own_period else decision.expires_on
     return date.fromisoformat(last_day) if last_day else date.max
 
 
@@ -77,8 +86,7 @@ def _get_day(decision: Decision) -> date:
     return date.fromisoformat(decision.completed_at or decision.achieved_on)
 
 
-def _compare(decision: Decision, lms_until: date, today: date) -> Decision:
-    esr_until = _get_last_day(decision)
+def _compare(decision: Decision, esr_until: date, lms_until: date, today: date) -> Decision:
     provenance = decision.provenance
     reviews = [str(day + timedelta(days=1)) for day in (esr_until, lms_until) if today <= day < date.max]
     if provenance.review_on:

@@ -42,7 +42,7 @@ class HoldKind(StrEnum):
         "The accounts and their jobs stay open.",
     )
     ACCOUNT_UPDATES = ("account-updates", "The accounts get the new values.", "They keep their present values.")
-    JOB_UPDATES = ("job-updates", "The jobs get the new values.", "They keep their present values.")
+    JOB_UPDATES = ("job-updates", "The jobs are changed or removed as shown.", "They keep their present values.")
     ESR_COMPLETIONS = (
         "esr-completions",
         "The completions go to ESR with the next file.",

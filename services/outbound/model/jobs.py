@@ -57,6 +57,8 @@ class JobsRow:
     """The job in the LMS that each of the bridge's updates or takes over. An import may not have updated it yet."""
     guessed: Collection[str] = ()
     """The idnumbers whose target may be another post."""
+    written_teams: Mapping[str, int] = field(default_factory=dict)
+    """For a job that is to be removed, how many jobs the bridge has made report to it. Those follow its successor."""
     is_planning: bool = False
     reviewed_until: date | None = None
     """The last day on which a stage's approval or a new link exempts its updates from the limits."""

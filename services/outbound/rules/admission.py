@@ -110,7 +110,8 @@ def _choose_named(covered: Collection[HeldChange], names: set[str]) -> list[Held
     if unknown:
         raise DecisionError(
             f"nothing was decided, because no change that was shown still waits for {', '.join(sorted(unknown))}. "
-            "Someone may have decided it meanwhile. Look at the list again, and use its person IDs or keys"
+            "It may be mistyped, or someone may have decided it meanwhile. Look at the list again, and use its person "
+            "IDs, keys or groups"
         )
     undecided_people = {change.person_id for change in undecided}
     keys = names | {change.key for change in undecided if change.group in groups}

@@ -30,7 +30,9 @@ def find_targets(
     targets = {item.job.idnumber: item for item in listed if item.job.idnumber in row.jobs}
     new = {key: job for key, job in desired.items() if key not in row.jobs}
     free = _list_free_jobs(trust, row, new, listed)
-    targets |= pair_existing_jobs(row.person, new, free, today, has_main=bool(row.jobs))
+    # The first of several jobs is the main one on an established account, but need not be on a starter's.
+    is_ambiguous = not row.is_linked and sum(_is_current(item.job, today) for item in free) > 1
+    targets |= pair_existing_jobs(row.person, new, free, today, takes_first=not (row.jobs or is_ambiguous))
     left_over = [item for item in free if item not in targets.values() and _is_current(item.job, today)]
     unpaired = [job for key, job in new.items() if key not in targets]
     guessed = []
@@ -69,13 +71,12 @@ def pair_existing_jobs(
     existing: Sequence[ExistingJob],
     today: str,
     *,
-    has_main: bool = False,
+    takes_first: bool = True,
 ) -> dict[str, ExistingJob]:
     """Return the existing job that each desired one takes over, by the desired idnumber.
 
     Jobs are paired by number, then by title. After that, the main assignment takes the first job that has not ended,
-    because that is the one which the LMS uses for managers and audiences. With ``has_main``, that job is the
-    bridge's already.
+    because that is the one which the LMS uses for managers and audiences. ``takes_first`` allows that.
     """
     numbers = {job.assignment_id: {job.assignment_id, job.assignment_number} - {""} for job in person.jobs}
     main_key = next(iter(desired), "")
@@ -90,7 +91,7 @@ def pair_existing_jobs(
         return _is_current(job, today) and job.full_name.casefold() == desired[key].full_name.casefold()
 
     def may_be_main(key: str, job: JobAssignment) -> bool:
-        return _is_current(job, today) and key == main_key and not has_main
+        return _is_current(job, today) and key == main_key and takes_first
 
     pairs: dict[str, ExistingJob] = {}
     for is_same in (has_key, has_number, has_title, may_be_main):

@@ -3,7 +3,7 @@
 Totara assigns training by organisation and position, so replacing either changes what a person must do.
 """
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import date
 from typing import Final
@@ -16,8 +16,10 @@ from shared.lms.linking_port import ExistingJob
 from shared.lms.writer_port import JobAssignment
 
 _ADOPTED: Final = "job adopted"
-_LOST: Final = "organisation or position lost"
+_LOST: Final = "job removed with local values"
 QUESTION_GROUPS: Final = (_ADOPTED, _LOST, "organisation replaced", "position replaced")
+_REMOVED: Final = "removed: give the new job these values before you approve"
+_REFERENCES: Final = (*HIERARCHIES, "manager")
 UNNAMED: Final = "(no ID number)"
 
 
@@ -38,13 +40,20 @@ def describe_adoption(row: JobsRow, job: JobAssignment, existing: ExistingJob) -
 
 
 def describe_loss(row: JobsRow, key: str, desired: Mapping[str, JobAssignment]) -> HeldChange | None:
-    """Return a job's removal as a question, if no successor has an organisation or position in place of its own."""
+    """Return a job's removal as a question, if its successors lack a reference or a team that others gave it."""
     successors = [job for job in desired.values() if job.idnumber not in row.jobs]
-    lost = _list_lms_values(row, key)
+    lost = _list_lms_values(row, key, _REFERENCES)
     for job in successors:
-        kept = _list_lms_values(row, job.idnumber)
+        kept = _list_lms_values(row, job.idnumber, _REFERENCES)
         lost = {name: value for name, value in lost.items() if not getattr(job, name) and name not in kept}
-    question = _ask(row, f"{key}/loss", _LOST, "; ".join([row.jobs[key].full_name, *lost.values()]), "removed")
+    team_size = row.targets[key].team_size if key in row.targets else 0
+    left_behind = team_size - row.written_teams.get(key, 0)
+    if left_behind > 0:
+        lost["team"] = f"of {left_behind}"
+    if "manager" in lost:
+        lost["manager"] = "set in the LMS"  # their key would be another person's data in this person's entry
+    values = [f"{name} {value}" for name, value in lost.items()]
+    question = _ask(row, f"{key}/loss", _LOST, "; ".join([row.jobs[key].full_name, *values]), _REMOVED)
     if (successors and lost) or question.key in row.held_updates:
         return question
     return None
@@ -83,11 +92,11 @@ def show_value(existing: ExistingJob, name: str) -> str:
     return UNNAMED if name in existing.unnamed else getattr(existing.job, name)
 
 
-def _list_lms_values(row: JobsRow, key: str) -> dict[str, str]:
+def _list_lms_values(row: JobsRow, key: str, among: Sequence[str] = HIERARCHIES) -> dict[str, str]:
     target = row.targets.get(key)
     if target is None:
         return {}
-    names = [name for name in HIERARCHIES if key not in row.jobs or name in row.jobs[key].unknown]
+    names = [name for name in among if key not in row.jobs or name in row.jobs[key].unknown]
     return {name: show_value(target, name) for name in names if show_value(target, name)}
 
 

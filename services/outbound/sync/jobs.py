@@ -1,7 +1,7 @@
 """One sync pass over a trust's hierarchies and job assignments, organisations and positions first."""
 
 from collections import defaultdict
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import chain
 
@@ -185,14 +185,24 @@ async def decide_after_reading(
     driver: object = context.site.jobs
     may_be_stale = isinstance(driver, SupportsDeferredResults)  # an import may not have run yet
     adoptable: dict[tuple[str, str], ExistingJob] = {}
+    teams = await _count_written_teams(context, chain.from_iterable(changes.values())) if listed else {}
     for account, jobs in (listed or {}).items():
         person_id = sought[account].person_id
         row = find_targets(trust, sought[account], desired[person_id], jobs, today.isoformat())
+        row = replace(row, written_teams=teams)
         if not may_be_stale:
             row = replace(row, existing={existing.job.idnumber: existing for existing in jobs})
         changes[person_id] = decide_jobs(row, desired[person_id], references, today)
         adoptable |= {(person_id, idnumber): existing for idnumber, existing in list_adopted(row).items()}
     return JobDecision(desired, list(chain.from_iterable(changes.values())), adoptable)
+
+
+async def _count_written_teams(context: SyncContext, changes: Iterable[JobChange]) -> Mapping[str, int]:
+    removed = [change.key for change in changes if change.operation == "remove_job_assignment"]
+    if not removed:
+        return {}
+    async with context.work.reading() as connection:
+        return await job_store.count_teams(connection, context.trust.vpd, removed)
 
 
 def _choose_claimants(puts: Sequence[JobChange], rows: Mapping[str, JobsRow]) -> dict[str, JobsRow]:

@@ -181,6 +181,12 @@ def _to_job(trust: TrustConfig, stored: Mapping[str, Any]) -> JobAssignment:
     return job if trust.accounts.hierarchies else forget_hierarchies(job)
 
 
+async def count_teams(connection: AsyncConnection, vpd: str, keys: Sequence[str]) -> dict[str, int]:
+    """Return how many written jobs of open accounts report to each of these jobs."""
+    rows = await connection.execute(_TEAMS, {"vpd": vpd, "keys": keys})
+    return {row.manager_job: row.size for row in rows}
+
+
 async def find_other_holders(connection: AsyncConnection, vpd: str, jobs: Mapping[str, str]) -> list[JobHolder]:
     """Return the jobs (given as person ID by idnumber) that the LMS holds for someone else."""
     prefix = len(vpd) + 1
@@ -288,3 +294,9 @@ UPDATE outbound.hierarchy SET dirty = true, seen = seen || '{"full_name": "", "p
 WHERE vpd = :vpd AND seen IS NOT NULL
 """)
 """Without a name an item differs, and without a parent it is sent again once its parent has been."""
+
+_TEAMS: Final = text("""
+SELECT j.value->>'manager_job' AS manager_job, count(*) AS size FROM outbound.accounts a, jsonb_each(a.jobs) j
+WHERE a.vpd = :vpd AND a.seen->>'suspended' IS DISTINCT FROM 'true'
+    AND j.value->>'manager_job' = ANY(CAST(:keys AS text[])) GROUP BY 1
+""")

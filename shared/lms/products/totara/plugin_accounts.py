@@ -9,6 +9,7 @@ from shared.errors import LmsMisconfiguredError
 from shared.lms.linking_port import AccountLink, ExistingJob, IdnumberChange, LoginMessage
 from shared.lms.products.totara import plugin_listing
 from shared.lms.products.totara.plugin_client import (
+    ASSIGNMENTS_PROTOCOL_VERSION,
     DELETIONS_PROTOCOL_VERSION,
     LINKS_PROTOCOL_VERSION,
     MAX_LIGHT_ROWS_PER_CALL,
@@ -81,11 +82,12 @@ class PluginAccountOperations:
     async def list_jobs(self, idnumbers: Sequence[str]) -> list[ExistingJob]:
         """Return all job assignments of these accounts, each person's first job first."""
         plugin = self._get_plugin("list job assignments")
-        await require_protocol(plugin, LINKS_PROTOCOL_VERSION, "list job assignments")
+        protocol = await require_protocol(plugin, LINKS_PROTOCOL_VERSION, "list job assignments")
+        operation = "jobs_with_teams" if protocol >= ASSIGNMENTS_PROTOCOL_VERSION else "job_list"
         keys = list(dict.fromkeys(idnumbers))
         jobs: list[ExistingJob] = []
         for start in range(0, len(keys), MAX_LIGHT_ROWS_PER_CALL):
-            response = await plugin.request("job_list", {"idnumbers": keys[start : start + MAX_LIGHT_ROWS_PER_CALL]})
+            response = await plugin.request(operation, {"idnumbers": keys[start : start + MAX_LIGHT_ROWS_PER_CALL]})
             jobs += map(_read_job, response["items"])
         return jobs
 
@@ -157,7 +159,7 @@ def _read_job(item: Mapping[str, Any]) -> ExistingJob:
     job = JobAssignment(item["idnumber"], item["user"], item["name"], **values)
     columns = json.loads(item["snapshot"])
     unnamed = [name for name, column in _REFERENCE_COLUMNS.items() if _is_set(columns.get(column)) and not item[name]]
-    return ExistingJob(item["id"], job, item["snapshot"], tuple(unnamed))
+    return ExistingJob(item["id"], job, item["snapshot"], tuple(unnamed), team_size=item.get("team_size", 0))
 
 
 def _merge_snapshots(earlier: ExistingJob, present: ExistingJob) -> str:

@@ -110,6 +110,7 @@ OPERATIONS: Final[Mapping[str, Operation]] = {
     "unlink_accounts": Operation("mutation", "unlink_input", _OUTCOMES),
     "set_idnumbers": Operation("mutation", "idnumbers_input", _OUTCOMES),
     "job_list": Operation("query", "keys_input", {"items": _JOB}),
+    "jobs_with_teams": Operation("query", "keys_input", {"items": {**_JOB, "team_size": {}}}, "job_list"),
     "adopt_jobs": Operation("mutation", "idnumbers_input", _OUTCOMES),
     "restore_jobs": Operation("mutation", "snapshots_input", _OUTCOMES),
     "send_login_messages": Operation("mutation", "messages_input", _OUTCOMES),
