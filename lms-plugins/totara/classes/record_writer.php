@@ -46,21 +46,28 @@ final class record_writer {
     }
 
     private function add_history(\stdClass $row, \stdClass $completion): void {
-        global $USER;
         $this->newhistory[] = $completion;
+        $this->log($row, certif_calculate_completion_history_description($completion, self::ADDED));
+    }
+
+    private function log(\stdClass $row, string $description): void {
+        global $USER;
         $this->newlog[] = [
             'programid' => $row->program->id, 'userid' => $row->user->id, 'changeuserid' => $USER->id, 'timemodified' => time(),
-            'description' => certif_calculate_completion_history_description($completion, self::ADDED),
+            'description' => $description,
         ];
     }
 
     private function certify(\stdClass $row, record $record, \stdClass $completion): void {
-        if (!$record->progress) {
+        global $DB;
+        $current = $record->current;
+        $progress = $record->progress;
+        if (!$progress) {
             certif_create_completion($row->program->id, $row->user->id);
+            [, $progress] = certif_load_completion($row->program->id, $row->user->id);
         }
-        // Read again, because the learner may have completed since the batch was loaded.
-        [$current, $progress] = certif_load_completion($row->program->id, $row->user->id);
-        if ($current->timecompleted != $record->current->timecompleted) {
+        // The learner may have completed, or been unassigned, since the batch was loaded.
+        if (!$DB->record_exists('certif_completion', ['id' => $current->id, 'timecompleted' => $current->timecompleted])) {
             throw new \moodle_exception('busy', 'local_esrbridge');
         }
         foreach ($record->find_history($row->day) as $stranded) {
@@ -73,9 +80,12 @@ final class record_writer {
         $progress->status = STATUS_PROGRAM_COMPLETE;
         $progress->timecompleted = $completion->timecompleted;
         $progress->timedue = $completion->timeexpires;
-        if (!certif_write_completion($completion, $progress, self::CERTIFIED)) {
+        if (certif_get_completion_errors($completion, $progress)) {
             throw new \moodle_exception('error:updatinginvalidcompletionrecords', 'totara_certification');
         }
+        $DB->update_record('certif_completion', $completion);
+        $DB->update_record('prog_completion', $progress);
+        $this->log($row, certif_calculate_completion_description($completion, $progress, self::CERTIFIED));
         $this->hascertified = true;
     }
 }
