@@ -152,6 +152,7 @@ class SimulatedSite(Site):
         self.totara.remove_completion(self._username(idnumber), certification, day, **_select_rows(rows))
 
     def edit_expiry(self, idnumber, certification, day):
+        assert self.record(idnumber, certification), "Totara can edit only an assigned person's current record"
         self.totara.edit_expiry(self._username(idnumber), certification, to_timestamp(day))
 
     def edit_evidence_expiry(self, idnumber, reference, day):

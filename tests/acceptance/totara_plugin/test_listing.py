@@ -87,6 +87,7 @@ async def test_purge_is_marked_without_days_and_only_where_it_applied(rig):
 async def test_expiry_that_totara_calculated_is_listed_only_for_its_own_completions(rig: PluginRig) -> None:
     rig.site.add_certification("IG")
     rig.site.complete(LEARNER, "IG", days_ago(30))
+    rig.site.assign(LEARNER, "FIRE")
     await rig.record(days_ago(20))
     for name in ("FIRE", "IG"):
         rig.site.edit_expiry(LEARNER, name, days_ago(-100))
