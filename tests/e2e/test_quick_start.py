@@ -78,7 +78,9 @@ def test_the_commands_lead_from_an_empty_folder_through_every_stage(tmp_path):
     assert "Questions to answer" not in answered
     assert answered["Links to existing accounts"] == planned["Links to existing accounts"] + 2
     assert answered["New accounts"] == planned["New accounts"] + 1 == len(site.users()) - len(before[0])
-    assert len(site.completions()) >= answered["Certifications"] > 0
+    recorded = [row for row in site.completions() + site.history() if row["completed"]]
+    assert len(recorded) >= answered["Certifications"] > 0
+    assert {row["certification"] for row in site.completions()} == {row["certification"] for row in before[1]}
     sent = "".join(path.read_text("utf-8") for path in (folder / "trust/999/to-esr").iterdir())
     assert sent.count("NHS|CSTF|") == 5, sent
 

@@ -129,6 +129,7 @@ class Nights:
         for person, account in self._list_learners(people).items():
             if person not in self.truth.completions:
                 self.train_in_lms(person, DAY)
+            self.site.assign(account.id, OWN)  # a completion that was written back assigns nobody
             self.site.edit_expiry(account.id, OWN, world.MISTYPED_EXPIRY)
             self.truth.mistyped.add(person)
 
