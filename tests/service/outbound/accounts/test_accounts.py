@@ -83,7 +83,7 @@ async def test_profile_fields_follow_the_trust_settings(bench: BenchFactory) -> 
         details: dict[str, Any] = {"grade": "Band 5", "staff_group": "Nursing"}
         await outbound.sync_people(make_person(state="applicant", **details))
         profile = outbound.account()["fields"]
-        assert profile == {"accounttype": "Temporary", "dob": "1990-02-01", "middlename": "", "auth": "manual"}
+        assert profile == {"accounttype": "Temporary", "dob": "1990-02-01", "auth": "manual"}
         await outbound.sync_people(make_person(revision=2, **details))
         profile = outbound.account()["fields"]
         assert (profile["accounttype"], profile["payscale"], profile["auth"]) == ("Permanent", "Band 5", "oauth2")
