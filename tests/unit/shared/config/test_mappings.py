@@ -200,8 +200,8 @@ def test_yaml_mistake_is_reported_with_its_line(written: str, told: str) -> None
         ("renewals: [{certification: X, method: completion, active: 0 years, window: 1 month}]", "renewals.0.active"),
         ("dates: {same_within_days: 99}", "dates.same_within_days"),
         ("mappings: [", "line 1"),
-        ("- a list", "valid dictionary"),
-        ("[]", "valid dictionary"),
+        ("- a list", "section with keys"),
+        ("[]", "section with keys"),
     ],
 )
 def test_invalid_mapping_is_refused_with_its_path(written: str, place: str) -> None:
