@@ -7,7 +7,7 @@ criterion, however long ago that was.
 
 import json
 import sqlite3
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any, Final
 
@@ -45,10 +45,18 @@ create index if not exists attempt_user on attempt (user, course);
 create table if not exists mark (
     course integer not null, user integer not null, name text not null, grade real not null,
     primary key (course, user, name));
+create table if not exists register (
+    course integer not null, user integer not null, name text not null, day integer not null,
+    has_attended integer not null, had_attended integer not null, primary key (course, user, name, day));
 """
 
+# The first word of a criterion's name is its kind. There are also "scorm", "h5p", "workbook" and "practical".
 QUIZ: Final = "quiz"
-"""The start of a quiz's name. Other activities are pages, which assess nothing."""
+CLASS: Final = "class"
+SIGN_OFF: Final = "sign-off"
+FORUM: Final = "forum"
+PAGE: Final = "page"
+"""It is complete once viewed, whereas the learner ticks an "activity"."""
 
 NO_USER: Final = 0
 """The user id of an enrolment method without participants."""
@@ -68,6 +76,7 @@ class Courses:
         *,
         after: int = 0,
         quizzes: int = 0,
+        named: Sequence[str] = (),
         any_of: bool = False,
         shortname: str = "",
         tracks_completion: bool = True,
@@ -76,6 +85,7 @@ class Courses:
         """Add a course whose completion requires its activities, its quizzes and, if set, the date ``after``."""
         criteria: Json = {f"activity {number}": 0 for number in range(1, activities + 1)}
         criteria |= {f"{QUIZ} {number}": 0 for number in range(1, quizzes + 1)}
+        criteria |= dict.fromkeys(named, 0)
         criteria |= {"date": after} if after else {}
         with database.transaction(self._state) as db:
             cursor = db.execute(
@@ -149,6 +159,33 @@ class Courses:
             if is_pass and name in load_criteria(db, course):
                 _complete_activity(db, course, user, name, at)
 
+    def mark_register(self, course: int, user: int, day: int, *, has_attended: bool) -> None:
+        """Mark a session's register now. Face-to-face then completes its activity from attendance in any year."""
+        with database.transaction(self._state) as db:
+            db.execute(
+                "insert into register values (?, ?, ?, ?, ?5, ?5) "
+                "on conflict do update set has_attended = ?5, had_attended = max(had_attended, ?5)",
+                (course, user, CLASS, day, has_attended),
+            )
+            if user in _list_passers(db, course, CLASS):
+                _complete_activity(db, course, user, CLASS, int(self._clock()))
+
+    def sign_off(self, course: int, user: int) -> None:
+        """Mark a learner as complete, as a teacher. Cron completes the course."""
+        with database.transaction(self._state) as db:
+            row = (course, user, SIGN_OFF, int(self._clock()))
+            db.execute("insert or ignore into criterion values (?, ?, ?, ?)", row)
+
+    def unlock_activities(self, course: int) -> None:
+        """Save each activity with its completion unlocked. Moodle completes it again from old work, dated now."""
+        with database.transaction(self._state) as db:
+            for name in sorted(load_criteria(db, course).keys() - {SIGN_OFF, "date"}):
+                db.execute("delete from completion where course = ?", (course,))
+                db.execute("delete from criterion where course = ? and name = ?", (course, name))
+                db.execute("delete from activity where course = ? and name = ?", (course, name))
+                for user in _list_passers(db, course, name):
+                    _complete_activity(db, course, user, name, int(self._clock()))
+
     def enter_mark(self, course: int, user: int, name: str, grade: float) -> None:
         """Enter a mark in the gradebook by hand."""
         with database.transaction(self._state) as db:
@@ -195,12 +232,25 @@ def save_completion(db: sqlite3.Connection, course: int, user: int, completed_at
     return int(row["id"])
 
 
-def complete_again(db: sqlite3.Connection, course: int, user: int, completed_at: int) -> None:
-    """Replace a completion at ``completed_at`` if the user meets the criteria."""
-    save_completion(db, course, user, None)
-    _complete_if_ready(db, course, user)
-    if not _is_complete(db, course, user):
-        save_completion(db, course, user, completed_at)
+def get_kind(name: str) -> str:
+    """Return the kind of a criterion."""
+    return name.partition(" ")[0]
+
+
+def untick(db: sqlite3.Connection, course: int, user: int, name: str) -> None:
+    """Make a user's activity incomplete."""
+    key = (course, user, name)
+    if db.execute("delete from activity where course = ? and user = ? and name = ?", key).rowcount:
+        db.execute("delete from criterion where course = ? and user = ? and name = ?", key)
+
+
+def _list_passers(db: sqlite3.Connection, course: int, name: str) -> list[int]:
+    rows = db.execute(
+        "select user from attempt where course = ?1 and name = ?2 and is_pass "
+        "union select user from register where course = ?1 and name = ?2 and has_attended",
+        (course, name),
+    )
+    return [user for (user,) in rows]
 
 
 def delete_progress(db: sqlite3.Connection, course: int, user: int) -> None:

@@ -76,7 +76,31 @@ final class callbacks {
      * @param \core\event\base $event
      */
     public static function record_reset(\core\event\base $event): void {
-        comparison::record_reset($event->courseid, (int) $event->relateduserid);
+        lost_completions::record_reset($event->courseid, (int) $event->relateduserid);
+    }
+
+    /**
+     * Notes that saving an activity has deleted its course's completions, as it does if its completion was unlocked.
+     *
+     * @param \core\event\course_module_updated $event
+     */
+    public static function record_unlocking(\core\event\course_module_updated $event): void {
+        if (!during_initial_install() && lost_completions::has_lost_all($event->courseid)) {
+            lost_completions::record_loss($event->courseid);
+        }
+    }
+
+    /**
+     * Has cron check a managed account's new completion.
+     *
+     * @param \core\event\course_completed $event
+     */
+    public static function queue_check(\core\event\course_completed $event): void {
+        if (links::list_managed([$event->relateduserid])) {
+            $task = new task\check_completion();
+            $task->set_custom_data(['userid' => $event->relateduserid]);
+            \core\task\manager::queue_adhoc_task($task, true);
+        }
     }
 
     /**

@@ -53,9 +53,7 @@ final class comparison {
         }
         writes::run_atomically(function () use ($ledgers): void {
             foreach (array_merge(...array_map('array_values', $ledgers)) as $ledger) {
-                $chosen = $ledger->choose_current();
-                $isrestorable = !$ledger->timeshown && $chosen?->origin === 'bridge';
-                $isrestorable ? course_progress::apply($ledger) : $ledger->save();
+                $ledger->needsrepair ? course_progress::apply($ledger) : $ledger->save();
             }
         });
         return $ledgers;
@@ -116,25 +114,6 @@ final class comparison {
     }
 
     /**
-     * Marks the completions of a course that have just been deleted as reset. This needs no lock.
-     *
-     * Clearing a whole course says nothing about anyone's training in ESR, so run() then puts the bridge's copies back.
-     *
-     * @param int $courseid
-     * @param int $userid 0 for all users
-     */
-    public static function record_reset(int $courseid, int $userid = 0): void {
-        global $DB;
-        $where = "courseid = ? AND state = 'current' AND userid " . ($userid ? '= ?' : '> ?') . "
-                  AND completionid NOT IN (SELECT id FROM {course_completions} WHERE course = ? AND timecompleted > 0)";
-        $params = [$courseid, $userid, $courseid];
-        if (!$userid) {
-            $DB->set_field_select(ledger::TABLE, 'state', ledger::HISTORY, "$where AND origin = 'bridge'", $params);
-        }
-        $DB->set_field_select(ledger::TABLE, 'state', ledger::RESET, $where, $params);
-    }
-
-    /**
      * Returns the ledgers as they should be now, and whether a person seems to have removed a completion.
      *
      * @param array $userids
@@ -144,7 +123,7 @@ final class comparison {
      */
     private static function observe(array $userids, array $courses, ?ledger_rules $rules = null): array {
         global $DB;
-        self::handle_unlocked_courses($userids);
+        lost_completions::detect($userids);
         $stored = $completions = [];
         foreach ($DB->get_records_list(ledger::TABLE, 'userid', $userids) as $row) {
             $stored[$row->userid][$row->courseid][] = $row;
@@ -160,7 +139,7 @@ final class comparison {
             $completions[$row->userid][$row->course] = $row;
         }
         $archive = recompletion::load_archive($userids);
-        $passes = new passes(array_keys($completions));
+        $criteria = new criteria_reader(array_keys($stored + $completions + $archive));
         $ledgers = [];
         $hasremovals = false;
         foreach ($userids as $userid) {
@@ -169,8 +148,9 @@ final class comparison {
                 $ledger = new ledger($userid, $courses[$courseid], $stored[$userid][$courseid] ?? [], $rules);
                 $ledgers[$userid][$courseid] = $ledger;
                 $completion = $completions[$userid][$courseid] ?? self::describe_missing($ledger);
-                $hasremovals = $ledger->observe($completion, $archive[$userid][$courseid] ?? []) || $hasremovals;
-                $ledger->observe_passes($passes->list_required($userid, $courseid));
+                $ledger->criteria = $criteria->read($ledger);
+                $observer = new ledger_observer($ledger, $completion, $archive[$userid][$courseid] ?? []);
+                $hasremovals = $observer->observe() || $hasremovals;
             }
         }
         return [$ledgers, $hasremovals];
@@ -188,26 +168,5 @@ final class comparison {
         return !$current ? null : (object) ['hascriteria' => $DB->record_exists('course_completion_crit_compl', [
             'userid' => $ledger->userid, 'course' => $ledger->course->id, 'timecompleted' => $current->timecompleted,
         ])];
-    }
-
-    /**
-     * Finds courses that have lost all their completions at once, which removes nobody's training.
-     *
-     * Unlocking a course's completion settings does that, without an event. Moodle then completes the course again for
-     * those who meet its criteria, and run() puts the bridge's copies back.
-     *
-     * @param array $userids
-     */
-    private static function handle_unlocked_courses(array $userids): void {
-        global $DB;
-        $islost = "state = 'current' AND NOT EXISTS (SELECT 1 FROM {course_completions} cc WHERE cc.id = completionid)";
-        [$in, $params] = $DB->get_in_or_equal($userids);
-        foreach ($DB->get_fieldset_select(ledger::TABLE, 'DISTINCT courseid', "userid $in AND $islost", $params) as $courseid) {
-            $lostids = $DB->get_fieldset_select(ledger::TABLE, 'completionid', "courseid = ? AND $islost", [$courseid]);
-            $isolder = 'course = ? AND id < ?';
-            if (count($lostids) > 1 && !$DB->record_exists_select('course_completions', $isolder, [$courseid, max($lostids)])) {
-                self::record_reset($courseid);
-            }
-        }
     }
 }

@@ -122,6 +122,10 @@ final class completions {
     private static function remove(ledger $ledger, \stdClass $record, string $state): void {
         $isearned = $record->origin !== 'bridge' && $record->state !== ledger::RESET;
         $ledger->remove($record, $state);
+        $earlier = $ledger->get_own();
+        if ($record->basis === basis::UNKNOWN && $earlier?->state === ledger::RESET && !$ledger->get_rules()->is_due($earlier)) {
+            $earlier->state = ledger::HISTORY; // Releases before 5.0 took a recalculation for a reset.
+        }
         if ($isearned && $ledger->timeshown && !$ledger->has_own_work()) {
             resets::perform($ledger, $record);
         }

@@ -37,10 +37,23 @@ final class course_progress {
         }
         $chosen = $ledger->choose_current();
         $current = $ledger->get_current();
-        $isrenewal = $chosen?->earned && $current && $current->origin !== 'bridge';
-        if ($chosen !== $current && $isrenewal && !links::list_managed([$ledger->userid])) {
-            $chosen = $current;
+        $isrenewal = $chosen !== $current && $chosen?->earned && $current && $current->origin !== 'bridge';
+        $isrepair = $ledger->needsrepair && $chosen?->origin !== 'bridge';
+        if ((!$isrenewal && !$isrepair) || links::list_managed([$ledger->userid])) {
+            self::show($ledger, $chosen);
         }
+        $ledger->save();
+        competencies::update($ledger);
+    }
+
+    /**
+     * Makes the course show a record, or none.
+     *
+     * @param ledger $ledger
+     * @param \stdClass|null $chosen
+     */
+    private static function show(ledger $ledger, ?\stdClass $chosen): void {
+        $current = $ledger->get_current();
         if ($current && $chosen !== $current) {
             $current->state = ledger::HISTORY;
         }
@@ -50,38 +63,32 @@ final class course_progress {
             }
             $chosen->state = ledger::CURRENT;
             $chosen->completionid = self::set_time($ledger, $chosen->timecompleted);
+        } else if (!$chosen && $ledger->timeshown && $ledger->needsrepair) {
+            self::undo_recalculation($ledger);
         } else if (!$chosen && $ledger->timeshown) {
             self::set_time($ledger, 0);
         }
-        $ledger->save();
-        competencies::update($ledger);
+        $ledger->needsrepair = false;
     }
 
     /**
-     * Lets Moodle complete the courses that users have taken although transferred training had completed them.
+     * Makes a course incomplete that Moodle completed from old work, and unticks those activities so that new work counts.
      *
-     * Moodle ignores the criteria of a complete course, so that work would never count. Callers hold the lock.
+     * @param ledger $ledger
      */
-    public static function count_retakes(): void {
-        global $CFG, $DB;
-        require_once($CFG->libdir . '/completionlib.php');
-        $sql = "SELECT cc.id, cc.userid, cc.course, cc.timecompleted
-                  FROM {local_esrbridge_record} r
-                  JOIN {course_completions} cc ON cc.id = r.completionid AND cc.timecompleted = r.timecompleted
-                 WHERE r.state = 'current' AND r.origin = 'bridge'
-                       AND EXISTS (SELECT 1
-                                     FROM {course_completion_crit_compl} m
-                                     JOIN {course_completion_criteria} c ON c.id = m.criteriaid AND c.criteriatype = ?
-                                    WHERE m.userid = r.userid AND m.course = r.courseid AND m.timecompleted * 1000 > r.noticedms)";
-        foreach ($DB->get_records_sql($sql, [COMPLETION_CRITERIA_TYPE_ACTIVITY]) as $completion) {
-            $ledger = new ledger($completion->userid, (object) ['id' => $completion->course]);
-            writes::run_atomically(function () use ($DB, $ledger, $completion): void {
-                aggregate_completions(self::set_time($ledger, 0));
-                if (!$DB->get_field('course_completions', 'timecompleted', ['id' => $completion->id])) {
-                    self::set_time($ledger, $completion->timecompleted);
-                }
-            });
+    private static function undo_recalculation(ledger $ledger): void {
+        global $DB;
+        $stale = (new renewal_rule($ledger, $ledger->criteria))->list_stale_parts();
+        $activities = ['course' => $ledger->course->id, 'criteriatype' => COMPLETION_CRITERIA_TYPE_ACTIVITY];
+        foreach ($DB->get_records('course_completion_criteria', $activities) as $criterion) {
+            $tick = ['userid' => $ledger->userid, 'coursemoduleid' => $criterion->moduleinstance, 'overrideby' => null];
+            if (in_array("cm$criterion->moduleinstance", $stale) && $DB->record_exists('course_modules_completion', $tick)) {
+                $DB->set_field('course_modules_completion', 'completionstate', COMPLETION_INCOMPLETE, $tick);
+                $DB->delete_records('course_completion_crit_compl', ['userid' => $ledger->userid, 'criteriaid' => $criterion->id]);
+            }
         }
+        // Otherwise cron would complete it again from a criterion that stays met, such as a date.
+        $DB->set_field('course_completions', 'reaggregate', 0, ['id' => self::set_time($ledger, 0)]);
     }
 
     /**

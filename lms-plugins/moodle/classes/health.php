@@ -79,9 +79,7 @@ final class health {
     }
 
     /**
-     * Returns the ids of the courses that Moodle can complete again after a reset, although the learner does nothing.
-     *
-     * Time alone may meet their criteria, or an activity whose work is not archived may report its old result again.
+     * Returns the ids of the courses whose criteria time alone meets, so that Moodle completes them again after a reset.
      *
      * @return array
      */
@@ -93,29 +91,7 @@ final class health {
                    AND (course NOT IN (SELECT course FROM {course_completion_criteria} WHERE criteriatype NOT IN ($timed))
                         OR course IN (SELECT course FROM {course_completion_aggr_methd}
                                        WHERE criteriatype IS NULL AND method = ?))";
-        [$isother, $modules] = $DB->get_in_or_equal([...array_keys(work::TABLES), ...passes::UNASSESSED], equal: false);
-        $sql = "SELECT c.course
-                  FROM {course_completion_criteria} c
-                  JOIN {course_modules} cm ON cm.id = c.moduleinstance
-                 WHERE cm.completion = ? AND (cm.completionview = 0 OR cm.completiongradeitemnumber IS NOT NULL)
-                       AND c.module $isother
-                 UNION
-                SELECT c.course
-                  FROM {course_completion_criteria} c
-                  JOIN {grade_items} g ON g.courseid = c.course
-                 WHERE c.criteriatype = ? AND g.itemmodule $isother
-                 UNION
-                SELECT c.course
-                  FROM {course_completion_criteria} c
-                  JOIN {course_modules} cm ON cm.id = c.moduleinstance
-                  JOIN {assign} a ON a.id = cm.instance AND a.teamsubmission = 1
-                 WHERE c.module = 'assign'";
-        $params = [COMPLETION_TRACKING_AUTOMATIC, ...$modules, COMPLETION_CRITERIA_TYPE_GRADE, ...$modules];
-        $bywork = $DB->get_fieldset_sql($sql, $params);
-        return [
-            ...$DB->get_fieldset_select('course_completion_criteria', 'course', $bytime, [COMPLETION_AGGREGATION_ANY]),
-            ...array_filter($bywork, fn($courseid) => !recompletion::is_enabled($courseid)),
-        ];
+        return $DB->get_fieldset_select('course_completion_criteria', 'course', $bytime, [COMPLETION_AGGREGATION_ANY]);
     }
 
     /**

@@ -51,6 +51,12 @@ final class ledger {
     /** @var int The time of completion that the course shows, or 0. */
     public int $timeshown = 0;
 
+    /** @var bool Whether the comparison found the course complete on a day that is no training, or wrongly incomplete. */
+    public bool $needsrepair = false;
+
+    /** @var criterion The course's criteria with the user's results, as the comparison read them. */
+    public criterion $criteria;
+
     /** @var array[] The records as they are stored, by day. */
     private array $stored = [];
 
@@ -71,6 +77,7 @@ final class ledger {
         /** @var ledger_rules|null Rules to follow instead of the site's. */
         private readonly ?ledger_rules $rules = null
     ) {
+        $this->criteria = new criterion();
         foreach ($rows as $row) {
             $this->records[clock::day($row->timecompleted)] = clone $row;
             $this->stored[clock::day($row->timecompleted)] = (array) $row;
@@ -141,6 +148,15 @@ final class ledger {
      */
     public function get_own(): ?\stdClass {
         return current(array_filter($this->get_present(), fn($record) => $record->origin !== 'bridge')) ?: null;
+    }
+
+    /**
+     * Returns whether the learner has ever had a record of their own, even one that was removed.
+     *
+     * @return bool
+     */
+    public function has_own_record(): bool {
+        return (bool) array_filter($this->records, fn($record) => $record->origin !== 'bridge');
     }
 
     /**
@@ -215,7 +231,7 @@ final class ledger {
         $record = (object) [
             'userid' => $this->userid, 'courseid' => $this->course->id, 'state' => self::HISTORY, 'origin' => $origin,
             'timecompleted' => $time, 'timelimit' => $timelimit, 'timereplaced' => 0, 'completionid' => 0, 'earned' => 0,
-            'noticedms' => clock::milliseconds(),
+            'noticedms' => clock::milliseconds(), 'basis' => '',
         ];
         $this->update_expiry($record);
         return $record;
@@ -261,6 +277,7 @@ final class ledger {
         if (!self::is_present($moved)) {
             $moved = $this->add($this->create_record($time, $record->origin, $record->timelimit));
             $moved->timereplaced = $record->timecompleted;
+            $moved->basis = $record->basis === basis::UNKNOWN ? basis::SIGN_OFF : $record->basis;
         }
         return $moved;
     }
@@ -284,59 +301,6 @@ final class ledger {
     }
 
     /**
-     * Brings the records in line with Moodle's own tables.
-     *
-     * @param \stdClass|null $completion the row of course_completions, with earned and hascriteria
-     * @param array $archived the times of the completions that local_recompletion has archived
-     * @return bool whether a person seems to have removed a completion
-     */
-    public function observe(?\stdClass $completion, array $archived): bool {
-        $this->timeshown = max(0, (int) ($completion->timecompleted ?? 0));
-        $day = clock::day($this->timeshown);
-        $current = $this->get_current();
-        $isremoval = false;
-        if ($current && clock::day($current->timecompleted) !== $day) {
-            $isremoval = $this->explain_change($current, $completion, $archived);
-        }
-        if ($this->timeshown) {
-            $record = $this->records[$day] ?? null;
-            if (!self::is_present($record)) {
-                // A person may be undoing a removal.
-                $origin = $record?->state === self::REMOVED ? $record->origin : $this->get_rules()->guess_origin($this->timeshown);
-                $record = $this->add($this->create_record($this->timeshown, $origin, $record->timelimit ?? 0));
-            }
-            $record->state = self::CURRENT;
-            $record->timecompleted = $this->timeshown;
-            $record->completionid = $completion->id;
-            // A renewal is earned although Moodle has no criterion of that time.
-            $record->earned = max($record->earned, $completion->earned);
-        }
-        foreach ($archived as $time) {
-            if (!isset($this->records[clock::day($time)])) {
-                $this->add($this->create_record($time, $this->get_rules()->guess_origin($time)))->state = self::RESET;
-            }
-        }
-        if ($newest = $this->get_newest()) {
-            $this->update_expiry($newest); // Older records keep theirs, or a new period would correct them all in ESR.
-            $this->update_expiry($this->get_leading());
-        }
-        return $isremoval;
-    }
-
-    /**
-     * Adds the renewal of a learner who has passed again what completed the course. Moodle itself ignores that.
-     *
-     * @param array $passes the time of the latest pass of each activity that must be passed, or 0
-     */
-    public function observe_passes(array $passes): void {
-        $start = $this->timeshown && $this->has_own_work() ? $this->get_rules()->get_halfway_time($this->get_leading()) : 0;
-        $time = max([0, ...$passes]);
-        if ($start && $time > $this->get_newest()->timecompleted && min($passes) >= $start) {
-            $this->records[clock::day($time)] ??= (object) (['earned' => 1] + (array) $this->create_record($time, 'lms'));
-        }
-    }
-
-    /**
      * Stores the records that have changed.
      */
     public function save(): void {
@@ -350,29 +314,5 @@ final class ledger {
             }
             $this->stored[$day] = (array) $record;
         }
-    }
-
-    /**
-     * Decides what has become of the record that the course no longer shows.
-     *
-     * @param \stdClass $old
-     * @param \stdClass|null $completion
-     * @param array $archived
-     * @return bool whether a person seems to have removed it
-     */
-    private function explain_change(\stdClass $old, ?\stdClass $completion, array $archived): bool {
-        $isarchived = in_array(clock::day($old->timecompleted), array_map(clock::day(...), $archived));
-        $isretaken = $this->timeshown > $old->timecompleted && $completion->earned;
-        $isdue = $this->get_rules()->is_due($old);
-        if ($this->timeshown && !$isarchived && !$isretaken && $completion->id == $old->completionid) {
-            $this->move($old, $this->timeshown);
-        } else if ($this->timeshown || $isarchived || $isdue || ($old->earned && empty($completion->hascriteria))) {
-            // Every tool that resets a course deletes the criteria that were met, or Moodle would complete it again.
-            $old->state = self::RESET;
-        } else {
-            $this->remove($old, self::REMOVED);
-            return true;
-        }
-        return false;
     }
 }

@@ -101,6 +101,16 @@ final class ledger_rules {
     }
 
     /**
+     * Returns whether a completion is history from before the plugin.
+     *
+     * @param int $time
+     * @return bool
+     */
+    public function is_before_installation(int $time): bool {
+        return $time < $this->timeinstalled;
+    }
+
+    /**
      * Returns the origin of a completion that is new to the ledger.
      *
      * The bridge writes midnight, so an earlier installation of this plugin may have written a completion at that time.
@@ -109,6 +119,6 @@ final class ledger_rules {
      * @return string
      */
     public function guess_origin(int $time): string {
-        return $time < $this->timeinstalled && $time === clock::add($time, '0 day') ? '' : 'lms';
+        return $this->is_before_installation($time) && $time === clock::add($time, '0 day') ? '' : 'lms';
     }
 }

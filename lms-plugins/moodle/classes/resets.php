@@ -213,7 +213,13 @@ final class resets {
         global $DB;
         $isrecent = fn($time) => ledger::is_present($record) && $ledger->get_rules()->is_recent_pass($record, $time)
             && ledger::is_present($ledger->records[clock::day($time)] ?? $record);
-        $recent = array_filter((new passes([$ledger->userid]))->list_latest($ledger->userid, $ledger->course->id), $isrecent);
+        $recent = [];
+        foreach ($ledger->criteria->list_single() as $criterion) {
+            $pass = $criterion->find_result(fn($result) => basis::is_assessed($result->basis) && $isrecent($result->timestarted));
+            if ($pass && str_starts_with($criterion->part, 'cm')) {
+                $recent[substr($criterion->part, strlen('cm'))] = $pass->time;
+            }
+        }
         $content = $work->read($work->list_criteria(array_keys($recent)));
         $work->replace($content, []);
         foreach ($recent as $cmid => $time) {

@@ -136,7 +136,7 @@ final class statuses {
         $leading = $ledger->get_leading();
         $isvalid = $isenrolled && $leading && !$ledger->get_rules()->has_expired($leading);
         if ($isvalid) {
-            $status = $ledger->get_current() ? 'certified' : 'window-open';
+            $status = $ledger->get_current() || ($ledger->timeshown && $ledger->choose_valid()) ? 'certified' : 'window-open';
             yield self::describe_record($status, $leading) + ['timereset' => $ledger->get_rules()->get_reset_time($leading)];
         } else if ($isenrolled) {
             yield ['status' => $leading ? 'expired' : 'assigned'];

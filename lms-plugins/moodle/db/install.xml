@@ -18,6 +18,7 @@
         <FIELD NAME="completionid" TYPE="int" LENGTH="10" NOTNULL="true" DEFAULT="0" SEQUENCE="false" COMMENT="Its row in course_completions"/>
         <FIELD NAME="earned" TYPE="int" LENGTH="1" NOTNULL="true" DEFAULT="0" SEQUENCE="false" COMMENT="Whether a criterion was met at the time of completion"/>
         <FIELD NAME="noticedms" TYPE="int" LENGTH="15" NOTNULL="true" DEFAULT="0" SEQUENCE="false" COMMENT="When it was added or removed, in milliseconds"/>
+        <FIELD NAME="basis" TYPE="char" LENGTH="12" NOTNULL="true" DEFAULT="unchecked" SEQUENCE="false" COMMENT="What it rests on; see the class basis"/>
       </FIELDS>
       <KEYS>
         <KEY NAME="primary" TYPE="primary" FIELDS="id"/>

@@ -55,6 +55,10 @@ function xmldb_local_esrbridge_upgrade(int $oldversion): bool {
         local_esrbridge_upgrade_services('set_managed', ['list_waiting_resets', 'approve_resets']);
         upgrade_plugin_savepoint(true, 2026122902, 'local', 'esrbridge');
     }
+    if ($oldversion < 2026123100) {
+        local_esrbridge_upgrade_tables();
+        upgrade_plugin_savepoint(true, 2026123100, 'local', 'esrbridge');
+    }
     return true;
 }
 

@@ -13,13 +13,17 @@ from sandbox.moodle import access, courses
 from sandbox.moodle.access import Caller
 from sandbox.moodle.competencies import add_framework
 from sandbox.moodle.plugin import api, competencies, health, resets, work
-from sandbox.moodle.plugin.comparison import apply_ledger, compare_users, list_ledgers, record_course_reset
+from sandbox.moodle.plugin.comparison import apply_ledger, compare_users, list_ledgers, record_loss
 from sandbox.moodle.plugin.context import EXCHANGE, Context
-from sandbox.moodle.plugin.ledger import CURRENT, REMOVED, RESET, Record
+from sandbox.moodle.plugin.ledger import REMOVED, Record
 from sandbox.moodle.plugin.training import remove_record
 from sandbox.site_calendar import SiteCalendar
 
 _FIELDS: Final = {"ninumber": "text", "dob": "datetime", "employeenumber": "text"}
+_MARK_RESET: Final = (
+    "update plugin_record set state = 'reset' where course = ? and user = ? "
+    "and (state = 'current' or (state = 'history' and origin <> 'bridge'))"
+)
 
 
 class Plugin:
@@ -112,22 +116,31 @@ class Plugin:
 
     def reset_whole_course(self, course: int) -> None:
         """Delete everybody's completion data with Moodle's own course reset, whose event the plugin observes."""
+        with self._open_context() as context:
+            for (user,) in context.db.execute('select id from "user"').fetchall():
+                courses.delete_progress(context.db, course, user)
+                if not context.is_managed(user):
+                    context.db.execute(f"{_MARK_RESET} and origin <> 'bridge'", (course, user))
+            record_loss(context.db, course)
+
+    def record_unlocking(self, course: int) -> None:
+        """Observe the event of an activity that was saved with its completion unlocked."""
         with database.transaction(self._state) as db:
-            for (user,) in db.execute('select id from "user"').fetchall():
-                courses.delete_progress(db, course, user)
-            record_course_reset(db, course)
+            record_loss(db, course)
+
+    def check_completions(self) -> None:
+        """Compare the managed accounts that have a new completion, as the task that Moodle's event queues."""
+        with self._open_context() as context:
+            rows = context.db.execute(
+                "select distinct user from completion left join plugin_record using (user, course, completed) "
+                "where completed > 0 and state is not 'current'"
+            )
+            compare_users(context, [user for (user,) in rows.fetchall() if context.is_managed(user)])
 
     def run_nightly_task(self) -> None:
-        """Count retakes of transferred training, reset the courses whose training is due, and let ratings lapse."""
+        """Reset the courses whose training is due, and let ratings lapse."""
         with self._open_context() as context:
             _remember_periods(context)
-            retakes = context.db.execute(
-                "select distinct course, user, r.completed from plugin_record r join criterion c using (course, user) "
-                "join completion using (course, user, completed) where state = 'current' and origin = 'bridge' "
-                "and c.name <> 'date' and c.done * 1000000 > r.noticed"
-            )
-            for retake in retakes.fetchall():
-                courses.complete_again(context.db, *retake)
             ledgers = list_ledgers(context, _list_users(context.db))
             for ledger in ledgers:
                 apply_ledger(ledger)
@@ -160,8 +173,7 @@ class Plugin:
                     (course, user),
                 )
             courses.delete_progress(db, course, user)
-            query = "update plugin_record set state = ? where course = ? and user = ? and state = ?"
-            db.execute(query, (RESET, course, user, CURRENT))
+            db.execute(_MARK_RESET, (course, user))
 
     def create_context(self, db: sqlite3.Connection, caller: Caller, max_variables: int = 0) -> Context:
         """Return the context of a call."""

@@ -8,7 +8,10 @@ from typing import Final
 from sandbox.moodle import courses
 from sandbox.moodle.plugin import competencies, work
 from sandbox.moodle.plugin.context import Context
-from sandbox.moodle.plugin.ledger import CURRENT, HISTORY, RESET, Ledger
+from sandbox.moodle.plugin.criteria import read_criteria
+from sandbox.moodle.plugin.ledger import CURRENT, HISTORY, RESET, Ledger, Record
+from sandbox.moodle.plugin.observer import LedgerObserver
+from sandbox.moodle.plugin.renewal_rule import RenewalRule
 
 USERS_PER_BATCH: Final = 200
 SECONDS_PER_CALL: Final = 4.0
@@ -19,7 +22,7 @@ _SELECT_COMPLETIONS: Final = (
     "and m.done = c.completed) as is_earned from completion c where user = ? and completed > 0"
 )
 _SELECT_LOST: Final = (
-    "select rowid, course, completion_id from plugin_record where {} = ? and state = 'current' "
+    "select rowid, course, completion_id, is_earned from plugin_record where {} = ? and state = 'current' "
     "and not exists (select 1 from completion where id = completion_id)"
 )
 
@@ -49,9 +52,8 @@ def observe_user(context: Context, user: int) -> dict[int, Ledger]:
     ledgers = {}
     for course in sorted({*stored, *archived, *completions} & context.courses.keys()):
         ledger = ledgers[course] = Ledger(context, user, context.courses[course], stored[course])
-        ledger.observe(completions.get(course), archived[course])
-        if ledger.has_own_work:
-            ledger.observe_passes(list(work.list_latest_passes(context, user, course).values()))
+        ledger.criteria = read_criteria(db, course, user, has_own_record=ledger.own is not None)
+        LedgerObserver(ledger, completions.get(course), archived[course]).observe()
     return ledgers
 
 
@@ -60,10 +62,17 @@ def apply_ledger(ledger: Ledger) -> None:
     own = ledger.own
     if own and own.state == RESET and own.expires and not ledger.is_due(own) and work.undo_latest_reset(ledger):
         own.state = HISTORY  # the days to renew were wrong
-    db, chosen, current = ledger.context.db, ledger.choose_current(), ledger.current
-    is_renewal = chosen and chosen.is_earned and current and current.origin != "bridge"
-    if chosen is not current and is_renewal and not ledger.context.is_managed(ledger.user):
-        chosen = current
+    chosen, current = ledger.choose_current(), ledger.current
+    is_renewal = chosen is not current and chosen and chosen.is_earned and current and current.origin != "bridge"
+    is_repair = ledger.needs_repair and not (chosen and chosen.origin == "bridge")
+    if not (is_renewal or is_repair) or ledger.context.is_managed(ledger.user):
+        _show_record(ledger, chosen)
+    ledger.save()
+    competencies.update_rating(ledger)
+
+
+def _show_record(ledger: Ledger, chosen: Record | None) -> None:
+    db, current = ledger.context.db, ledger.current
     if current and chosen is not current:
         current.state = HISTORY
     if chosen and chosen is not current:
@@ -74,22 +83,21 @@ def apply_ledger(ledger: Ledger) -> None:
     elif not chosen and ledger.shown:
         ledger.shown = 0
         courses.save_completion(db, ledger.course.id, ledger.user, None)
-    ledger.save()
-    competencies.update_rating(ledger)
+        for name in RenewalRule(ledger).list_stale_names() if ledger.needs_repair else ():
+            courses.untick(db, ledger.course.id, ledger.user, name)
+    ledger.needs_repair = False
 
 
-def record_course_reset(db: sqlite3.Connection, course: int) -> None:
-    """Note that a whole course has lost its completions. The next comparison puts the bridge's copies back."""
-    db.executemany(
-        "update plugin_record set state = iif(origin = 'bridge', ?, ?) where rowid = ?",
-        [(HISTORY, RESET, row["rowid"]) for row in db.execute(_SELECT_LOST.format("course"), (course,)).fetchall()],
-    )
+def record_loss(db: sqlite3.Connection, course: int) -> None:
+    """Note that a whole course has lost its completions. The next comparison puts the valid ones back."""
+    lost = db.execute(_SELECT_LOST.format("course"), (course,)).fetchall()
+    db.executemany("update plugin_record set state = ? where rowid = ?", [(HISTORY, row["rowid"]) for row in lost])
 
 
 def _compare_user(context: Context, user: int) -> dict[int, Ledger]:
     ledgers = observe_user(context, user)
     for ledger in ledgers.values():
-        if not ledger.shown and (chosen := ledger.choose_current()) and chosen.origin == "bridge":
+        if ledger.needs_repair:
             apply_ledger(ledger)
         else:
             ledger.save()
@@ -101,5 +109,9 @@ def _handle_unlocked_course(context: Context, course: int) -> None:
     lost = context.db.execute(_SELECT_LOST.format("course"), (course,)).fetchall()
     last_id = max(row["completion_id"] for row in lost)
     has_older = context.db.execute("select 1 from completion where course = ? and id < ?", (course, last_id)).fetchone()
-    if len(lost) > 1 and not has_older:
-        record_course_reset(context.db, course)
+    has_progress = context.db.execute("select 1 from criterion where course = ?", (course,)).fetchone()
+    query = "select count(*) from plugin_record where course = ? and state = 'current'"
+    (current_count,) = context.db.execute(query, (course,)).fetchone()
+    is_single_removal = len(lost) == 1 and (current_count > 1 or has_progress or not lost[0]["is_earned"])
+    if not has_older and not is_single_removal:
+        record_loss(context.db, course)

@@ -27,6 +27,7 @@ create table if not exists plugin_record (
     noticed integer not null, esr_expires integer not null, expires integer not null, state text not null,
     replaces text not null, completion_id integer not null, is_earned integer not null, day text not null,
     primary key (user, course, day));
+alter table plugin_record add column basis text not null default 'unchecked';
 create index if not exists plugin_record_course on plugin_record (course, state);
 create table if not exists plugin_evidence (
     user integer not null, reference text not null, name text not null, completed integer not null,

@@ -2,10 +2,11 @@
 
 import sqlite3
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import Final
 
 from sandbox.moodle.plugin.context import Context, Course
+from sandbox.moodle.plugin.criteria import SIGN_OFF, UNKNOWN, Criteria
 
 CURRENT: Final = "current"
 HISTORY: Final = "history"
@@ -31,6 +32,12 @@ class Record:
     completion_id: int = 0
     is_earned: bool = False
     """Whether a criterion was met at the time of completion."""
+    basis: str = ""
+
+    @property
+    def halfway(self) -> int:
+        """When half of its validity has passed, or 0 for never."""
+        return self.expires and (self.completed + self.expires) // 2
 
     @property
     def is_present(self) -> bool:
@@ -46,7 +53,10 @@ class Ledger:
         self.user = user
         self.course = course
         self.shown = 0
-        self._stored = {row["day"]: row[2:-1] for row in rows}
+        self.needs_repair = False
+        """Whether the comparison found the course complete on a day that is no training, or wrongly incomplete."""
+        self.criteria = Criteria()
+        self._stored = {row["day"]: (*row[2:-2], row["basis"]) for row in rows}
         self.records = {day: Record(*values) for day, values in self._stored.items()}
         self._to_day = context.calendar.to_day
 
@@ -69,6 +79,11 @@ class Ledger:
     def own(self) -> Record | None:
         """The learner's own newest record, which is any that the bridge did not copy from ESR."""
         return next((record for record in self.present.values() if record.origin != "bridge"), None)
+
+    @property
+    def has_own_record(self) -> bool:
+        """Whether the learner has ever had a record of their own, even one that was removed."""
+        return any(record.origin != "bridge" for record in self.records.values())
 
     @property
     def has_own_work(self) -> bool:
@@ -103,7 +118,7 @@ class Ledger:
 
     def is_recent_pass(self, record: Record, time: int) -> bool:
         """Whether a pass still counts towards the renewal of a record, so that the reset leaves it."""
-        halfway = _get_halfway_time(record)
+        halfway = record.halfway
         return time >= halfway and self.context.caller.now - time <= halfway - record.completed
 
     def has_expired(self, record: Record) -> bool:
@@ -144,6 +159,7 @@ class Ledger:
         if self._to_day(completed) not in self.present:
             moved = self.add(self.create_record(completed, record.origin, record.esr_expires))
             moved.replaces = self._to_day(record.completed)
+            moved.basis = SIGN_OFF if record.basis == UNKNOWN else record.basis
 
     def update_expiry(self, record: Record) -> None:
         """Set the expiry to the earlier of ESR's and the end of the course's period. A later one undoes a reset."""
@@ -154,65 +170,13 @@ class Ledger:
         if is_extended and record.state == RESET:
             record.state = HISTORY
 
-    def observe(self, completion: sqlite3.Row | None, archived: Sequence[int]) -> None:
-        """Bring the records in line with Moodle's completion and the times that ``local_recompletion`` archived."""
-        self.shown = completion["completed"] if completion else 0
-        day, current = self._to_day(self.shown), self.current
-        if current and self._to_day(current.completed) != day:
-            self._explain_change(current, completion, archived)
-        if completion:
-            record = self.records.get(day)
-            if not record or not record.is_present:
-                # A person may be undoing a removal.
-                origin = record.origin if record and record.state == REMOVED else self._guess_origin(self.shown)
-                record = self.add(self.create_record(self.shown, origin, record.esr_expires if record else 0))
-            record.state, record.completed = CURRENT, self.shown
-            record.completion_id, record.is_earned = completion["id"], record.is_earned or completion["is_earned"]
-        for completed in archived:
-            if self._to_day(completed) not in self.records:
-                self.add(self.create_record(completed, self._guess_origin(completed))).state = RESET
-        if newest := self.newest:
-            self.update_expiry(newest)  # older records keep theirs, or a new period would correct them all in ESR
-            self.update_expiry(self.leading or newest)
-
-    def observe_passes(self, passes: Sequence[int]) -> None:
-        """Add a renewal if the latest pass of every quiz that is needed was in the second half of the validity."""
-        leading, newest, time = self.leading, self.newest, max(passes, default=0)
-        start = _get_halfway_time(leading) if leading and self.shown and self.has_own_work else 0
-        if start and newest and time > newest.completed and min(passes) >= start:
-            self.records.setdefault(self._to_day(time), replace(self.create_record(time, "lms"), is_earned=True))
-
     def save(self) -> None:
         """Store the records that have changed."""
         for day, record in self.records.items():
             values = tuple(vars(record).values())
             if values != self._stored.get(day):
                 self.context.db.execute(
-                    "insert or replace into plugin_record values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
-                    (self.user, self.course.id, *values, day),
+                    "insert or replace into plugin_record values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                    (self.user, self.course.id, *values[:-1], day, record.basis),
                 )
                 self._stored[day] = values
-
-    def _explain_change(self, old: Record, completion: sqlite3.Row | None, archived: Sequence[int]) -> None:
-        """Decide what has become of the record that the course no longer shows."""
-        is_archived = self._to_day(old.completed) in map(self._to_day, archived)
-        is_retaken = completion and self.shown > old.completed and completion["is_earned"]
-        if completion and not is_archived and not is_retaken and completion["id"] == old.completion_id:
-            self.move(old, self.shown)
-        elif completion or is_archived or self.is_due(old) or (old.is_earned and not self._has_criteria(old)):
-            # Every tool that resets a course deletes the criteria that were met, or Moodle would complete it again.
-            old.state = RESET
-        else:
-            self.remove(old, REMOVED)
-
-    def _has_criteria(self, record: Record) -> bool:
-        query = "select 1 from criterion where course = ? and user = ? and done = ?"
-        return self.context.db.execute(query, (self.course.id, self.user, record.completed)).fetchone() is not None
-
-    def _guess_origin(self, completed: int) -> str:
-        """The bridge writes midnight, so an earlier installation may have written a completion at that time."""
-        return "" if completed < self.context.installed and completed == self.context.add_period(completed) else "lms"
-
-
-def _get_halfway_time(record: Record) -> int:
-    return record.expires and (record.completed + record.expires) // 2

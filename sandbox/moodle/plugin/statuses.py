@@ -56,7 +56,7 @@ def _describe_ledger(ledger: Ledger, *, has_status: bool) -> Iterator[Json]:
     leading = ledger.leading
     valid = leading if has_status and leading and not ledger.has_expired(leading) else None
     if valid:
-        status = "certified" if ledger.current else "window-open"
+        status = "certified" if ledger.current or (ledger.shown and ledger.choose_valid()) else "window-open"
         yield _describe_record(status, valid) | {"opens": ledger.get_reset_time(valid)}
     elif has_status:
         yield plugin_feed.NO_DATES | {"status": "expired" if leading else "assigned", "noticed": 0}

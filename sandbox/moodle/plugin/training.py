@@ -8,7 +8,8 @@ from sandbox.moodle.courses import is_enrolled
 from sandbox.moodle.plugin import competencies
 from sandbox.moodle.plugin.comparison import apply_ledger, compare_users
 from sandbox.moodle.plugin.context import Context, build_outcome, refuse
-from sandbox.moodle.plugin.ledger import RESET, WITHDRAWN, Ledger, Record
+from sandbox.moodle.plugin.criteria import UNKNOWN
+from sandbox.moodle.plugin.ledger import HISTORY, RESET, WITHDRAWN, Ledger, Record
 from sandbox.moodle.plugin.work import reset_course
 from sandbox.site_calendar import is_day
 from shared.common.json_types import Json
@@ -31,6 +32,9 @@ def remove_record(ledger: Ledger, record: Record, state: str) -> None:
     """Remove a record. If it is what the user's work had completed, the course is reset."""
     is_earned = record.origin != "bridge" and record.state != RESET
     ledger.remove(record, state)
+    earlier = ledger.own
+    if record.basis == UNKNOWN and earlier and earlier.state == RESET and not ledger.is_due(earlier):
+        earlier.state = HISTORY  # plugins before 5.0 took a recalculation for a reset
     if is_earned and ledger.shown and not ledger.has_own_work:
         reset_course(ledger, record)
     apply_ledger(ledger)

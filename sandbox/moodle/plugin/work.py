@@ -5,8 +5,8 @@ import sqlite3
 from collections.abc import Sequence
 from typing import Final
 
-from sandbox.moodle.courses import QUIZ, load_criteria
-from sandbox.moodle.plugin.context import Context
+from sandbox.moodle.courses import FORUM, SIGN_OFF, load_criteria
+from sandbox.moodle.plugin.criteria import ASSESSED
 from sandbox.moodle.plugin.ledger import CURRENT, HISTORY, RESET, Ledger, Record
 from shared.common.json_types import Json
 
@@ -15,26 +15,26 @@ WAITING, APPROVED, DONE, KEPT = "waiting", "approved", "done", "kept"
 _ACTIVITY_TABLES: Final = ("attempt", "mark", "activity")
 
 
-def list_latest_passes(context: Context, user: int, course: int) -> dict[str, int]:
-    """Return the time of the latest pass of each quiz that is a criterion, or 0. Empty if there is no pass at all."""
-    query = "select name, max(finished) from attempt where user = ? and course = ? and is_pass group by name"
-    latest = dict(context.db.execute(query, (user, course)).fetchall())
-    quizzes = [name for name in load_criteria(context.db, course) if name.startswith(QUIZ)] if latest else []
-    return {name: latest.get(name, 0) for name in quizzes}
-
-
 def reset_course(ledger: Ledger, record: Record) -> None:
     """Archive the work that earned a record. A quiz that was passed again lately stays, as completed then."""
     context, key = ledger.context, (ledger.user, ledger.course.id)
     recent = {
-        name: time
-        for name, time in list_latest_passes(context, *key).items()
+        criterion.name: result.time
+        for criterion in ledger.criteria.members
+        for result in sorted(criterion.results)
         if record.is_present
-        and ledger.is_recent_pass(record, time)
-        and ledger.records.get(context.calendar.to_day(time), record).is_present
+        and criterion.name != SIGN_OFF
+        and result.basis in ASSESSED
+        and ledger.is_recent_pass(record, result.time)
+        and ledger.records.get(context.calendar.to_day(result.time), record).is_present
     }
     names = list(load_criteria(context.db, ledger.course.id))
-    parts = [(table, name) for table in _ACTIVITY_TABLES for name in names if table == "activity" or name not in recent]
+    parts = [
+        (table, name)
+        for table in _ACTIVITY_TABLES
+        for name in names
+        if table == "activity" or name not in (*recent, FORUM)
+    ]
     content = _read_rows(ledger, [*parts, ("criterion", ""), ("completion", "")])
     _replace_rows(ledger, content, {})
     context.db.executemany("insert into activity values (?, ?, ?, ?)", [(*key[::-1], *item) for item in recent.items()])

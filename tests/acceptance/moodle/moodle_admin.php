@@ -8,13 +8,13 @@ foreach (['course/lib', 'course/modlib', 'user/lib', 'user/profile/lib', 'user/p
 }
 
 use local_esrbridge\clock;
-use local_esrbridge\comparison;
 use local_esrbridge\completions;
 use local_esrbridge\resets;
 use local_esrbridge\work;
 use local_esrbridge\writes;
 
 require(__DIR__ . '/moodle_work.php');
+require(__DIR__ . '/moodle_activities.php');
 
 core\session\manager::set_user(get_admin());
 $input = json_decode(stream_get_contents(STDIN), true);
@@ -52,7 +52,7 @@ function reset_course(stdClass $user, stdClass $course): void {
     $DB->delete_records('course_completion_crit_compl', $key);
     $where = 'userid = :userid AND coursemoduleid IN (SELECT id FROM {course_modules} WHERE course = :course)';
     $DB->delete_records_select('course_modules_completion', $where, $key);
-    comparison::record_reset($course->id, $user->id);
+    local_esrbridge\lost_completions::record_reset($course->id, $user->id);
     cache_helper::purge_by_definition('core', 'coursecompletion');
     cache_helper::purge_by_definition('core', 'completion');
 }
@@ -76,6 +76,7 @@ switch ($argv[2]) {
         // Stories run the nightly task when they need it, and their clock jumps, so cron is made to look alive.
         set_config('lastcronstart', time() + 20 * YEARSECS, 'tool_task');
         $DB->set_field('task_scheduled', 'nextruntime', time() + 20 * YEARSECS);
+        set_config('timeinstalled', time(), 'local_esrbridge');
         $token = local_esrbridge\setup::run(0, true);
         echo json_encode(['token' => $token, 'url' => $CFG->wwwroot, 'framework' => (int) get_config('local_esrbridge', 'framework')]);
         break;
@@ -198,7 +199,19 @@ switch ($argv[2]) {
         (new local_esrbridge\task\expire_training())->execute();
         break;
     case 'run_completion_task':
-        (new core\task\completion_regular_task())->execute();
+        run_completion_tasks();
+        break;
+    case 'add_course_with':
+        add_course_with($input['idnumber'], $input['activities']);
+        break;
+    case 'train':
+        train($user, $course, $input['name'], $input['passes']);
+        break;
+    case 'mark_register':
+        mark_register($user, $course, $input['time'], $input['attended']);
+        break;
+    case 'unlock_activities':
+        unlock_activities($course);
         break;
     case 'add_assessed_course':
         add_assessed_course($input['idnumber'], $input['quizzes']);

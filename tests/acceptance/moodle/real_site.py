@@ -124,6 +124,18 @@ class RealSite(RealProduct, MoodleSite):
     def unlock(self, course):
         self.act("unlock", course=course)
 
+    def add_course_with(self, idnumber, activities):
+        self.act("add_course_with", idnumber=idnumber, activities=activities)
+
+    def train(self, idnumber, course, name, *, is_pass=True):
+        self.act("train", user=idnumber, course=course, name=name, passes=is_pass)
+
+    def mark_register(self, idnumber, course, day, *, has_attended=True):
+        self.act("mark_register", user=idnumber, course=course, time=to_timestamp(day), attended=has_attended)
+
+    def unlock_activities(self, course):
+        self.act("unlock_activities", course=course)
+
     def set_period(self, course, months, renewal_days=0):
         self.act("set_period", course=course, months=months, days=renewal_days)
 

@@ -5,7 +5,7 @@ import json
 import sqlite3
 from collections.abc import Iterator
 from contextlib import contextmanager
-from datetime import date
+from datetime import date, datetime, time
 from itertools import count
 from pathlib import Path
 
@@ -128,6 +128,26 @@ class SimulatedSite(MoodleSite):
     def unlock(self, course):
         self.moodle.courses.unlock(self._find_course(course))
 
+    def add_course_with(self, idnumber, activities):
+        self.moodle.courses.add(idnumber, 0, named=activities, shortname=f"{idnumber} training")
+
+    def train(self, idnumber, course, name, *, is_pass=True):
+        pair = self._require_pair(idnumber, course)
+        if name == "class":
+            self.mark_register(idnumber, course, to_day(int(self.moodle.clock())), has_attended=is_pass)
+        elif name == "sign-off":
+            self.moodle.courses.sign_off(*pair)
+        else:
+            self.moodle.courses.attempt(*pair, name, is_pass=is_pass or name in ("page", "forum"))
+
+    def mark_register(self, idnumber, course, day, *, has_attended=True):
+        start = to_timestamp(datetime.combine(day, time(5), LONDON))
+        self.moodle.courses.mark_register(*self._require_pair(idnumber, course), start, has_attended=has_attended)
+
+    def unlock_activities(self, course):
+        self.moodle.courses.unlock_activities(self._find_course(course))
+        self.moodle.plugin.record_unlocking(self._find_course(course))
+
     def set_period(self, course, months, renewal_days=0):
         self.moodle.plugin.set_months(self._find_course(course), months)
         self.moodle.plugin.set_up(framework=self.framework, renewal_days=renewal_days)
@@ -194,6 +214,8 @@ class SimulatedSite(MoodleSite):
 
     def run_moodle_cron(self):
         self.moodle.courses.run_cron()
+        self.moodle.courses.run_cron()
+        self.moodle.plugin.check_completions()
 
     def record(self, idnumber, course):
         pair = self._find_course(course), self._find_user(idnumber)

@@ -160,6 +160,26 @@ class MoodleSite(ABC):
         """Unlock a course's completion settings, which deletes everybody's completion and met criteria."""
 
     @abstractmethod
+    def add_course_with(self, idnumber: str, activities: Sequence[str]) -> None:
+        """Add a course without a period that needs all of the activities.
+
+        They are "quiz", "scorm", "h5p", "workbook" (an assignment), "practical" (one with nothing to hand in),
+        "practical in gradebook" (the course's total), "class" (Face-to-face), "sign-off", "forum" and "page".
+        """
+
+    @abstractmethod
+    def train(self, idnumber: Person, course: str, name: str, *, is_pass: bool = True) -> None:
+        """Let an enrolled learner do an activity now, and a teacher mark it."""
+
+    @abstractmethod
+    def mark_register(self, idnumber: Person, course: str, day: date, *, has_attended: bool = True) -> None:
+        """Mark, or correct, the register of a day's class now."""
+
+    @abstractmethod
+    def unlock_activities(self, course: str) -> None:
+        """Save each activity with its completion settings unlocked."""
+
+    @abstractmethod
     def set_period(self, course: str, months: int, renewal_days: int = 0) -> None:
         """Change a course's period, and the site's days to renew before the expiry."""
 
@@ -228,7 +248,7 @@ class MoodleSite(ABC):
 
     @abstractmethod
     def run_moodle_cron(self) -> None:
-        """Run Moodle's own completion task."""
+        """Run Moodle's own completion task until it has nothing to do, and the checks that it queues."""
 
     @abstractmethod
     def record(self, idnumber: Person, course: str) -> SiteRecord | None:

@@ -62,7 +62,6 @@ final class expire_training extends \core\task\scheduled_task {
         }
         $this->failures = 0;
         writes::run_locked(courses::remember_periods(...), self::LOCK_WAIT_SECONDS);
-        writes::run_locked(course_progress::count_retakes(...), self::LOCK_WAIT_SECONDS);
         $due = [];
         foreach (array_chunk(comparison::list_users(), self::USERS_PER_BATCH) as $userids) {
             $due += writes::run_locked(fn() => $this->update_users($userids), self::LOCK_WAIT_SECONDS);

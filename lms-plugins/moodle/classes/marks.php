@@ -1,0 +1,116 @@
+<?php
+// This file is part of the ESR Bridge plugin for Moodle.
+//
+// This plugin is free software: you can redistribute it and/or modify
+// it under the terms of the GNU General Public License as published by
+// the Free Software Foundation, either version 3 of the License, or
+// (at your option) any later version.
+//
+// This plugin is distributed in the hope that it will be useful,
+// but WITHOUT ANY WARRANTY; without even the implied warranty of
+// MERCHANTABILITY or FITNESS FOR A PARTICULAR PURPOSE.  See the
+// GNU General Public License for more details.
+//
+// You should have received a copy of the GNU General Public License
+// along with this plugin.  If not, see <https://www.gnu.org/licenses/>.
+
+namespace local_esrbridge;
+
+/**
+ * Reads users' grades from the gradebook, and dates those that a teacher entered.
+ *
+ * @package    local_esrbridge
+ * @copyright  2026 ESR Bridge contributors
+ * @license    https://www.gnu.org/copyleft/gpl.html GNU GPL v3 or later
+ */
+final class marks {
+    /** @var float Grades that differ by less are the same, because Moodle rounds them. */
+    public const PRECISION = 0.00001;
+
+    /** @var string Whether a teacher entered the grade g of the item i. */
+    private const IS_ENTERED = "(i.itemtype = 'manual' OR i.itemmodule = 'assign' OR g.overridden > 0)";
+
+    /** @var array The grades by user id and item id. */
+    private array $grades = [];
+
+    /** @var array The history of each entered grade, newest first, by the grade's id. */
+    private array $history = [];
+
+    /**
+     * Loads the users' grades in the courses that have an ID number.
+     *
+     * @param array $userids
+     */
+    public function __construct(array $userids) {
+        global $DB;
+        [$in, $params] = $DB->get_in_or_equal($userids);
+        $from = "FROM {grade_grades} g
+                 JOIN {grade_items} i ON i.id = g.itemid AND g.finalgrade IS NOT NULL AND g.userid $in
+                 JOIN {course} c ON c.id = i.courseid AND c.idnumber <> ''";
+        $sql = "SELECT g.id, g.userid, g.itemid, g.finalgrade, g.timemodified, g.aggregationweight, i.grademax,
+                       CASE WHEN " . self::IS_ENTERED . " THEN 1 ELSE 0 END AS isentered $from";
+        foreach ($DB->get_records_sql($sql, $params) as $grade) {
+            $this->grades[$grade->userid][$grade->itemid] = $grade;
+        }
+        $sql = "SELECT h.id, h.oldid, h.action, h.finalgrade, h.rawgrademax, h.timemodified $from
+                  JOIN {grade_grades_history} h ON h.oldid = g.id AND h.itemid = i.id
+                 WHERE " . self::IS_ENTERED . "
+              ORDER BY h.timemodified DESC, h.id DESC";
+        foreach ($this->grades ? $DB->get_records_sql($sql, $params) : [] as $version) {
+            $this->history[$version->oldid][] = $version;
+        }
+    }
+
+    /**
+     * Returns a user's grade, if they have one.
+     *
+     * @param int $userid
+     * @param int $itemid
+     * @return \stdClass|null
+     */
+    public function get_grade(int $userid, int $itemid): ?\stdClass {
+        return $this->grades[$userid][$itemid] ?? null;
+    }
+
+    /**
+     * Returns the mark that a teacher entered, if any. A comment or a new scale changes its time, so the history dates it.
+     *
+     * @param int $userid
+     * @param int $itemid
+     * @return result[]
+     */
+    public function list_results(int $userid, int $itemid): array {
+        $grade = $this->get_grade($userid, $itemid);
+        if (!$grade?->isentered) {
+            return [];
+        }
+        $oldest = null;
+        $isdated = true;
+        foreach ($this->history[$grade->id] ?? [] as $version) {
+            if ($oldest && !self::is_same_mark($version, $oldest)) {
+                $isdated = true;
+                break;
+            }
+            $oldest = $version;
+            $isdated = $version->action == GRADE_HISTORY_INSERT; // Otherwise Moodle has deleted the history's start.
+        }
+        $times = array_filter([$grade->timemodified, $oldest?->timemodified]);
+        $score = $grade->grademax > 0 ? $grade->finalgrade / $grade->grademax : 1;
+        return $times ? [new result(min($times), $isdated ? basis::MARK : basis::UNKNOWN, score: $score)] : [];
+    }
+
+    /**
+     * Returns whether two versions of a grade have the same points, or the same share of the full marks.
+     *
+     * @param \stdClass $first
+     * @param \stdClass $second
+     * @return bool
+     */
+    private static function is_same_mark(\stdClass $first, \stdClass $second): bool {
+        if ($first->finalgrade === null || $second->finalgrade === null) {
+            return false;
+        }
+        $difference = fdiv($first->finalgrade, $first->rawgrademax) - fdiv($second->finalgrade, $second->rawgrademax);
+        return $first->finalgrade == $second->finalgrade || abs($difference) < self::PRECISION;
+    }
+}

@@ -1,0 +1,271 @@
+<?php
+// This file is part of the ESR Bridge plugin for Moodle.
+//
+// This plugin is free software: you can redistribute it and/or modify
+// it under the terms of the GNU General Public License as published by
+// the Free Software Foundation, either version 3 of the License, or
+// (at your option) any later version.
+//
+// This plugin is distributed in the hope that it will be useful,
+// but WITHOUT ANY WARRANTY; without even the implied warranty of
+// MERCHANTABILITY or FITNESS FOR A PARTICULAR PURPOSE.  See the
+// GNU General Public License for more details.
+//
+// You should have received a copy of the GNU General Public License
+// along with this plugin.  If not, see <https://www.gnu.org/licenses/>.
+
+namespace local_esrbridge;
+
+/**
+ * Derives training, its day and its basis from what a learner did since their last training. No I/O.
+ *
+ * Moodle's own date of completion is no evidence, because a recalculation sets it too.
+ *
+ * @package    local_esrbridge
+ * @copyright  2026 ESR Bridge contributors
+ * @license    https://www.gnu.org/copyleft/gpl.html GNU GPL v3 or later
+ */
+final class renewal_rule {
+    /** @var string A session within this time of the last training is another part of it, or has a corrected date. */
+    private const SAME_CLASS_PERIOD = '14 day';
+
+    /**
+     * Creates the rule for one learner and course.
+     *
+     * @param ledger $ledger
+     * @param criterion $criteria
+     */
+    public function __construct(
+        /** @var ledger The training so far. */
+        private readonly ledger $ledger,
+        /** @var criterion The course's criteria with the learner's results. */
+        private readonly criterion $criteria
+    ) {
+    }
+
+    /**
+     * Returns the training that is newer than any in the ledger, if there is any.
+     *
+     * @return result|null
+     */
+    public function find_renewal(): ?result {
+        $own = $this->ledger->get_own();
+        $found = null;
+        if (!$this->ledger->has_own_work() && $this->criteria->ismet) {
+            $found = $this->find_retake($own);
+        } else if ($own) {
+            $found = $this->find_early_renewal($own, $this->ledger->get_leading());
+        }
+        if ($found && self::is_later_day($found->time, $this->ledger->get_newest())) {
+            return $found;
+        }
+        // A doubted date must not turn the real training that follows it into practice.
+        $certain = array_filter($this->ledger->get_present(), fn($record) => $record->basis !== basis::UNKNOWN);
+        if ($certain && $own?->basis === basis::UNKNOWN) {
+            return $this->find_early_renewal(current($certain), current($certain));
+        }
+        return null;
+    }
+
+    /**
+     * Returns what a first completion stands for. It needs no evidence, but a register gives its day, or contradicts it.
+     *
+     * @param int $time Moodle's time of completion
+     * @return result|null
+     */
+    public function describe_first(int $time): ?result {
+        $found = $this->criteria->find_result(fn($result) => clock::day($result->time) <= clock::day($time));
+        $ishistory = $this->ledger->get_rules()->is_before_installation($time);
+        if (!$found) {
+            $wasabsent = $this->criteria->has_result(fn($result) => basis::is_absent($result->basis));
+            return $wasabsent && !$ishistory ? null : new result($time, '');
+        }
+        if (!$ishistory && $this->criteria->has_result(fn($result) => $result->basis === basis::ATTENDANCE)) {
+            $time = $found->time;
+        }
+        return new result($time, $found->basis === basis::UNKNOWN ? '' : $found->basis);
+    }
+
+    /**
+     * Returns the basis of a record that an earlier release stored. A renewal that nothing explains is unknown.
+     *
+     * @param \stdClass $record
+     * @return string
+     */
+    public function find_basis(\stdClass $record): string {
+        $rules = $this->ledger->get_rules();
+        $isarchived = $record->state === ledger::RESET && $rules->is_due($record);
+        if ($record->origin === 'bridge' || !$record->earned || $isarchived) {
+            return '';
+        }
+        $previous = $this->get_previous($record);
+        if (!$previous || $rules->is_before_installation($record->timecompleted)) {
+            return $this->describe_first($record->timecompleted)->basis ?? basis::UNKNOWN;
+        }
+        $found = $this->criteria->find_result(fn($result) => $this->belongs_to($result, $record));
+        if (!$found) {
+            return basis::UNKNOWN;
+        }
+        $ispractice = $found->time < $rules->get_halfway_time($previous)
+            && clock::add($found->time, self::SAME_CLASS_PERIOD) < $record->timecompleted;
+        return $ispractice ? basis::UNKNOWN : $found->basis;
+    }
+
+    /**
+     * Returns whether a record rested on a register that has since been corrected. Deleting a session corrects nothing.
+     *
+     * @param \stdClass $record
+     * @return bool
+     */
+    public function is_revoked(\stdClass $record): bool {
+        if (!$record->earned || $record->state === ledger::RESET || !basis::is_assessed($record->basis)) {
+            return false;
+        }
+        $belongs = fn($result) => $this->belongs_to($result, $record);
+        foreach ($this->criteria->list_single() as $criterion) {
+            $iscorrected = $criterion->has_result(fn($result) => $result->basis === basis::REVOKED && $belongs($result));
+            if ($iscorrected && !$criterion->find_result($belongs)) {
+                return !$this->criteria->find_result($belongs);
+            }
+        }
+        return false;
+    }
+
+    /**
+     * Returns the parts that Moodle counts as done, although the learner has not done them since their last training.
+     *
+     * @return string[]
+     */
+    public function list_stale_parts(): array {
+        $isnew = fn($result) => $this->is_new($result, $this->ledger->get_newest());
+        $isstale = fn($criterion) => $criterion->ismet && !$criterion->isoptional && !$criterion->find_result($isnew);
+        return array_column(array_filter($this->criteria->list_single(), $isstale), 'part');
+    }
+
+    /**
+     * Returns the training of a learner who started from an empty course, and whose criteria Moodle counts as met.
+     *
+     * @param \stdClass|null $own their own last training
+     * @return result|null
+     */
+    private function find_retake(?\stdClass $own): ?result {
+        $found = $this->criteria->find_result(fn($result) => $this->is_new($result, $own));
+        if ($found?->basis === basis::VIEW && $own && $this->needed_more_than_view($own)) {
+            return $found->with_basis(basis::UNKNOWN);
+        }
+        if ($found?->basis === basis::UNKNOWN && !$this->ledger->has_own_record()) {
+            return $found->with_basis(''); // There is no earlier work that Moodle could have counted again.
+        }
+        return $found;
+    }
+
+    /**
+     * Returns the training of a learner who has passed every assessment again, which Moodle itself ignores.
+     *
+     * @param \stdClass $last their last training
+     * @param \stdClass $leading the record in the first half of whose validity a pass is practice
+     * @return result|null
+     */
+    private function find_early_renewal(\stdClass $last, \stdClass $leading): ?result {
+        $rules = $this->ledger->get_rules();
+        $halfway = $rules->get_halfway_time($leading);
+        if (!$halfway) {
+            return null;
+        }
+        $found = $this->criteria->find_result(function (result $result) use ($last, $halfway): bool {
+            $ispractice = $result->timestarted < $halfway && $result->basis !== basis::ATTENDANCE;
+            return basis::is_assessed($result->basis) && !$ispractice && $this->is_new($result, $last);
+        });
+        if (!$found || $this->ledger->has_own_work() || $found->time < $rules->get_reset_time($last)) {
+            return $found;
+        }
+        // After a reset, the pages and surveys are needed again too.
+        $unmet = array_filter($this->criteria->list_single(), fn($criterion) => $criterion->isoptional && !$criterion->ismet);
+        return $unmet ? null : $found;
+    }
+
+    /**
+     * Returns whether a record took more than viewing something.
+     *
+     * @param \stdClass $record
+     * @return bool
+     */
+    private function needed_more_than_view(\stdClass $record): bool {
+        if ($record->earned && $record->basis !== '') {
+            return $record->basis !== basis::VIEW;
+        }
+        return $this->criteria->has_result(fn($result) => $result->basis !== basis::VIEW);
+    }
+
+    /**
+     * Returns whether a result came after some training, and no record has used it.
+     *
+     * @param result $result
+     * @param \stdClass|null $last
+     * @return bool
+     */
+    private function is_new(result $result, ?\stdClass $last): bool {
+        if (!self::is_later_day($result->timestarted, $last)) {
+            return false;
+        }
+        $isclass = $result->basis === basis::ATTENDANCE;
+        if ($isclass && $last && $result->time < clock::add($last->timecompleted, self::SAME_CLASS_PERIOD)) {
+            return false;
+        }
+        return !array_filter($this->ledger->records, fn($record) => self::has_used($record, $result));
+    }
+
+    /**
+     * Returns whether a result is the training of a copy from ESR, or earned a record that a person removed.
+     *
+     * @param \stdClass $record
+     * @param result $result
+     * @return bool
+     */
+    private static function has_used(\stdClass $record, result $result): bool {
+        if ($record->origin === 'bridge') {
+            return ledger::is_present($record) && clock::day($result->time) === clock::day($record->timecompleted);
+        }
+        if (ledger::is_present($record) || !$record->earned || $record->basis === basis::REVOKED) {
+            return false;
+        }
+        if ($record->basis === basis::UNKNOWN && basis::is_assessed($result->basis)) {
+            return false;
+        }
+        return $result->timestarted <= $record->timecompleted;
+    }
+
+    /**
+     * Returns whether a result is from the days that led up to a record.
+     *
+     * @param result $result
+     * @param \stdClass $record
+     * @return bool
+     */
+    private function belongs_to(result $result, \stdClass $record): bool {
+        return self::is_later_day($result->timestarted, $this->get_previous($record))
+            && !self::is_later_day($result->timestarted, $record);
+    }
+
+    /**
+     * Returns the learner's own training before a record.
+     *
+     * @param \stdClass $record
+     * @return \stdClass|null
+     */
+    private function get_previous(\stdClass $record): ?\stdClass {
+        $isearlier = fn($other) => $other->origin !== 'bridge' && $other->timecompleted < $record->timecompleted;
+        return current(array_filter($this->ledger->get_present(), $isearlier)) ?: null;
+    }
+
+    /**
+     * Returns whether a time is on a later day than a record, or there is no record.
+     *
+     * @param int $time
+     * @param \stdClass|null $record
+     * @return bool
+     */
+    private static function is_later_day(int $time, ?\stdClass $record): bool {
+        return !$record || clock::day($time) > clock::day($record->timecompleted);
+    }
+}

@@ -1,0 +1,43 @@
+<?php
+// This file is part of the ESR Bridge plugin for Moodle.
+//
+// This plugin is free software: you can redistribute it and/or modify
+// it under the terms of the GNU General Public License as published by
+// the Free Software Foundation, either version 3 of the License, or
+// (at your option) any later version.
+//
+// This plugin is distributed in the hope that it will be useful,
+// but WITHOUT ANY WARRANTY; without even the implied warranty of
+// MERCHANTABILITY or FITNESS FOR A PARTICULAR PURPOSE.  See the
+// GNU General Public License for more details.
+//
+// You should have received a copy of the GNU General Public License
+// along with this plugin.  If not, see <https://www.gnu.org/licenses/>.
+
+namespace local_esrbridge\task;
+
+use local_esrbridge\comparison;
+use local_esrbridge\courses;
+use local_esrbridge\writes;
+
+/**
+ * Compares a user soon after Moodle has completed a course for them, so that a false date does not show until the night.
+ *
+ * @package    local_esrbridge
+ * @copyright  2026 ESR Bridge contributors
+ * @license    https://www.gnu.org/copyleft/gpl.html GNU GPL v3 or later
+ */
+final class check_completion extends \core\task\adhoc_task {
+    /** @var int The task has time to wait for the bridge. */
+    private const LOCK_WAIT_SECONDS = 600;
+
+    /**
+     * Runs the task.
+     */
+    public function execute(): void {
+        global $DB;
+        courses::load(true);
+        $userids = $DB->get_fieldset('user', 'id', ['id' => $this->get_custom_data()->userid, 'deleted' => 0]);
+        writes::run_locked(fn() => comparison::run($userids), self::LOCK_WAIT_SECONDS);
+    }
+}

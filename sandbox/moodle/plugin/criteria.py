@@ -1,0 +1,107 @@
+"""A course's completion criteria together with what a learner did towards each."""
+
+import sqlite3
+from collections.abc import Callable, Iterable, Sequence
+from typing import Final, NamedTuple
+
+from sandbox.moodle import courses
+
+ATTEMPT: Final = "attempt"
+MARK: Final = "mark"
+ATTENDANCE: Final = "attendance"
+SIGN_OFF: Final = "sign-off"
+UNKNOWN: Final = "unknown"
+VIEW: Final = "view"
+ABSENCE: Final = "absence"
+REVOKED: Final = "revoked"
+"""The register said that the learner attended, and was corrected."""
+UNCHECKED: Final = "unchecked"
+"""A plugin before 5.0 stored the record."""
+
+ASSESSED: Final = (ATTEMPT, MARK, ATTENDANCE, SIGN_OFF)
+ABSENT: Final = (ABSENCE, REVOKED)
+
+_PASS_BASES: Final = {"quiz": ATTEMPT, "scorm": ATTEMPT, "h5p": ATTEMPT, "workbook": MARK, "practical": MARK}
+
+
+class Result(NamedTuple):
+    """Something that a learner did on a day."""
+
+    time: int
+    basis: str
+
+
+class Criterion(NamedTuple):
+    """A condition of a course. Moodle counts it as met or not. A renewal does not need an optional one again."""
+
+    name: str
+    results: Sequence[Result]
+    is_met: bool
+    is_optional: bool
+
+    def find_result(self, counts: Callable[[Result], bool]) -> Result | None:
+        """Return the best of the results that count."""
+        return _choose_best(result for result in self.results if result.basis not in ABSENT and counts(result))
+
+
+class Criteria(NamedTuple):
+    """All the conditions of a course."""
+
+    members: Sequence[Criterion] = ()
+    needs_all: bool = True
+
+    @property
+    def is_met(self) -> bool:
+        """Whether Moodle would complete the course."""
+        met = [member.is_met for member in self.members]
+        return any(met) and (all(met) or not self.needs_all)
+
+    @property
+    def bases(self) -> set[str]:
+        """The bases of all results."""
+        return {result.basis for member in self.members for result in member.results}
+
+    def find_result(self, counts: Callable[[Result], bool]) -> Result | None:
+        """Return when and how the results that count meet the criteria, if they do."""
+        required = [member for member in self.members if self.needs_all and not member.is_optional]
+        found = list(filter(None, (member.find_result(counts) for member in required or self.members)))
+        if len(found) < len(required):
+            return None
+        if self.needs_all and any(result.basis == UNKNOWN for result in found):
+            return Result(max(found).time, UNKNOWN)
+        return _choose_best(found)
+
+
+def read_criteria(db: sqlite3.Connection, course: int, user: int, *, has_own_record: bool) -> Criteria:
+    """Return a course's criteria with a user's results."""
+    met = dict(db.execute("select name, done from criterion where course = ? and user = ?", (course, user)).fetchall())
+    if not met and not has_own_record:
+        return Criteria()
+    members = []
+    for name in courses.load_criteria(db, course):
+        is_optional = courses.get_kind(name) not in (*_PASS_BASES, courses.CLASS, courses.SIGN_OFF, courses.FORUM)
+        members.append(Criterion(name, _list_results(db, course, user, name), name in met, is_optional))
+    (aggregation,) = db.execute("select aggregation from course where id = ?", (course,)).fetchone()
+    return Criteria(members, needs_all=aggregation == 1)
+
+
+def _list_results(db: sqlite3.Connection, course: int, user: int, name: str) -> list[Result]:
+    kind = courses.get_kind(name)
+    if kind == courses.CLASS:
+        source = f"day, iif(has_attended, :basis, iif(had_attended, '{REVOKED}', '{ABSENCE}')) from register where"
+        basis = ATTENDANCE
+    elif kind in (*_PASS_BASES, courses.PAGE):
+        source = "finished, :basis from attempt where is_pass and"
+        basis = _PASS_BASES.get(kind, VIEW)
+    elif kind == courses.SIGN_OFF:
+        source = "done, :basis from criterion where"
+        basis = SIGN_OFF
+    else:
+        source = "done, :basis from activity where"
+        basis = UNKNOWN if kind == courses.FORUM else VIEW
+    query = f"select {source} course = :course and user = :user and name = :name"
+    return [Result(*row) for row in db.execute(query, {"basis": basis, "course": course, "user": user, "name": name})]
+
+
+def _choose_best(results: Iterable[Result]) -> Result | None:
+    return max(results, key=lambda result: (result.basis in ASSESSED, result.basis == VIEW, result.time), default=None)

@@ -1,0 +1,126 @@
+"""Derives training, its day and its basis from what a learner did since their last training. No I/O."""
+
+from functools import partial
+from typing import Final
+
+from sandbox.moodle.plugin.criteria import ABSENT, ASSESSED, ATTENDANCE, REVOKED, UNKNOWN, VIEW, Result
+from sandbox.moodle.plugin.ledger import RESET, Ledger, Record
+
+SAME_CLASS_DAYS: Final = 14
+
+
+class RenewalRule:
+    """The rule for one ledger. The plugin's ``renewal_rule.php`` gives the reasons."""
+
+    def __init__(self, ledger: Ledger) -> None:
+        self._ledger = ledger
+        self._criteria = ledger.criteria
+        self._to_day = ledger.context.calendar.to_day
+
+    def find_renewal(self) -> Result | None:
+        """Return the training that is newer than any in the ledger."""
+        own = self._ledger.own
+        found = None
+        if self._criteria.is_met and not self._ledger.has_own_work:
+            found = self._find_retake(own)
+        elif own:
+            found = self._find_early_renewal(own, self._ledger.leading or own)
+        if found and self._is_later_day(found, self._ledger.newest):
+            return found
+        certain = [record for record in self._ledger.present.values() if record.basis != UNKNOWN]
+        if certain and own and own.basis == UNKNOWN:
+            return self._find_early_renewal(certain[0], certain[0])
+        return None
+
+    def describe_first(self, time: int) -> Result | None:
+        """Return what a first completion stands for. A register gives its day, or contradicts it."""
+        found = self._criteria.find_result(lambda result: self._to_day(result.time) <= self._to_day(time))
+        is_history = time < self._ledger.context.installed
+        if not found:
+            return Result(time, "") if is_history or self._criteria.bases.isdisjoint(ABSENT) else None
+        if not is_history and ATTENDANCE in self._criteria.bases:
+            time = found.time
+        return Result(time, "" if found.basis == UNKNOWN else found.basis)
+
+    def find_basis(self, record: Record) -> str:
+        """Return the basis of a record that an earlier release stored."""
+        is_archived = record.state == RESET and self._ledger.is_due(record)
+        if record.origin == "bridge" or not record.is_earned or is_archived:
+            return ""
+        previous = self._get_previous(record)
+        if not previous or record.completed < self._ledger.context.installed:
+            first = self.describe_first(record.completed)
+            return first.basis if first else UNKNOWN
+        found = self._criteria.find_result(partial(self._belongs_to, record))
+        if not found or (found.time < previous.halfway and self._end_class(found.time) < record.completed):
+            return UNKNOWN
+        return found.basis
+
+    def is_revoked(self, record: Record) -> bool:
+        """Whether a record rested on a register that has since been corrected."""
+        if not record.is_earned or record.state == RESET or record.basis not in ASSESSED:
+            return False
+        belongs = partial(self._belongs_to, record)
+        for criterion in self._criteria.members:
+            is_corrected = any(result.basis == REVOKED and belongs(result) for result in criterion.results)
+            if is_corrected and not criterion.find_result(belongs):
+                return not self._criteria.find_result(belongs)
+        return False
+
+    def list_stale_names(self) -> list[str]:
+        """Return what Moodle counts as done, although the learner has not done it since their last training."""
+        is_new = partial(self._is_new, self._ledger.newest)
+        counted = [member for member in self._criteria.members if member.is_met and not member.is_optional]
+        return [member.name for member in counted if not member.find_result(is_new)]
+
+    def _find_retake(self, own: Record | None) -> Result | None:
+        found = self._criteria.find_result(partial(self._is_new, own))
+        if found and found.basis == VIEW and own and self._needed_more_than_view(own):
+            return Result(found.time, UNKNOWN)
+        if found and found.basis == UNKNOWN and not self._ledger.has_own_record:
+            return Result(found.time, "")
+        return found
+
+    def _find_early_renewal(self, last: Record, leading: Record) -> Result | None:
+        def counts(result: Result) -> bool:
+            is_practice = result.time < leading.halfway and result.basis != ATTENDANCE
+            return result.basis in ASSESSED and not is_practice and self._is_new(last, result)
+
+        found = self._criteria.find_result(counts) if leading.halfway else None
+        if not found or self._ledger.has_own_work or found.time < self._ledger.get_reset_time(last):
+            return found
+        return found if all(member.is_met for member in self._criteria.members if member.is_optional) else None
+
+    def _needed_more_than_view(self, record: Record) -> bool:
+        if record.is_earned and record.basis:
+            return record.basis != VIEW
+        return bool(self._criteria.bases - {VIEW})
+
+    def _is_new(self, last: Record | None, result: Result) -> bool:
+        if not self._is_later_day(result, last):
+            return False
+        if result.basis == ATTENDANCE and last and result.time < self._end_class(last.completed):
+            return False
+        return not any(self._has_used(record, result) for record in self._ledger.records.values())
+
+    def _has_used(self, record: Record, result: Result) -> bool:
+        if record.origin == "bridge":
+            return record.is_present and self._to_day(result.time) == self._to_day(record.completed)
+        if record.is_present or not record.is_earned or record.basis == REVOKED:
+            return False
+        if record.basis == UNKNOWN and result.basis in ASSESSED:
+            return False
+        return result.time <= record.completed
+
+    def _belongs_to(self, record: Record, result: Result) -> bool:
+        return self._is_later_day(result, self._get_previous(record)) and not self._is_later_day(result, record)
+
+    def _get_previous(self, record: Record) -> Record | None:
+        own = (other for other in self._ledger.present.values() if other.origin != "bridge")
+        return next((other for other in own if other.completed < record.completed), None)
+
+    def _end_class(self, time: int) -> int:
+        return self._ledger.context.add_period(time, days=SAME_CLASS_DAYS)
+
+    def _is_later_day(self, result: Result, record: Record | None) -> bool:
+        return not record or self._to_day(result.time) > self._to_day(record.completed)
