@@ -148,7 +148,8 @@ final class attempts {
                 if (isset($row->points)) {
                     $score = $row->maxpoints > 0 ? $row->points / $row->maxpoints : 1;
                 }
-                $results[$row->userid][$row->instanceid][] = new result($row->finished, $query['basis'], $row->started ?? 0, $score);
+                $result = new result($row->finished, $query['basis'], $row->started ?? 0, $score);
+                $results[$row->userid][$row->instanceid][] = $result;
             }
         }
         return $results;

@@ -20,7 +20,8 @@ function add_criterion(stdClass $course, string $name): array {
     global $DB;
     $generator = new testing_data_generator();
     if ($name === 'sign-off') {
-        return ['criteriatype' => COMPLETION_CRITERIA_TYPE_ROLE, 'role' => $DB->get_field('role', 'id', ['shortname' => 'teacher'])];
+        $roleid = $DB->get_field('role', 'id', ['shortname' => 'teacher']);
+        return ['criteriatype' => COMPLETION_CRITERIA_TYPE_ROLE, 'role' => $roleid];
     }
     if ($name === 'practical in gradebook') {
         $generator->create_grade_item(['courseid' => $course->id, 'itemname' => $name, 'grademin' => 0, 'grademax' => 100]);
@@ -114,9 +115,10 @@ function save_mark(int $userid, stdClass $course, grade_item $item, float $point
         return;
     }
     $activity = get_activity($course, $item->itemname);
+    $feedback = ['text' => $comment, 'format' => FORMAT_HTML, 'itemid' => file_get_unused_draft_itemid()];
     (new assign($activity->context, $activity, $course))->save_grade($userid, (object) [
         'grade' => $points, 'attemptnumber' => -1, 'sendstudentnotifications' => false,
-        'assignfeedbackcomments_editor' => ['text' => $comment, 'format' => FORMAT_HTML, 'itemid' => file_get_unused_draft_itemid()],
+        'assignfeedbackcomments_editor' => $feedback,
     ]);
 }
 
@@ -130,7 +132,7 @@ function mark_register(stdClass $user, stdClass $course, int $time, bool $attend
     $id = $DB->get_field_select('facetoface_sessions_dates', 'sessionid', $where, [$start, $class->id]);
     $values = ['capacity' => 100, 'datetimeknown' => 1, 'duration' => 1, 'normalcost' => 0, 'discountcost' => 0, 'details' => ''];
     $dates = [(object) ['timestart' => $start, 'timefinish' => $start + HOURSECS]];
-    $id = $id ?: facetoface_add_session((object) ($values + ['facetoface' => $class->id]), $dates);
+    $id = $id ?: facetoface_add_session((object) ($values + ['facetoface' => $class->id, 'allowoverbook' => 0]), $dates);
     $booking = ['sessionid' => $id, 'userid' => $user->id];
     if (!$DB->record_exists('facetoface_signups', $booking)) {
         facetoface_user_signup(facetoface_get_session($id), $class, $course, '', MDL_F2F_TEXT, MDL_F2F_STATUS_BOOKED, $user->id);

@@ -11,7 +11,7 @@ COURSE = "ANNUAL"
 def add_course(trust, *activities):
     trust.lms.add_course_with(COURSE, activities)
     trust.lms.set_period(COURSE, 12, renewal_days=30)
-    trust.settings["mappings"] = [{"competence_id": FIRE, "certification": COURSE, "expiry": "local"}]
+    trust.settings["mappings"] = [{"competence_id": FIRE, "certification": COURSE}]
 
 
 def add_trained(trust, count, *activities):

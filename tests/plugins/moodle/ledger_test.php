@@ -43,11 +43,19 @@ final class ledger_test extends \PHPUnit\Framework\TestCase {
         return cases::load('moodle_ledger', 'choose_current');
     }
 
-    /** @dataProvider renewal_cases */
+    /**
+     * Expects each day of training with its basis, and the day that the course is to show.
+     *
+     * @dataProvider renewal_cases
+     */
     public function test_renewal(array $case): void {
         $ledger = self::create_ledger($case);
-        $ledger->observe_passes(array_map(cases::parse_time(...), $case['passes']));
-        $this->assertSame($case['expected'], array_keys($ledger->get_present()));
+        $completion = (object) ['id' => 2, 'timecompleted' => $ledger->timeshown, 'earned' => 1];
+        (new ledger_observer($ledger, $ledger->timeshown ? $completion : null, []))->observe();
+        $this->assertSame($case['expected'], [
+            'days' => array_map(fn($record) => $record->basis, $ledger->get_present()),
+            'shows' => clock::day($ledger->choose_current()->timecompleted ?? 0),
+        ]);
     }
 
     public static function renewal_cases(): array {
@@ -75,7 +83,7 @@ final class ledger_test extends \PHPUnit\Framework\TestCase {
         $completion = $case['completion']
             ? ['timecompleted' => cases::parse_time($case['completion']['completed'])] + $case['completion']
             : ['hascriteria' => $case['has_criteria']];
-        $ledger->observe((object) $completion, array_map(cases::parse_time(...), $case['archived']));
+        (new ledger_observer($ledger, (object) $completion, array_map(cases::parse_time(...), $case['archived'])))->observe();
         $actual = array_map(fn($record) => [
             $record->state, $record->origin, cases::format_time($record->timeexpires), clock::day($record->timereplaced),
         ], $ledger->records);
@@ -115,12 +123,22 @@ final class ledger_test extends \PHPUnit\Framework\TestCase {
             'timereplaced' => cases::parse_time($record['replaces']),
             'completionid' => $record['completion_id'],
             'earned' => (int) $record['earned'],
+            'basis' => $record['basis'],
             'noticedms' => 0,
         ], $case['records']);
         $course = (object) ['id' => 1, 'period' => $case['months'] ? "{$case['months']} month" : ''];
         $rules = new ledger_rules(cases::parse_time($case['now']), $case['renewal_days'], cases::parse_time($case['installed']));
         $ledger = new ledger(1, $course, $rows, $rules);
         $ledger->timeshown = cases::parse_time($case['shown']);
+        $ledger->criteria = criterion::create_group(array_map(self::create_criterion(...), $case['criteria']), $case['needs_all']);
         return $ledger;
+    }
+
+    private static function create_criterion(array $values): criterion {
+        $results = [];
+        foreach ($values['results'] as $time => $basis) {
+            $results[] = new result(cases::parse_time($time), $basis);
+        }
+        return new criterion($results, $values['met'], $values['optional']);
     }
 }

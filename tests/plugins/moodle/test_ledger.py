@@ -9,7 +9,9 @@ import pytest
 from sandbox.moodle.access import Caller
 from sandbox.moodle.plugin import statuses
 from sandbox.moodle.plugin.context import Context, Course
+from sandbox.moodle.plugin.criteria import Criteria, Criterion, Result
 from sandbox.moodle.plugin.ledger import Ledger, Record
+from sandbox.moodle.plugin.observer import LedgerObserver
 from sandbox.site_calendar import SiteCalendar
 from tests.plugins.cases import ZONE, for_each_case, format_time, parse_time
 
@@ -37,12 +39,18 @@ def ledger(case):
                 esr_expires=parse_time(values["esr_expires"]),
                 expires=parse_time(values["expires"]),
                 is_earned=values["earned"],
-                **{name: values[name] for name in ("origin", "state", "replaces", "completion_id")},
+                **{name: values[name] for name in ("origin", "state", "replaces", "completion_id", "basis")},
             )
             ledger.records[context.calendar.to_day(record.completed)] = record
             if case["has_criteria"]:
                 db.execute("insert into criterion values (1, 1, ?)", (record.completed,))
+        ledger.criteria = Criteria([create_criterion(values) for values in case["criteria"]], case["needs_all"])
         yield ledger
+
+
+def create_criterion(values):
+    results = [Result(parse_time(time), basis) for time, basis in values["results"].items()]
+    return Criterion("", results, values["met"], values["optional"])
 
 
 @for_each_case("moodle_ledger", "expiry")
@@ -67,8 +75,11 @@ def test_choose_current(case, ledger):
 
 @for_each_case("moodle_ledger", "renewal")
 def test_renewal(case, ledger):
-    ledger.observe_passes([parse_time(time) for time in case["passes"]])
-    assert list(ledger.present) == case["expected"]
+    completion = {"id": 2, "completed": ledger.shown, "is_earned": True}
+    LedgerObserver(ledger, completion if ledger.shown else None, []).observe()
+    chosen = ledger.choose_current()
+    days = {day: record.basis for day, record in ledger.present.items()}
+    assert {"days": days, "shows": format_time(chosen.completed if chosen else 0)} == case["expected"]
 
 
 @for_each_case("moodle_ledger", "recent_pass")
@@ -81,7 +92,7 @@ def test_recent_pass(case, ledger):
 def test_observe(case, ledger):
     row = case["completion"]
     completion = row and {"id": row["id"], "completed": parse_time(row["completed"]), "is_earned": row["earned"]}
-    ledger.observe(completion, [parse_time(time) for time in case["archived"]])
+    LedgerObserver(ledger, completion, [parse_time(time) for time in case["archived"]]).observe()
     actual = {
         day: [record.state, record.origin, format_time(record.expires), record.replaces]
         for day, record in ledger.records.items()
