@@ -15,6 +15,7 @@ create table if not exists plugin_status (
     id integer primary key autoincrement, userid integer not null, certifid integer not null, user text not null,
     certification text not null, status text not null, completed integer not null, expires integer not null,
     opens integer not null, origin text not null, replaces text not null, noticed integer not null);
+alter table plugin_status add column basis text not null default '';
 create index if not exists plugin_status_user on plugin_status (userid);
 create table if not exists plugin_link (
     id integer primary key autoincrement, userid integer not null, key text not null unique);
@@ -27,11 +28,11 @@ create table if not exists plugin_token (id integer primary key autoincrement, t
 """
 
 GONE_SECONDS: Final = 30 * 86_400
-NO_DATES: Final = {"completed": 0, "expires": 0, "opens": 0, "origin": "", "replaces": ""}
+NO_DATES: Final = {"completed": 0, "expires": 0, "opens": 0, "origin": "", "replaces": "", "basis": ""}
 
 _INSERT_STATUS: Final = (
     "insert into plugin_status values (null, :userid, :certifid, :user, :certification, :status, :completed, :expires, "
-    ":opens, :origin, :replaces, :noticed)"
+    ":opens, :origin, :replaces, :noticed, :basis)"
 )
 
 
@@ -70,7 +71,7 @@ def update_feed(
             del desired[identity]
         else:
             db.execute("delete from plugin_status where id = ?", (old["id"],))
-    db.executemany(_INSERT_STATUS, desired.values())
+    db.executemany(_INSERT_STATUS, [{"basis": ""} | status for status in desired.values()])
     return db.total_changes != changes_before
 
 

@@ -36,11 +36,14 @@ final class cursor {
     /** @var int A cursor whose token was replaced longer ago than this restarts the feed. */
     private const TOKEN_SECONDS = 400 * DAYSECS;
 
-    /** @var string[] The numbers after the token. */
-    private const FIELDS = ['afterid', 'issuedms', 'skipremovalsbeforems', 'compareduserid', 'relistedbeforems'];
+    /** @var string[] The numbers after the token. Releases before 5.0 issued all but the last. */
+    private const FIELDS = ['afterid', 'issuedms', 'skipremovalsbeforems', 'compareduserid', 'relistedbeforems', 'afterbasisid'];
 
     /** @var int The last row read. */
     public int $afterid = 0;
+
+    /** @var int The same for rows with a basis, which a bridge reads again once it is upgraded and asks for that. */
+    public int $afterbasisid = 0;
 
     /** @var int When the feed was last read to the end. */
     public int $issuedms = 0;
@@ -66,7 +69,7 @@ final class cursor {
     public static function parse(string $text): self {
         global $DB;
         $cursor = new self();
-        $isvalid = preg_match('/^([0-9a-z]{32})((?:\.-?\d{1,18}){5})$/iD', $text, $parts);
+        $isvalid = preg_match('/^([0-9a-z]{32})((?:\.-?\d{1,18}){5,6})$/iD', $text, $parts);
         foreach ($isvalid ? explode('.', substr($parts[2], 1)) : [] as $index => $number) {
             $cursor->{self::FIELDS[$index]} = (int) $number;
         }
@@ -97,10 +100,14 @@ final class cursor {
      * Moves past a page. After the last one, the next read starts with a new comparison.
      *
      * @param int $lastid
+     * @param bool $withbasis
      * @param bool $more
      */
-    public function advance(int $lastid, bool $more): void {
+    public function advance(int $lastid, bool $withbasis, bool $more): void {
         $this->afterid = max($this->afterid, $lastid);
+        if ($withbasis) {
+            $this->afterbasisid = $more ? $lastid : $this->afterid;
+        }
         $this->issuedms = $more ? $this->issuedms : clock::milliseconds();
         $this->compareduserid = $more ? self::ALL_COMPARED : 0;
     }

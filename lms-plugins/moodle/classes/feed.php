@@ -34,9 +34,10 @@ final class feed {
      *
      * @param string $prefix the start of the users' keys
      * @param cursor $cursor
+     * @param bool $withbasis whether the caller uses each basis
      * @return array items, the cursor for the next call, more, and restarted: the cursor was unknown or has expired
      */
-    public static function read(string $prefix, cursor $cursor): array {
+    public static function read(string $prefix, cursor $cursor, bool $withbasis): array {
         $deadline = microtime(true) + comparison::SECONDS_PER_CALL;
         while ($cursor->compareduserid !== cursor::ALL_COMPARED && microtime(true) < $deadline) {
             $users = self::select_users($prefix, $cursor->compareduserid);
@@ -50,10 +51,10 @@ final class feed {
             if ($cursor->relistedbeforems === cursor::RELISTING) {
                 $cursor->relistedbeforems = clock::milliseconds() + 1;
             }
-            $rows = self::select_rows($prefix, $cursor);
+            $rows = self::select_rows($prefix, $cursor, $withbasis);
             $items = self::describe($rows, $cursor->relistedbeforems);
             $more = count($rows) === self::PAGE_SIZE;
-            $cursor->advance((int) array_key_last($rows), $more);
+            $cursor->advance((int) array_key_last($rows), $withbasis, $more);
         }
         return ['items' => $items, 'cursor' => $cursor->format(), 'more' => $more, 'restarted' => $cursor->restarted];
     }
@@ -79,12 +80,15 @@ final class feed {
      *
      * @param string $prefix
      * @param cursor $cursor
+     * @param bool $withbasis
      * @return array
      */
-    private static function select_rows(string $prefix, cursor $cursor): array {
+    private static function select_rows(string $prefix, cursor $cursor, bool $withbasis): array {
         global $DB;
-        $where = "id > ? AND (status <> 'removed' OR noticedms >= ?) AND " . $DB->sql_like('personkey', '?');
-        $params = [$cursor->afterid, $cursor->skipremovalsbeforems, $DB->sql_like_escape($prefix) . '%'];
+        $firstid = $withbasis ? $cursor->afterbasisid : $cursor->afterid;
+        $unread = "id > ? AND (id > ? OR basis <> '')";
+        $where = "$unread AND (status <> 'removed' OR noticedms >= ?) AND " . $DB->sql_like('personkey', '?');
+        $params = [$firstid, $cursor->afterid, $cursor->skipremovalsbeforems, $DB->sql_like_escape($prefix) . '%'];
         return $DB->get_records_select(statuses::TABLE, $where, $params, 'id', '*', 0, self::PAGE_SIZE);
     }
 
@@ -116,6 +120,7 @@ final class feed {
             'origin' => $row->origin,
             'replaces' => clock::day($row->timereplaced),
             'relisted' => $relisted && isset($relisted[$identify($row)]),
+            'basis' => $row->basis,
         ], $rows));
     }
 }

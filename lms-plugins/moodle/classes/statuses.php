@@ -35,7 +35,7 @@ final class statuses {
     /** @var array The columns that can change, with their empty values. */
     private const EMPTY_VALUES = [
         'status' => 'gone', 'timecompleted' => 0, 'timeexpires' => 0, 'timereset' => 0, 'origin' => '', 'timereplaced' => 0,
-        'noticedms' => 0,
+        'noticedms' => 0, 'basis' => '',
     ];
 
     /**
@@ -156,12 +156,16 @@ final class statuses {
      * @return array
      */
     private static function describe_record(string $status, \stdClass $record): array {
-        return [
+        $values = [
             'status' => $status,
             'timecompleted' => $record->timecompleted,
             'origin' => $record->origin,
             'timereplaced' => $record->timereplaced,
-        ] + ($status === 'removed' ? ['noticedms' => $record->noticedms] : ['timeexpires' => $record->timeexpires]);
+        ];
+        if ($status === 'removed') {
+            return $values + ['noticedms' => $record->noticedms];
+        }
+        return $values + ['timeexpires' => $record->timeexpires, 'basis' => basis::get_reported($record->basis)];
     }
 
     /**

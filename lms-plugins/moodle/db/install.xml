@@ -42,6 +42,7 @@
         <FIELD NAME="origin" TYPE="char" LENGTH="6" NOTNULL="true" SEQUENCE="false"/>
         <FIELD NAME="timereplaced" TYPE="int" LENGTH="10" NOTNULL="true" DEFAULT="0" SEQUENCE="false"/>
         <FIELD NAME="noticedms" TYPE="int" LENGTH="15" NOTNULL="true" DEFAULT="0" SEQUENCE="false" COMMENT="When a removal was noticed, in milliseconds"/>
+        <FIELD NAME="basis" TYPE="char" LENGTH="12" NOTNULL="true" SEQUENCE="false" COMMENT="What the completion rests on, as the bridge names it"/>
       </FIELDS>
       <KEYS>
         <KEY NAME="primary" TYPE="primary" FIELDS="id"/>

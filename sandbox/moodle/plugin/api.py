@@ -68,7 +68,7 @@ _BY_SHORT_NAME: Final = {
     ),
     "withdraw_evidence": Function(training.withdraw_evidence, _values(rows=_rows("user", "reference"))),
     "list_training": Function(listing.list_training, _values("prefix", "cursor", keys=_TEXTS), writes=False),
-    "get_changes": Function(feed.get_changes, _values("prefix", "cursor"), writes=False),
+    "get_changes": Function(feed.get_changes, _values("prefix", "cursor", withbasis=ScalarParam("bool")), writes=False),
     "list_managed": _lookup(links.list_managed, _values("prefix")),
     "set_managed": Function(links.set_managed, _values("managed", "planned", rows=_rows("user"))),
     "preview_resets": Function(resets.preview_resets, _values(rows=_rows("user")), writes=False),
@@ -95,5 +95,6 @@ def check_call(db: sqlite3.Connection, caller: Caller, form: Tree) -> tuple[Func
     for capability in function.capabilities:
         if not caller.has_capability(capability):
             raise no_permission(capability)
-    # Only lists may be left out, because a form cannot hold an empty one.
-    return function, {name: args.get(name, []) for name in function.parameters}
+    # A form cannot hold an empty list.
+    empty_lists: Tree = {name: [] for name, node in function.parameters.items() if isinstance(node, ListParam)}
+    return function, empty_lists | args

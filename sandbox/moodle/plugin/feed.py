@@ -17,7 +17,7 @@ MAX_ROWS_PER_PAGE: Final = 4000
 
 _ALL_COMPARED: Final = -1
 _RELISTING: Final = -1
-_CURSOR: Final = re.compile(r"([0-9a-z]{32})((?:\.-?[0-9]{1,18}){5})")
+_CURSOR: Final = re.compile(r"([0-9a-z]{32})((?:\.-?[0-9]{1,18}){5,6})")
 
 
 @dataclass(slots=True)
@@ -29,9 +29,11 @@ class _Cursor:
     compared_user: int = 0
     relisted_before: int = 0
     """When the comparison after the last restart ended."""
+    bases_after: int = 0
+    """The last row that was read with its basis."""
 
 
-def get_changes(context: Context, prefix: str, cursor: str) -> Json:
+def get_changes(context: Context, prefix: str, cursor: str, *, withbasis: bool = False) -> Json:
     """Return the next changes after a cursor. An unknown cursor restarts the feed."""
     match = _CURSOR.fullmatch(cursor)
     position = _Cursor(*map(int, match[2].split(".")[1:])) if match else _Cursor()
@@ -39,7 +41,10 @@ def get_changes(context: Context, prefix: str, cursor: str) -> Json:
     if restarted:
         position = _Cursor(issued=position.issued, skip_removals_before=position.issued, relisted_before=_RELISTING)
     _compare_users(context, prefix, position)
-    items, has_more = _read_page(context, prefix, position) if position.compared_user == _ALL_COMPARED else ([], True)
+    items: list[Json] = []
+    has_more = True
+    if position.compared_user == _ALL_COMPARED:
+        items, has_more = _read_page(context, prefix, position, with_basis=withbasis)
     cursor = ".".join(map(str, (plugin_feed.get_newest_token(context.db), *astuple(position))))
     return {"items": items, "cursor": cursor, "more": has_more, "restarted": restarted}
 
@@ -60,16 +65,20 @@ def _compare_users(context: Context, prefix: str, position: _Cursor) -> None:
             return
 
 
-def _read_page(context: Context, prefix: str, position: _Cursor) -> tuple[list[Json], bool]:
+def _read_page(context: Context, prefix: str, position: _Cursor, *, with_basis: bool) -> tuple[list[Json], bool]:
     if position.relisted_before == _RELISTING:
         position.relisted_before = context.tick()
+    first = position.bases_after if with_basis else position.after
     rows = context.db.execute(
-        "select * from plugin_status where id > ? and (status <> 'removed' or noticed >= ?) and instr(user, ?) = 1 "
-        "order by id limit ?",
-        (position.after, position.skip_removals_before, prefix, MAX_ROWS_PER_PAGE),
+        "select * from plugin_status where id > ? and (id > ? or basis <> '') "
+        "and (status <> 'removed' or noticed >= ?) and instr(user, ?) = 1 order by id limit ?",
+        (first, position.after, position.skip_removals_before, prefix, MAX_ROWS_PER_PAGE),
     ).fetchall()
     has_more = len(rows) == MAX_ROWS_PER_PAGE
-    position.after = rows[-1]["id"] if rows else position.after
+    last = rows[-1]["id"] if rows else 0
+    position.after = max(position.after, last)
+    if with_basis:
+        position.bases_after = last if has_more else position.after
     if not has_more:
         position.issued, position.compared_user = context.tick(), 0
     return [_describe_row(context, row, position.relisted_before) for row in rows], has_more
@@ -82,7 +91,7 @@ def _describe_row(context: Context, row: sqlite3.Row, relisted_before: int) -> J
         "and state not in ('removed', 'withdrawn')",
         (row["userid"], row["certifid"], calendar.to_day(row["completed"]), relisted_before),
     ).fetchone()  # fmt: skip
-    return {name: row[name] for name in ("user", "status", "origin", "replaces")} | {
+    return {name: row[name] for name in ("user", "status", "origin", "replaces", "basis")} | {
         "course": row["certification"],
         "completed": calendar.to_timestamp_text(row["completed"]),
         "expires": calendar.to_day(row["expires"]),

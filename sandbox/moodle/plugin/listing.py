@@ -47,6 +47,7 @@ def list_courses(context: Context) -> list[Json]:
             "idnumber": course.idnumber,
             "name": course.name,
             "period": f"{course.months} month" if course.months else "",
+            "protocol": PROTOCOL,
         }
         for course in context.courses_by_idnumber.values()
         if course.tracks_completion

@@ -2,12 +2,16 @@
 
 import sqlite3
 from collections.abc import Iterator, Sequence
+from typing import Final
 
 from sandbox import plugin_feed
 from sandbox.moodle.plugin.comparison import compare_users
 from sandbox.moodle.plugin.context import Context
+from sandbox.moodle.plugin.criteria import ATTEMPT, REVOKED, UNCHECKED, VIEW
 from sandbox.moodle.plugin.ledger import Ledger, Record
 from shared.common.json_types import Json
+
+_REPORTED_BASES: Final = {VIEW: ATTEMPT, REVOKED: "", UNCHECKED: ""}
 
 
 def update_statuses(context: Context, users: Sequence[sqlite3.Row]) -> None:
@@ -67,5 +71,7 @@ def _describe_ledger(ledger: Ledger, *, has_status: bool) -> Iterator[Json]:
 
 def _describe_record(status: str, record: Record) -> Json:
     values = {"status": status, "completed": record.completed, "origin": record.origin, "replaces": record.replaces}
-    expires, noticed = (0, record.noticed) if status == "removed" else (record.expires, 0)
-    return values | {"expires": expires, "opens": 0, "noticed": noticed}
+    if status == "removed":
+        return plugin_feed.NO_DATES | values | {"noticed": record.noticed}
+    basis = _REPORTED_BASES.get(record.basis, record.basis)
+    return values | {"expires": record.expires, "opens": 0, "noticed": 0, "basis": basis}

@@ -38,8 +38,7 @@ def update_bases(db: sqlite3.Connection, calendar: SiteCalendar, userid: int, re
         if any(courses.get((certifid, earlier)) == _PRIOR_LEARNING for earlier in earlier_days):
             basis = _PRIOR_LEARNING
         basis = courses.get((certifid, day), basis)
-        if basis and not state.find(db, "plugin_basis", id=row["id"], basis=basis):
+        if basis and basis != row["basis"]:
             db.execute("delete from plugin_status where id = ?", (row["id"],))
-            new_id = state.insert(db, "plugin_status", dict(row) | {"id": None})
-            state.insert(db, "plugin_basis", {"id": new_id, "basis": basis})
+            state.insert(db, "plugin_status", dict(row) | {"id": None, "basis": basis})
             create_token(db)

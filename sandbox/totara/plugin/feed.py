@@ -47,7 +47,7 @@ def read_page(comparison: Comparison, params: Json, *, with_removals: bool) -> J
     bases_after = cursor.bases_after if params.get("with_basis") else cursor.after
     selection = {"prefix": params.get("prefix") or "", "with_removals": with_removals, "limit": limit}
     rows = db.execute(
-        "select * from plugin_status left join plugin_basis using (id) "
+        "select * from plugin_status "
         "where id > min(:after, :removals_after, :bases_after) and instr(user, :prefix) = 1 and "
         "iif(status = 'removed', :with_removals and id > :removals_after and noticed >= :skip_removals_before, "
         "id > :after or basis <> '' and id > :bases_after) order by id limit :limit",
@@ -68,7 +68,7 @@ def read_page(comparison: Comparison, params: Json, *, with_removals: bool) -> J
                 "completed_at": calendar.to_timestamp_text(row["completed"]),
                 "expires_on": calendar.to_day(row["expires"]),
                 "window_opens_on": calendar.to_day(row["opens"]),
-                "basis": row["basis"] or "",
+                "basis": row["basis"],
                 "relisted": _is_relisted(comparison, row, cursor.relisted_before),
             }
             for row in rows

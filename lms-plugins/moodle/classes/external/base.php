@@ -36,6 +36,7 @@ abstract class base extends external_api {
     /** @var array The type and description of each value, which are the same in every function. */
     private const VALUES = [
         'auth' => [PARAM_RAW, 'Authentication method. If it is empty, an account keeps the one it has'],
+        'basis' => [PARAM_ALPHAEXT, 'One of attempt, mark, attendance, sign-off and unknown, or empty if nothing records it'],
         'calculated' => [PARAM_BOOL, 'Whether the expiry comes from the period of the course instead of from the bridge'],
         'code' => [PARAM_ALPHANUMEXT, 'Why the row was refused, or what is wrong with the site'],
         'completed' => [PARAM_RAW, 'Day of completion as YYYY-MM-DD; in the feed, its time in ISO 8601'],
@@ -82,6 +83,7 @@ abstract class base extends external_api {
         'user' => [PARAM_RAW, 'Key of the person in ESR Bridge'],
         'username' => [PARAM_RAW, 'User name'],
         'value' => [PARAM_RAW, 'Value of the profile field; a date is YYYY-MM-DD'],
+        'withbasis' => [PARAM_BOOL, 'Whether to repeat rows with a basis that were read without this', VALUE_DEFAULT, false],
     ];
 
     /**

@@ -51,7 +51,8 @@ final class training extends base {
      */
     public static function list_courses(): array {
         self::begin(__FUNCTION__, func_get_args());
-        return courses::describe();
+        // The protocol spares each read of the feed a check of the whole site.
+        return array_map(fn($course) => $course + ['protocol' => site::PROTOCOL], courses::describe());
     }
 
     /**
@@ -60,7 +61,7 @@ final class training extends base {
      * @return external_multiple_structure
      */
     public static function list_courses_returns(): external_multiple_structure {
-        return self::rows(['idnumber', 'name', 'period']);
+        return self::rows(['idnumber', 'name', 'period', 'protocol']);
     }
 
     /**
@@ -245,7 +246,7 @@ final class training extends base {
      * @return external_function_parameters
      */
     public static function get_changes_parameters(): external_function_parameters {
-        return new external_function_parameters(self::values(['prefix', 'cursor']));
+        return new external_function_parameters(self::values(['prefix', 'cursor', 'withbasis']));
     }
 
     /**
@@ -253,11 +254,12 @@ final class training extends base {
      *
      * @param string $prefix
      * @param string $cursor
+     * @param bool $withbasis
      * @return array
      */
-    public static function get_changes(string $prefix, string $cursor): array {
-        [$prefix, $cursor] = self::begin(__FUNCTION__, func_get_args());
-        return writes::run_locked(fn() => feed::read($prefix, cursor::parse($cursor)));
+    public static function get_changes(string $prefix, string $cursor, bool $withbasis): array {
+        [$prefix, $cursor, $withbasis] = self::begin(__FUNCTION__, func_get_args());
+        return writes::run_locked(fn() => feed::read($prefix, cursor::parse($cursor), $withbasis));
     }
 
     /**
@@ -267,7 +269,7 @@ final class training extends base {
      */
     public static function get_changes_returns(): external_single_structure {
         return self::page(
-            ['user', 'course', 'status', 'completed', 'expires', 'resets', 'origin', 'replaces', 'relisted'],
+            ['user', 'course', 'status', 'completed', 'expires', 'resets', 'origin', 'replaces', 'relisted', 'basis'],
             ['restarted']
         );
     }

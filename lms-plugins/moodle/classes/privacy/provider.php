@@ -41,9 +41,9 @@ final class provider implements
     \core_privacy\local\request\user_preference_provider {
     /** @var array The personal columns of each table, by its name after the plugin's. */
     private const TABLES = [
-        'record' => ['userid', 'courseid', 'timecompleted', 'timeexpires', 'origin'],
+        'record' => ['userid', 'courseid', 'timecompleted', 'timeexpires', 'origin', 'basis'],
         'evidence' => ['userid', 'name', 'timecompleted', 'timeexpires'],
-        'status' => ['userid', 'personkey', 'courseid', 'timecompleted', 'timeexpires', 'origin'],
+        'status' => ['userid', 'personkey', 'courseid', 'timecompleted', 'timeexpires', 'origin', 'basis'],
         'link' => ['userid', 'personkey'],
         'enrolment' => ['userid', 'courseid'],
         'reset' => ['userid', 'courseid', 'timecompleted', 'content'],

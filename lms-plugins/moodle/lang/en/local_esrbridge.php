@@ -95,6 +95,7 @@ $string['periodrecompletion'] = 'Course recompletion sets its period: {$a} days.
 $string['periods'] = 'Months for which a completion is valid';
 $string['periodsintro'] = 'The night after a completion expires, the course is reset so that it can be taken again. The work on its completion conditions is archived. This happens only in accounts whose training ESR Bridge manages. Enter 0 for a course that never expires. Training from ESR never lasts longer than ESR says.';
 $string['pluginname'] = 'ESR Bridge';
+$string['privacy:metadata:basis'] = 'What the completion rests on, such as an attempt or an attended session';
 $string['privacy:metadata:bridge'] = 'Accounts and course completions are sent to the organisation\'s ESR Bridge, which sends completions to the NHS Electronic Staff Record.';
 $string['privacy:metadata:content'] = 'The attempts, answers, grades and progress';
 $string['privacy:metadata:courseid'] = 'The course';

@@ -54,7 +54,9 @@ class PluginDriver(_TokenDriver):
     """Uses the ESR Bridge plugin, which records course completions and stores links."""
 
     name = "moodle-plugin"
-    capabilities = _TokenDriver.capabilities | Capability.LINKS | Capability.REWRITES_TRAINING
+    capabilities = (
+        _TokenDriver.capabilities | Capability.LINKS | Capability.REWRITES_TRAINING | Capability.REPORTS_BASIS
+    )
     upgrade_note = (
         (
             "unusually many course resets wait for approval. A plugin before 4.0.0 needs attention, because release "
@@ -96,7 +98,7 @@ class StatusFeed(Feed[MoodleSiteSettings]):
     def create_reader(self, context: "ReaderContext[MoodleSiteSettings]") -> "Reader":
         from shared.lms.products.moodle.plugin.reader import StatusReader
 
-        return StatusReader(_create_plugin_client(context), context.vpd, context.store)
+        return StatusReader(_create_plugin_client(context), context.vpd, context.store, reads_basis=context.reads_basis)
 
     def get_interval_seconds(self, settings: MoodleSiteSettings) -> float:
         return settings.moodle.completions.every_minutes * 60.0

@@ -1,6 +1,7 @@
 """Reads changes in people's course completions from the plugin."""
 
-import msgspec
+from functools import partial
+from typing import Final
 
 from shared.events import ListedCertification
 from shared.lms.products.moodle.plugin.client import PluginClient
@@ -8,32 +9,55 @@ from shared.lms.products.moodle.plugin.responses import Course, Page, Status
 from shared.lms.reader_port import ReaderStore, ReadStatus
 from shared.lms.status_feed import StatusPage, read_status_feed
 
+BASIS_PROTOCOL_VERSION: Final = 5
+"""From this version on, the feed has each completion's basis. An older plugin refuses a call that asks for it."""
+
 
 class StatusReader:
     """Reads all statuses on the first poll and only changes afterwards."""
 
-    def __init__(self, plugin: PluginClient, vpd: str, store: ReaderStore) -> None:
+    def __init__(self, plugin: PluginClient, vpd: str, store: ReaderStore, *, reads_basis: bool = True) -> None:
         self._plugin = plugin
         self._vpd = vpd
         self._store = store
+        self._reads_basis = reads_basis
 
     async def read(self) -> bool:
         """Save all changes since the stored cursor, and the list of courses."""
-        await read_status_feed(self._store, self._fetch_page, self._list_courses)
+        courses = await self._plugin.request("list_courses", list[Course])
+        has_basis = any(course.protocol >= BASIS_PROTOCOL_VERSION for course in courses)
+
+        async def list_certifications() -> list[ListedCertification]:
+            return [_to_certification(course) for course in sorted(courses, key=lambda course: course.idnumber)]
+
+        await read_status_feed(self._store, partial(self._fetch_page, has_basis=has_basis), list_certifications)
         return False
 
     async def close(self) -> None:
         """Close connections."""
         await self._plugin.close()
 
-    async def _fetch_page(self, cursor: str) -> StatusPage:
-        page = await self._plugin.request("get_changes", Page[Status], prefix=f"{self._vpd}-", cursor=cursor)
-        statuses = [ReadStatus(*msgspec.structs.astuple(item)) for item in page.items]
+    async def _fetch_page(self, cursor: str, *, has_basis: bool) -> StatusPage:
+        params: dict[str, object] = {"prefix": f"{self._vpd}-", "cursor": cursor}
+        if has_basis and self._reads_basis:
+            params["withbasis"] = True
+        page = await self._plugin.request("get_changes", Page[Status], **params)
+        statuses = [self._to_status(item) for item in page.items]
         return StatusPage(statuses, page.cursor, page.more, page.restarted)
 
-    async def _list_courses(self) -> list[ListedCertification]:
-        courses = await self._plugin.request("list_courses", list[Course])
-        return [_to_certification(course) for course in sorted(courses, key=lambda course: course.idnumber)]
+    def _to_status(self, item: Status) -> ReadStatus:
+        return ReadStatus(
+            user=item.user,
+            certification=item.course,
+            status=item.status,
+            completed_at=item.completed,
+            expires_on=item.expires,
+            window_opens_on=item.resets,
+            replaces=item.replaces,
+            origin=item.origin,
+            is_relisted=item.relisted,
+            basis=item.basis if self._reads_basis else "",
+        )
 
 
 def _to_certification(course: Course) -> ListedCertification:

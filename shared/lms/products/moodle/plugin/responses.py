@@ -44,6 +44,8 @@ class Course(msgspec.Struct, frozen=True):
     idnumber: str
     name: str
     period: str
+    protocol: int = 0
+    """The plugin's protocol version, from 5 on."""
 
 
 class Outcome(msgspec.Struct, frozen=True, gc=False):
@@ -133,7 +135,7 @@ class Training(msgspec.Struct, frozen=True, gc=False):
 
 
 class Status(msgspec.Struct, frozen=True, gc=False):
-    """A row of the change feed, in the order of ``ReadStatus``'s fields."""
+    """A row of the change feed."""
 
     user: str
     course: str
@@ -144,6 +146,7 @@ class Status(msgspec.Struct, frozen=True, gc=False):
     replaces: str
     origin: str
     relisted: bool
+    basis: str = ""
 
 
 class Reset(msgspec.Struct, frozen=True, gc=False):
