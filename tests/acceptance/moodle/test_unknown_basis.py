@@ -8,7 +8,6 @@ from tests.acceptance.trust import FIRE, account, add_years
 def renew_by_forum(trust, count):
     """Return people whose renewals wait, the day of their first completions, and that of the renewals."""
     add_course(trust, "forum")
-    trust.settings["mappings"][0]["period"] = "1 year"
     people = add_trained(trust, count, "forum")
     first = trust.clock.today()
     trust.run_nights(2)
