@@ -12,7 +12,8 @@ from pathlib import Path
 from typing import Any
 
 from shared.common.clock import SystemClock
-from tests.acceptance.real_product import RealProduct, run_command
+from tests.acceptance.real_databases import run_command
+from tests.acceptance.real_product import RealProduct
 from tests.acceptance.site_interface import (
     Site,
     SiteEmail,

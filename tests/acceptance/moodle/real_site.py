@@ -1,9 +1,10 @@
-"""A real Moodle site on this machine, with PostgreSQL and the plugin, and a clock that libfaketime sets.
+"""A real Moodle site on this machine, with PostgreSQL or MariaDB, the plugin, and a clock that libfaketime sets.
 
 Use a site that exists only for tests, and one test process: its database is dropped and restored after each test.
 Actions go through Moodle's own PHP functions (``moodle_admin.php``).
 """
 
+import hashlib
 import json
 import os
 import re
@@ -18,7 +19,8 @@ from typing import Any
 
 from shared.common.clock import FixedClock
 from tests.acceptance.moodle.site_interface import MoodleSite, build_lms_settings, to_work_rows
-from tests.acceptance.real_product import RealProduct, run_command
+from tests.acceptance.real_databases import run_command
+from tests.acceptance.real_product import RealProduct
 from tests.acceptance.site_interface import SiteEvidence, SiteRecord, to_account, to_day, to_timestamp
 
 PREFIX = "ESRBRIDGE_TEST_MOODLE_"
@@ -26,7 +28,7 @@ PREFIX = "ESRBRIDGE_TEST_MOODLE_"
 VARIABLES = {
     "FOLDER": "the site's folder",
     "PHP": "the command that runs PHP with the site's settings and clock",
-    "DATABASE_URL": "the site's PostgreSQL database, with a superuser's login",
+    "DATABASE_URL": "the site's database as postgresql://... or mariadb://..., with a superuser's login",
     "CLOCK_FILE": "the file that libfaketime reads for the web server and for that command",
 }
 
@@ -37,7 +39,7 @@ CHECKED_TABLES = (
     "local_esrbridge_evidence",
 )  # fmt: skip
 
-_IS_PERSON = "(u.idnumber = :'idnumber' OR '#' || u.id = :'idnumber') AND u.deleted = 0"
+_IS_PERSON = "(u.idnumber = :'idnumber' OR CONCAT('#', u.id) = :'idnumber') AND u.deleted = 0"
 _OF_PERSON = f"JOIN {{user}} u ON u.id = c.userid AND {_IS_PERSON}"
 _COURSE = "(SELECT id FROM {course} WHERE idnumber = :'course')"
 
@@ -94,8 +96,11 @@ class RealSite(RealProduct, MoodleSite):
 
     def checksum(self):
         conditions = {"user": "WHERE username <> 'local_esrbridge'"}
-        query = "SELECT md5(coalesce(string_agg(r::text, '' ORDER BY r.id), '')) AS digest FROM {%s} r %s"
-        return {name: self.select(query % (name, conditions.get(name, "")))[0]["digest"] for name in CHECKED_TABLES}
+        digests = {}
+        for name in CHECKED_TABLES:
+            rows = self.select(f"SELECT * FROM {{{name}}} {conditions.get(name, '')} ORDER BY id")
+            digests[name] = hashlib.sha256(json.dumps(rows).encode()).hexdigest()
+        return digests
 
     def assign(self, idnumber, course):
         self.act("enrol", user=idnumber, course=course)
