@@ -186,6 +186,13 @@ class Courses:
                 for user in _list_passers(db, course, name):
                     _complete_activity(db, course, user, name, int(self._clock()))
 
+    def recalculate(self, course: int, user: int) -> None:
+        """Complete a user's activities from old work, dated now, as Moodle does when it saves their grades."""
+        with database.transaction(self._state) as db:
+            for name in load_criteria(db, course):
+                if user in _list_passers(db, course, name):
+                    _complete_activity(db, course, user, name, int(self._clock()))
+
     def enter_mark(self, course: int, user: int, name: str, grade: float) -> None:
         """Enter a mark in the gradebook by hand."""
         with database.transaction(self._state) as db:

@@ -35,6 +35,13 @@ final class comparison {
     /** @var int A reset deletes rows in several steps outside a transaction, so a removal is read twice. */
     private const REREAD_SECONDS = 1;
 
+    /** @var string Whether Moodle dated the completion cc: by a criterion, or as local_recompletion can when a mark is saved. */
+    private const IS_EARNED = "
+        EXISTS (SELECT 1 FROM {course_completion_crit_compl} m
+                 WHERE m.userid = cc.userid AND m.course = cc.course AND m.timecompleted = cc.timecompleted)
+        OR EXISTS (SELECT 1 FROM {assign_grades} g JOIN {assign} a ON a.id = g.assignment
+                    WHERE g.userid = cc.userid AND a.course = cc.course AND cc.timecompleted - g.timemodified BETWEEN 0 AND 30)";
+
     /**
      * Brings the ledgers of users who are not deleted up to date.
      *
@@ -129,10 +136,7 @@ final class comparison {
             $stored[$row->userid][$row->courseid][] = $row;
         }
         [$in, $params] = $DB->get_in_or_equal($userids);
-        $sql = "SELECT cc.id, cc.userid, cc.course, cc.timecompleted,
-                       CASE WHEN EXISTS (SELECT 1 FROM {course_completion_crit_compl} m
-                                          WHERE m.userid = cc.userid AND m.course = cc.course
-                                                AND m.timecompleted = cc.timecompleted) THEN 1 ELSE 0 END AS earned
+        $sql = "SELECT cc.id, cc.userid, cc.course, cc.timecompleted, CASE WHEN " . self::IS_EARNED . " THEN 1 ELSE 0 END AS earned
                   FROM {course_completions} cc
                  WHERE cc.userid $in AND cc.timecompleted > 0";
         foreach ($DB->get_records_sql($sql, $params) as $row) {

@@ -99,6 +99,8 @@ final class lost_completions {
             return false;
         }
         $hasothers = $DB->count_records(ledger::TABLE, ['courseid' => $courseid, 'state' => ledger::CURRENT]) > 1;
-        return $hasothers || $DB->record_exists('course_completion_crit_compl', ['course' => $courseid]) || !current($lost)->earned;
+        $isrecalculated = !$DB->record_exists('course_completion_crit_compl', ['course' => $courseid])
+            || $DB->record_exists_select('course_completions', 'course = ? AND timecompleted > 0', [$courseid]);
+        return $hasothers || !$isrecalculated || !current($lost)->earned;
     }
 }

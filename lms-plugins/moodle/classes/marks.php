@@ -47,17 +47,21 @@ final class marks {
         $from = "FROM {grade_grades} g
                  JOIN {grade_items} i ON i.id = g.itemid AND g.finalgrade IS NOT NULL AND g.userid $in
                  JOIN {course} c ON c.id = i.courseid AND c.idnumber <> ''";
-        $sql = "SELECT g.id, g.userid, g.itemid, g.finalgrade, g.timemodified, g.aggregationweight, i.grademax,
+        $sql = "SELECT g.id, g.userid, g.itemid, g.finalgrade, g.timecreated, g.timemodified, g.aggregationweight, i.grademax,
+                       (SELECT MIN(a.timecreated)
+                          FROM {assign_grades} a
+                         WHERE i.itemmodule = 'assign' AND a.assignment = i.iteminstance AND a.userid = g.userid
+                               AND a.grade >= 0) AS timeassessed,
                        CASE WHEN " . self::IS_ENTERED . " THEN 1 ELSE 0 END AS isentered $from";
         foreach ($DB->get_records_sql($sql, $params) as $grade) {
             $this->grades[$grade->userid][$grade->itemid] = $grade;
         }
-        $sql = "SELECT h.id, h.oldid, h.action, h.finalgrade, h.rawgrademax, h.timemodified $from
-                  JOIN {grade_grades_history} h ON h.oldid = g.id AND h.itemid = i.id
+        $sql = "SELECT h.id, g.id AS gradeid, h.oldid, h.action, h.source, h.finalgrade, h.rawgrademax, h.timemodified $from
+                  JOIN {grade_grades_history} h ON h.userid = g.userid AND h.itemid = i.id
                  WHERE " . self::IS_ENTERED . "
               ORDER BY h.timemodified DESC, h.id DESC";
         foreach ($this->grades ? $DB->get_records_sql($sql, $params) : [] as $version) {
-            $this->history[$version->oldid][] = $version;
+            $this->history[$version->gradeid][] = $version;
         }
     }
 
@@ -87,7 +91,11 @@ final class marks {
         $oldest = null;
         $isdated = true;
         foreach ($this->history[$grade->id] ?? [] as $version) {
-            if ($oldest && !self::is_same_mark($version, $oldest)) {
+            if ($version->finalgrade === null && $version->action != GRADE_HISTORY_UPDATE) {
+                $isdated = true;
+                continue; // Moodle adds and deletes empty grades by itself.
+            }
+            if ($oldest ? !self::continues($oldest, $version, $grade) : $version->oldid != $grade->id) {
                 $isdated = true;
                 break;
             }
@@ -96,7 +104,25 @@ final class marks {
         }
         $times = array_filter([$grade->timemodified, $oldest?->timemodified]);
         $score = $grade->grademax > 0 ? $grade->finalgrade / $grade->grademax : 1;
-        return $times ? [new result(min($times), $isdated ? basis::MARK : basis::UNKNOWN, score: $score)] : [];
+        $time = max(min($times ?: [0]), (int) $grade->timeassessed);
+        return $time ? [new result($time, $isdated ? basis::MARK : basis::UNKNOWN, score: $score)] : [];
+    }
+
+    /**
+     * Returns whether a version of a grade repeats an earlier one, without a teacher having entered it again.
+     *
+     * Unenrolling deletes a grade. Enrolling again can recover it as a new row, and an assignment sends its mark again.
+     *
+     * @param \stdClass $version
+     * @param \stdClass $earlier
+     * @param \stdClass $grade
+     * @return bool
+     */
+    private static function continues(\stdClass $version, \stdClass $earlier, \stdClass $grade): bool {
+        // A grade that a teacher enters has no time of creation.
+        $isrecovered = $version->source === 'userdelete' || ($version->action == GRADE_HISTORY_INSERT && $grade->timecreated);
+        $iscopy = $grade->timeassessed ? $earlier->timemodified >= $grade->timeassessed : $isrecovered;
+        return self::is_same_mark($version, $earlier) && ($version->oldid === $earlier->oldid || $iscopy);
     }
 
     /**

@@ -110,8 +110,10 @@ def _handle_unlocked_course(context: Context, course: int) -> None:
     last_id = max(row["completion_id"] for row in lost)
     has_older = context.db.execute("select 1 from completion where course = ? and id < ?", (course, last_id)).fetchone()
     has_progress = context.db.execute("select 1 from criterion where course = ?", (course,)).fetchone()
+    is_complete = context.db.execute("select 1 from completion where course = ? and completed", (course,)).fetchone()
+    is_recalculated = is_complete or not has_progress
     query = "select count(*) from plugin_record where course = ? and state = 'current'"
     (current_count,) = context.db.execute(query, (course,)).fetchone()
-    is_single_removal = len(lost) == 1 and (current_count > 1 or has_progress or not lost[0]["is_earned"])
+    is_single_removal = len(lost) == 1 and (current_count > 1 or not is_recalculated or not lost[0]["is_earned"])
     if not has_older and not is_single_removal:
         record_loss(context.db, course)

@@ -13,6 +13,7 @@ use local_esrbridge\resets;
 use local_esrbridge\work;
 use local_esrbridge\writes;
 
+require(__DIR__ . '/moodle_upkeep.php');
 require(__DIR__ . '/moodle_work.php');
 require(__DIR__ . '/moodle_activities.php');
 
@@ -209,6 +210,12 @@ switch ($argv[2]) {
         break;
     case 'mark_register':
         mark_register($user, $course, $input['time'], $input['attended']);
+        break;
+    case 'do_upkeep':
+        foreach ($input['steps'] as [$action, $userkey, $coursekey]) {
+            $user = $DB->get_record('user', ['idnumber' => $userkey], '*', MUST_EXIST);
+            do_upkeep($action, $user, $DB->get_record('course', ['idnumber' => $coursekey], '*', MUST_EXIST));
+        }
         break;
     case 'unlock_activities':
         unlock_activities($course);

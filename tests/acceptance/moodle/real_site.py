@@ -138,6 +138,9 @@ class RealSite(RealProduct, MoodleSite):
     def mark_register(self, idnumber, course, day, *, has_attended=True):
         self.act("mark_register", user=idnumber, course=course, time=to_timestamp(day), attended=has_attended)
 
+    def do_upkeep(self, steps):
+        self.act("do_upkeep", steps=steps)
+
     def unlock_activities(self, course):
         self.act("unlock_activities", course=course)
 

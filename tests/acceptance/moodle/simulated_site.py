@@ -144,6 +144,21 @@ class SimulatedSite(MoodleSite):
         start = to_timestamp(datetime.combine(day, time(5), LONDON))
         self.moodle.courses.mark_register(*self._require_pair(idnumber, course), start, has_attended=has_attended)
 
+    def do_upkeep(self, steps):
+        for action, idnumber, course in steps:
+            if action == "unlock activities":
+                self.unlock_activities(course)
+            elif action == "edit in bulk":
+                self.moodle.courses.unlock_activities(self._find_course(course))
+            elif action == "save criteria":
+                self.unlock(course)
+            elif action == "reset course":
+                self.reset_whole_course(course)
+            elif action == "mark absent":
+                self.train(idnumber, course, "class", is_pass=False)
+            else:
+                self.moodle.courses.recalculate(*self._require_pair(idnumber, course))
+
     def unlock_activities(self, course):
         self.moodle.courses.unlock_activities(self._find_course(course))
         self.moodle.plugin.record_unlocking(self._find_course(course))

@@ -17,6 +17,12 @@ from tests.acceptance.site_interface import (
     to_user,
 )
 
+UPKEEP_ACTIONS = (
+    "unlock activities", "edit in bulk", "save criteria", "reset course", "regrade", "rescale", "comment",
+    "comment with recompletion", "save registers", "mark absent", "enrol again", "recover grades",
+)  # fmt: skip
+"""What staff do that is no training, but can make Moodle create, re-date or delete a completion."""
+
 
 class WorkRow(NamedTuple):
     """A row of a table. A course completion has only its id, because the plugin's ledger keeps its earlier dates."""
@@ -174,6 +180,10 @@ class MoodleSite(ABC):
     @abstractmethod
     def mark_register(self, idnumber: Person, course: str, day: date, *, has_attended: bool = True) -> None:
         """Mark, or correct, the register of a day's class now."""
+
+    @abstractmethod
+    def do_upkeep(self, steps: Sequence[tuple[str, Person, str]]) -> None:
+        """Do steps in turn. Each names one of ``UPKEEP_ACTIONS``, a learner and a course."""
 
     @abstractmethod
     def unlock_activities(self, course: str) -> None:
