@@ -95,7 +95,7 @@ final class training_page {
                 $completions[] = self::export_dates($record) + [
                     'name' => format_string($ledger->course->fullname, true, ['context' => $context, 'escape' => false]),
                     'url' => (new \moodle_url('/course/view.php', ['id' => $courseid]))->out(false),
-                    'origin' => get_string('origin' . ($record->origin ?: 'unknown'), 'local_esrbridge'),
+                    'origin' => get_string(self::name_source($record), 'local_esrbridge'),
                     'status' => get_string(self::name_status($ledger, $record), 'local_esrbridge'),
                     'correcturl' => $cancorrect ? $correcturl->out(false) : '',
                     'reseturl' => $cancorrect && $record === $ledger->get_due() ? $reseturl->out(false) : '',
@@ -141,6 +141,17 @@ final class training_page {
             ];
         }
         return $archives;
+    }
+
+    /**
+     * Returns the name of the string for where a record came from, and what it rests on.
+     *
+     * @param \stdClass $record
+     * @return string
+     */
+    private static function name_source(\stdClass $record): string {
+        $hasbasis = basis::is_assessed($record->basis) || $record->basis === basis::UNKNOWN;
+        return $record->origin === 'lms' && $hasbasis ? "originlms:$record->basis" : 'origin' . ($record->origin ?: 'unknown');
     }
 
     /**
