@@ -42,6 +42,10 @@ create table if not exists attempt (
     id integer primary key autoincrement, course integer not null, user integer not null, name text not null,
     finished integer not null, is_pass integer not null);
 create index if not exists attempt_user on attempt (user, course);
+create table if not exists open_attempt (id integer primary key);
+create table if not exists certificate (
+    course integer not null, user integer not null, code text not null, issued integer not null,
+    primary key (course, user));
 create table if not exists mark (
     course integer not null, user integer not null, name text not null, grade real not null,
     primary key (course, user, name));
@@ -50,13 +54,17 @@ create table if not exists register (
     has_attended integer not null, had_attended integer not null, primary key (course, user, name, day));
 """
 
-# The first word of a criterion's name is its kind. There are also "scorm", "h5p", "workbook" and "practical".
+# The first word of a criterion's name is its kind. There are also "scorm", "h5p", "lesson" and "practical".
+WORKBOOK: Final = "workbook"
 QUIZ: Final = "quiz"
 CLASS: Final = "class"
 SIGN_OFF: Final = "sign-off"
 FORUM: Final = "forum"
 PAGE: Final = "page"
 """It is complete once viewed, whereas the learner ticks an "activity"."""
+
+NEW_CODE: Final = "hex(randomblob(5))"
+"""The SQL for a certificate's code."""
 
 NO_USER: Final = 0
 """The user id of an enrolment method without participants."""
@@ -158,6 +166,36 @@ class Courses:
                 db.execute(query, (course, user, name, 10 * is_pass))
             if is_pass and name in load_criteria(db, course):
                 _complete_activity(db, course, user, name, at)
+
+    def begin_attempt(self, course: int, user: int, name: str) -> None:
+        """Start an attempt, or hand in a workbook. While it is open, its time is that of its start."""
+        with database.transaction(self._state) as db:
+            row = (course, user, name, int(self._clock()))
+            cursor = db.execute("insert into attempt values (null, ?, ?, ?, ?, 0)", row)
+            db.execute("insert into open_attempt values (?)", (cursor.lastrowid,))
+
+    def finish_attempt(self, course: int, user: int, name: str) -> int:
+        """Pass the last attempt and return its number, or 0 if it is not open. A workbook is edited in place."""
+        with database.transaction(self._state) as db:
+            query = "select * from attempt where course = ? and user = ? and name = ? order by id desc"
+            attempts = db.execute(query, (course, user, name)).fetchall()
+            if not attempts or not db.execute("delete from open_attempt where id = ?", (attempts[0]["id"],)).rowcount:
+                return 0
+            db.execute("delete from attempt where id = ?", (attempts[0]["id"],))
+        if name == WORKBOOK:
+            self.attempt(course, user, name, at=attempts[0]["finished"])
+            return 1
+        self.attempt(course, user, name)
+        return len(attempts)
+
+    def open_certificate(self, course: int, user: int) -> Json:
+        """Return a user's certificate, which is issued now unless they have one."""
+        with database.transaction(self._state) as db:
+            row = (course, user, int(self._clock()))
+            db.execute(f"insert or ignore into certificate values (?, ?, {NEW_CODE}, ?)", row)  # noqa: S608
+            return dict(
+                db.execute("select * from certificate where course = ? and user = ?", (course, user)).fetchone()
+            )
 
     def mark_register(self, course: int, user: int, day: int, *, has_attended: bool) -> None:
         """Mark a session's register now. Face-to-face then completes its activity from attendance in any year."""

@@ -7,6 +7,7 @@ SCHEMA: Final = "create table if not exists mail (address text not null, subject
 
 NEW_ACCOUNT: Final = "Invented Learning: New user account"
 NEW_USERNAME: Final = "Invented Learning: your user name has changed"
+COURSE_RESET: Final = "{course}: please take this course again"
 WELCOME: Final = "Welcome to the course"
 COURSE_COMPLETED: Final = "Course completed"
 

@@ -44,6 +44,7 @@ final class course_progress {
         }
         $ledger->save();
         competencies::update($ledger);
+        certificates::update($ledger);
     }
 
     /**

@@ -71,6 +71,20 @@ final class recompletion {
     }
 
     /**
+     * Returns whether it sends its own message about a reset of a course.
+     *
+     * @param int $courseid
+     * @return bool
+     */
+    public static function sends_message(int $courseid): bool {
+        if (!self::is_enabled($courseid)) {
+            return false;
+        }
+        $config = local_recompletion_get_config(get_course($courseid));
+        return !empty($config->recompletionnotify ?? $config->recompletionemailenable ?? null); // Its releases differ.
+    }
+
+    /**
      * Lets it reset a user's course by its own settings, in a course where it is enabled.
      *
      * @param int $userid

@@ -41,8 +41,11 @@ final class resets {
     /** @var string A manager has put the work back, so only a manager resets that record again. */
     public const KEPT = 'kept';
 
+    /** @var string It is no reset, but holds a certificate that its record's has replaced. */
+    public const REISSUED = 'reissued';
+
     /**
-     * Resets a course. Earlier attempts would complete it again at once, so they go too.
+     * Resets a course. Earlier attempts would complete it again at once, so they go too. Work towards the renewal stays.
      *
      * @param ledger $ledger
      * @param \stdClass $record the record that the work had earned
@@ -51,19 +54,22 @@ final class resets {
         global $DB;
         [$userid, $courseid] = [$ledger->userid, $ledger->course->id];
         $work = new work($userid, $courseid);
+        $renewal = new renewal_work($ledger, $record, $work);
         $content = recompletion::is_enabled($courseid)
-            ? self::take_by_recompletion($ledger, $work)
-            : self::take_criteria($ledger, $record, $work);
+            ? self::take_by_recompletion($ledger, $work, $renewal)
+            : $renewal->take_rest($work->list_criteria());
         course_progress::clear_caches($ledger);
-        if ($DB->get_field('course_completions', 'timecompleted', ['userid' => $userid, 'course' => $courseid])) {
-            return; // The course's recompletion settings exempt this user.
+        if ($content === null) {
+            return;
         }
-        $DB->delete_records_select(self::TABLE, "userid = ? AND courseid = ? AND state <> 'done'", [$userid, $courseid]);
+        $isqueued = "userid = ? AND courseid = ? AND state IN ('waiting', 'approved', 'kept')";
+        $DB->delete_records_select(self::TABLE, $isqueued, [$userid, $courseid]);
         // A course that Moodle completes again by itself, such as from other courses, is reset nightly. Once is archived.
-        $key = ['userid' => $userid, 'courseid' => $courseid, 'timecompleted' => $record->timecompleted];
+        $key = ['userid' => $userid, 'courseid' => $courseid, 'timecompleted' => $record->timecompleted, 'state' => self::DONE];
         if (work::list_rows(array_diff_key($content, ['course' => 0])) || !$DB->record_exists(self::TABLE, $key)) {
-            self::add($ledger, $record->timecompleted, self::DONE, $content);
+            self::add($ledger, $record->timecompleted, self::DONE, $content, $renewal->list_shifts());
         }
+        reset_message::send($ledger, $record);
         $ledger->timeshown = 0;
         foreach ($ledger->get_present() as $other) {
             if ($other->origin !== 'bridge') {
@@ -81,12 +87,13 @@ final class resets {
      * @param int $timecompleted 0 for work that completed nothing
      * @param string $state
      * @param array $content
+     * @param int[] $shifts what was added to the numbers of the attempts that stayed, by part
      */
-    public static function add(ledger $ledger, int $timecompleted, string $state, array $content = []): void {
+    public static function add(ledger $ledger, int $timecompleted, string $state, array $content = [], array $shifts = []): void {
         global $DB;
         $DB->insert_record(self::TABLE, [
             'userid' => $ledger->userid, 'courseid' => $ledger->course->id, 'timecompleted' => $timecompleted, 'state' => $state,
-            'timecreated' => time(), 'content' => json_encode($content, JSON_THROW_ON_ERROR),
+            'timecreated' => time(), 'content' => json_encode($content, JSON_THROW_ON_ERROR), 'shifts' => json_encode($shifts),
         ], false);
     }
 
@@ -202,56 +209,41 @@ final class resets {
     }
 
     /**
-     * Takes out the work on the course's criteria. An activity that was passed again lately stays, as completed then.
+     * Lets local_recompletion reset the course by the site's settings there, except where the renewal has begun.
      *
      * @param ledger $ledger
-     * @param \stdClass $record
      * @param work $work
-     * @return array the rows that were taken out or changed
+     * @param renewal_work $renewal
+     * @return array|null the rows that were taken out, or null if its settings exempt the user
      */
-    private static function take_criteria(ledger $ledger, \stdClass $record, work $work): array {
+    private static function take_by_recompletion(ledger $ledger, work $work, renewal_work $renewal): ?array {
         global $DB;
-        $isrecent = fn($time) => ledger::is_present($record) && $ledger->get_rules()->is_recent_pass($record, $time)
-            && ledger::is_present($ledger->records[clock::day($time)] ?? $record);
-        $recent = [];
-        foreach ($ledger->criteria->list_single() as $criterion) {
-            $pass = $criterion->find_result(fn($result) => basis::is_assessed($result->basis) && $isrecent($result->timestarted));
-            if ($pass && str_starts_with($criterion->part, 'cm')) {
-                $recent[substr($criterion->part, strlen('cm'))] = $pass->time;
-            }
-        }
-        $content = $work->read($work->list_criteria(array_keys($recent)));
-        $work->replace($content, []);
-        foreach ($recent as $cmid => $time) {
-            $content += $work->read_again(["cm$cmid" => ['course_modules_completion' => []]]);
-            $key = ['userid' => $ledger->userid, 'coursemoduleid' => $cmid];
-            $DB->set_field('course_modules_completion', 'timemodified', $time, $key);
-        }
-        return $content;
-    }
-
-    /**
-     * Lets local_recompletion reset the course by the site's settings there.
-     *
-     * @param ledger $ledger
-     * @param work $work
-     * @return array the rows that it deleted
-     */
-    private static function take_by_recompletion(ledger $ledger, work $work): array {
-        $content = $work->read($work->list_parts());
+        $begun = $work->read($renewal->list_parts());
+        $content = $work->read(array_diff($work->list_parts(), $renewal->list_parts()));
+        // It cannot leave out an activity, so those rows are away while it runs.
+        $work->replace($begun, []);
         recompletion::reset($ledger->userid, $ledger->course->id);
-        foreach ($work->read_again($content) as $part => $tables) {
+        $key = ['userid' => $ledger->userid, 'course' => $ledger->course->id];
+        $isexempt = $DB->get_field('course_completions', 'timecompleted', $key);
+        $remaining = $work->read_again($content);
+        $work->replace($work->read_again($begun), $begun);
+        if ($isexempt) {
+            return null;
+        }
+        foreach ($remaining as $part => $tables) {
             foreach ($tables as $table => $rows) {
                 if ($rows && !array_diff_key($content[$part][$table], $rows)) {
                     unset($content[$part][$table]);
                 }
             }
         }
-        return array_filter($content, 'array_filter');
+        return array_filter($content, 'array_filter') + $renewal->take_rest($renewal->list_parts());
     }
 
     /**
      * Puts a reset's work back, and deletes the reset. Whatever the user has done since is archived in its place.
+     *
+     * Where the reset left attempts, those and any later ones stay, and follow the earlier ones again.
      *
      * @param ledger $ledger
      * @param \stdClass $reset
@@ -260,11 +252,15 @@ final class resets {
         global $DB;
         $work = new work($ledger->userid, $ledger->course->id);
         $content = self::read_content($reset);
-        $newer = $work->read_again($content);
+        $current = $work->read_again($content);
+        $attempts = [];
+        foreach (array_intersect_key(json_decode($reset->shifts ?? '[]', true), $current) as $part => $shift) {
+            $attempts[$part] = kept_attempts::choose_for_undo($current[$part], $content[$part], $shift);
+        }
+        $newer = $work->take($current, $attempts, $content);
         if (work::has_progress($newer, $reset->timecreated)) {
             self::add($ledger, 0, self::DONE, $newer);
         }
-        $work->replace($newer, $content);
         $DB->delete_records(self::TABLE, ['id' => $reset->id]);
         course_progress::clear_caches($ledger);
     }

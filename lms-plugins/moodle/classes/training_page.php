@@ -125,15 +125,17 @@ final class training_page {
     private static function export_archives(int $userid, array $ledgers): array {
         global $DB;
         $archives = [];
-        foreach ($DB->get_records(resets::TABLE, ['userid' => $userid, 'state' => resets::DONE], 'id DESC') as $reset) {
+        $params = [$userid, resets::DONE, resets::REISSUED];
+        foreach ($DB->get_records_select(resets::TABLE, 'userid = ? AND state IN (?, ?)', $params, 'id DESC') as $reset) {
+            $isreset = $reset->state === resets::DONE;
             $context = \context_course::instance($reset->courseid);
             $ledger = $ledgers[$reset->courseid] ?? null;
-            $mayundo = $ledger && !$ledger->get_current() && has_capability('local/esrbridge:correct', $context);
+            $mayundo = $isreset && $ledger && !$ledger->get_current() && has_capability('local/esrbridge:correct', $context);
             [$work, $content] = [new work($userid, $reset->courseid), resets::read_content($reset)];
             $canundo = $mayundo && $work->fits($content);
             $archives[] = [
                 'name' => $context->get_context_name(false, false, false),
-                'completed' => $reset->timecompleted ? clock::display($reset->timecompleted) : '',
+                'completed' => $isreset && $reset->timecompleted ? clock::display($reset->timecompleted) : '',
                 'archived' => clock::display($reset->timecreated),
                 'lines' => $work->describe($content, has_capability('moodle/grade:viewhidden', $context)),
                 'haschanged' => $mayundo && !$canundo,

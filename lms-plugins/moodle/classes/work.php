@@ -134,24 +134,44 @@ final class work {
     /**
      * Returns the parts that complete the course. If its total grade is a criterion, so is every grade in that.
      *
-     * @param array $exceptions the ids of course modules to leave out, unless their old grades would complete the course
      * @return array
      */
-    public function list_criteria(array $exceptions): array {
+    public function list_criteria(): array {
         global $DB;
         $criteria = $DB->get_records('course_completion_criteria', ['course' => $this->courseid]);
         $needsgrade = in_array(COMPLETION_CRITERIA_TYPE_GRADE, array_column($criteria, 'criteriatype'));
         $isgrade = fn($item) => $needsgrade && in_array($item->gradetype, [GRADE_TYPE_VALUE, GRADE_TYPE_SCALE]);
         $parts = ['course', ...array_keys(array_filter($this->items, fn($item) => !$item->itemmodule && $isgrade($item)))];
         foreach ($this->activities as $part => $activity) {
-            $isown = fn($item) => $item->itemmodule === $activity->modname && $item->iteminstance == $activity->instance;
-            $items = array_filter($this->items, $isown);
+            $items = array_intersect_key($this->items, array_flip($this->list_items($part)));
             $iscriterion = in_array($activity->id, array_column($criteria, 'moduleinstance')) || array_filter($items, $isgrade);
-            if ($iscriterion && ($needsgrade || !in_array($activity->id, $exceptions))) {
+            if ($iscriterion) {
                 array_push($parts, $part, ...array_keys($items));
             }
         }
         return $parts;
+    }
+
+    /**
+     * Returns a part's activity.
+     *
+     * @param string $part
+     * @return \cm_info
+     */
+    public function get_activity(string $part): \cm_info {
+        return $this->activities[$part];
+    }
+
+    /**
+     * Returns the parts of an activity's grade items.
+     *
+     * @param string $part
+     * @return string[]
+     */
+    public function list_items(string $part): array {
+        $activity = $this->activities[$part];
+        $isown = fn($item) => $item->itemmodule === $activity->modname && $item->iteminstance == $activity->instance;
+        return array_keys(array_filter($this->items, $isown));
     }
 
     /**
@@ -235,6 +255,43 @@ final class work {
     }
 
     /**
+     * Takes rows out, except for attempts that stay and are renumbered, and inserts others.
+     *
+     * @param array $content
+     * @param kept_attempts[] $attempts by part
+     * @param array $new
+     * @return array the rows that were taken out
+     */
+    public function take(array $content, array $attempts, array $new = []): array {
+        $renumbered = [];
+        foreach ($attempts as $part => $kept) {
+            $content[$part] = $kept->remove_from($content[$part]);
+            $renumbered[$part] = $kept->list_renumbered();
+        }
+        $this->replace(array_replace_recursive($content, $renumbered), array_replace_recursive($new, $renumbered));
+        return $content;
+    }
+
+    /**
+     * Has an activity grade the user from the attempts that it has now.
+     *
+     * @param string $part
+     */
+    public function regrade(string $part): void {
+        global $CFG, $DB;
+        $activity = $this->activities[$part];
+        if ($activity->modname === 'quiz') {
+            require_once($CFG->dirroot . '/mod/quiz/locallib.php');
+            \mod_quiz\quiz_settings::create($activity->instance)->get_grade_calculator()->recompute_final_grade($this->userid);
+            return;
+        }
+        $instance = $DB->get_record($activity->modname, ['id' => $activity->instance], '*', MUST_EXIST);
+        $instance->modname = $activity->modname;
+        $instance->cmidnumber = $activity->idnumber;
+        grade_update_mod_grades($instance, $this->userid);
+    }
+
+    /**
      * Describes content for people: each activity's number of attempts, and each grade. No answers are shown.
      *
      * @param array $content
@@ -247,7 +304,12 @@ final class work {
             $count = count($content[$part][array_key_first(self::TABLES[$activity->modname] ?? [])] ?? []);
             $values = ['name' => $activity->get_formatted_name(['escape' => false]), 'count' => $count];
             $string = in_array($activity->modname, ['choice', 'feedback']) ? 'workresponses' : 'workattempts';
-            if (array_filter($content[$part])) {
+            $issues = $content[$part]['customcert_issues'] ?? [];
+            foreach ($issues as $issue) {
+                $details = ['code' => $issue['code'], 'day' => clock::display($issue['timecreated'])];
+                $lines[] = get_string('workcertificate', 'local_esrbridge', $values + $details);
+            }
+            if (!$issues && array_filter($content[$part])) {
                 $lines[] = get_string($count ? $string : 'workprogress', 'local_esrbridge', $values);
             }
         }
@@ -273,10 +335,10 @@ final class work {
     public static function has_progress(array $content, int $time): bool {
         foreach (self::list_rows($content) as $table => $rows) {
             $isprogress = fn($row) => match ($table) {
-                'course_modules_viewed', 'course_completions' => false,
+                'course_modules_viewed', 'course_completions', 'quiz_grades' => false,
                 'course_completion_crit_compl' => $row['timecompleted'] > $time,
                 'course_modules_completion' => $row['completionstate'] && $row['timemodified'] > $time,
-                'grade_grades' => $row['finalgrade'] !== null || !empty($row['feedback']),
+                'grade_grades' => self::is_new_grade($row, $time),
                 default => true,
             };
             if (array_filter($rows, $isprogress)) {
@@ -345,6 +407,18 @@ final class work {
         foreach (self::list_rows($content)['quiz_attempts'] ?? [] as $attempt) {
             \question_engine::delete_questions_usage_by_activity($attempt['uniqueid']);
         }
+    }
+
+    /**
+     * Returns whether a row has a grade or feedback, other than what an activity had calculated by a time.
+     *
+     * @param array $row
+     * @param int $time
+     * @return bool
+     */
+    private static function is_new_grade(array $row, int $time): bool {
+        $wascalculated = $row['rawgrade'] !== null && !$row['overridden'] && $row['timemodified'] <= $time;
+        return !$wascalculated && ($row['finalgrade'] !== null || !empty($row['feedback']));
     }
 
     /**

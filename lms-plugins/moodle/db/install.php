@@ -26,5 +26,6 @@
  * Notes the time, because completions from before it may have been written by an earlier installation.
  */
 function xmldb_local_esrbridge_install(): void {
+    local_esrbridge\reset_message::disable();
     set_config('timeinstalled', time(), 'local_esrbridge');
 }

@@ -18,6 +18,7 @@
         <FIELD NAME="completionid" TYPE="int" LENGTH="10" NOTNULL="true" DEFAULT="0" SEQUENCE="false" COMMENT="Its row in course_completions"/>
         <FIELD NAME="earned" TYPE="int" LENGTH="1" NOTNULL="true" DEFAULT="0" SEQUENCE="false" COMMENT="Whether a criterion was met at the time of completion"/>
         <FIELD NAME="noticedms" TYPE="int" LENGTH="15" NOTNULL="true" DEFAULT="0" SEQUENCE="false" COMMENT="When it was added or removed, in milliseconds"/>
+        <FIELD NAME="timenotified" TYPE="int" LENGTH="10" NOTNULL="true" DEFAULT="0" SEQUENCE="false" COMMENT="When the learner was notified of its reset, or 0"/>
         <FIELD NAME="basis" TYPE="char" LENGTH="12" NOTNULL="true" DEFAULT="unchecked" SEQUENCE="false" COMMENT="What it rests on; see the class basis"/>
       </FIELDS>
       <KEYS>
@@ -130,9 +131,10 @@
         <FIELD NAME="userid" TYPE="int" LENGTH="10" NOTNULL="true" DEFAULT="0" SEQUENCE="false"/>
         <FIELD NAME="courseid" TYPE="int" LENGTH="10" NOTNULL="true" DEFAULT="0" SEQUENCE="false"/>
         <FIELD NAME="timecompleted" TYPE="int" LENGTH="10" NOTNULL="true" DEFAULT="0" SEQUENCE="false" COMMENT="The completion that the work had earned, or 0"/>
-        <FIELD NAME="state" TYPE="char" LENGTH="10" NOTNULL="true" SEQUENCE="false" COMMENT="waiting, approved, done or kept"/>
+        <FIELD NAME="state" TYPE="char" LENGTH="10" NOTNULL="true" SEQUENCE="false" COMMENT="waiting, approved, done, kept or reissued"/>
         <FIELD NAME="timecreated" TYPE="int" LENGTH="10" NOTNULL="true" DEFAULT="0" SEQUENCE="false"/>
         <FIELD NAME="content" TYPE="text" NOTNULL="true" SEQUENCE="false" COMMENT="JSON: rows of Moodle's tables, by part, table and id"/>
+        <FIELD NAME="shifts" TYPE="text" NOTNULL="false" SEQUENCE="false" COMMENT="JSON: what was added to the numbers of the attempts that stayed, by part"/>
       </FIELDS>
       <KEYS>
         <KEY NAME="primary" TYPE="primary" FIELDS="id"/>

@@ -30,7 +30,7 @@
 function xmldb_local_esrbridge_uninstall(): bool {
     global $CFG, $DB;
     $table = local_esrbridge\resets::TABLE;
-    if ($DB->get_manager()->table_exists($table) && $count = $DB->count_records($table, ['state' => 'done'])) {
+    if ($DB->get_manager()->table_exists($table) && $count = $DB->count_records_select($table, "state IN ('done', 'reissued')")) {
         if (empty($CFG->local_esrbridge_deletework)) {
             throw new moodle_exception('uninstallrefused', 'local_esrbridge', '', $count);
         }

@@ -57,6 +57,8 @@ function xmldb_local_esrbridge_upgrade(int $oldversion): bool {
     }
     if ($oldversion < 2026123100) {
         local_esrbridge_upgrade_tables();
+        local_esrbridge\reset_message::disable();
+        set_config('reissuefrom', time(), 'local_esrbridge');
         upgrade_plugin_savepoint(true, 2026123100, 'local', 'esrbridge');
     }
     return true;

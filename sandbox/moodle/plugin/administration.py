@@ -12,7 +12,7 @@ from sandbox import database, plugin_feed
 from sandbox.moodle import access, courses
 from sandbox.moodle.access import Caller
 from sandbox.moodle.competencies import add_framework
-from sandbox.moodle.plugin import api, competencies, health, resets, work
+from sandbox.moodle.plugin import api, certificates, competencies, health, resets, work
 from sandbox.moodle.plugin.comparison import apply_ledger, compare_users, list_ledgers, record_loss
 from sandbox.moodle.plugin.context import EXCHANGE, Context
 from sandbox.moodle.plugin.ledger import REMOVED, Record
@@ -77,6 +77,11 @@ class Plugin:
         with database.transaction(self._state) as db:
             db.execute("insert or ignore into meta values ('completion-off', '')")
 
+    def enable_reset_message(self) -> None:
+        """Enable the notification of a reset in Moodle's notification settings."""
+        with database.transaction(self._state) as db:
+            db.execute("insert or ignore into meta values (?, '')", (work.MESSAGE_ENABLED,))
+
     def break_task(self, fault: str) -> None:
         """Make the site report one of ``health.TASK_FAULTS``."""
         with database.transaction(self._state) as db:
@@ -135,7 +140,8 @@ class Plugin:
                 "select distinct user from completion left join plugin_record using (user, course, completed) "
                 "where completed > 0 and state is not 'current'"
             )
-            compare_users(context, [user for (user,) in rows.fetchall() if context.is_managed(user)])
+            for ledger in list_ledgers(context, [user for (user,) in rows.fetchall() if context.is_managed(user)]):
+                certificates.update_certificate(ledger)
 
     def run_nightly_task(self) -> None:
         """Reset the courses whose training is due, and let ratings lapse."""
@@ -215,6 +221,6 @@ def _remember_periods(context: Context) -> None:
 
 def delete_user_data(db: sqlite3.Connection, user: int) -> None:
     """Delete a deleted user's data. The next read of the feed reports their courses as gone."""
-    for table in ("plugin_record", "plugin_evidence", "plugin_enrolment", "plugin_reset"):
+    for table in ("plugin_record", "plugin_evidence", "plugin_enrolment", "plugin_reset", "plugin_notified"):
         db.execute(f"delete from {table} where user = ?", (user,))  # noqa: S608
     db.execute("delete from plugin_link where userid = ?", (user,))

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from sandbox.moodle import courses
-from sandbox.moodle.plugin import competencies, work
+from sandbox.moodle.plugin import certificates, competencies, work
 from sandbox.moodle.plugin.context import Context
 from sandbox.moodle.plugin.criteria import read_criteria
 from sandbox.moodle.plugin.ledger import CURRENT, HISTORY, RESET, Ledger, Record
@@ -69,6 +69,7 @@ def apply_ledger(ledger: Ledger) -> None:
         _show_record(ledger, chosen)
     ledger.save()
     competencies.update_rating(ledger)
+    certificates.update_certificate(ledger)
 
 
 def _show_record(ledger: Ledger, chosen: Record | None) -> None:

@@ -22,6 +22,8 @@ create table if not exists plugin_reset (
     id integer primary key autoincrement, user integer not null, course integer not null, completed integer not null,
     state text not null, created integer not null, content text not null, criteria text not null);
 create index if not exists plugin_reset_user on plugin_reset (user, course);
+create table if not exists plugin_notified (
+    user integer not null, course integer not null, completed integer not null, primary key (user, course, completed));
 create table if not exists plugin_record (
     user integer not null, course integer not null, completed integer not null, origin text not null,
     noticed integer not null, esr_expires integer not null, expires integer not null, state text not null,

@@ -21,7 +21,14 @@ UNCHECKED: Final = "unchecked"
 ASSESSED: Final = (ATTEMPT, MARK, ATTENDANCE, SIGN_OFF)
 ABSENT: Final = (ABSENCE, REVOKED)
 
-_PASS_BASES: Final = {"quiz": ATTEMPT, "scorm": ATTEMPT, "h5p": ATTEMPT, "workbook": MARK, "practical": MARK}
+_PASS_BASES: Final = {
+    "quiz": ATTEMPT,
+    "scorm": ATTEMPT,
+    "h5p": ATTEMPT,
+    "lesson": ATTEMPT,
+    "workbook": MARK,
+    "practical": MARK,
+}
 
 
 class Result(NamedTuple):

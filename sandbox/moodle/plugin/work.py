@@ -5,41 +5,40 @@ import sqlite3
 from collections.abc import Sequence
 from typing import Final
 
-from sandbox.moodle.courses import FORUM, SIGN_OFF, load_criteria
+from sandbox.moodle import mail
+from sandbox.moodle.courses import FORUM, SIGN_OFF, WORKBOOK, is_enrolled, load_criteria
 from sandbox.moodle.plugin.criteria import ASSESSED
 from sandbox.moodle.plugin.ledger import CURRENT, HISTORY, RESET, Ledger, Record
 from shared.common.json_types import Json
 
 WAITING, APPROVED, DONE, KEPT = "waiting", "approved", "done", "kept"
+REISSUED: Final = "reissued"
+"""It is no reset, but holds a certificate that its record's has replaced."""
 
-_ACTIVITY_TABLES: Final = ("attempt", "mark", "activity")
+MESSAGE_ENABLED: Final = "reset-message"
 
 
 def reset_course(ledger: Ledger, record: Record) -> None:
-    """Archive the work that earned a record. A quiz that was passed again lately stays, as completed then."""
+    """Archive the work that earned a record. Recent passes and open attempts stay."""
     context, key = ledger.context, (ledger.user, ledger.course.id)
     recent = {
         criterion.name: result.time
         for criterion in ledger.criteria.members
         for result in sorted(criterion.results)
-        if record.is_present
-        and criterion.name != SIGN_OFF
-        and result.basis in ASSESSED
-        and ledger.is_recent_pass(record, result.time)
-        and ledger.records.get(context.calendar.to_day(result.time), record).is_present
+        if criterion.name != SIGN_OFF and result.basis in ASSESSED and _is_recent(ledger, record, result.time)
     }
-    names = list(load_criteria(context.db, ledger.course.id))
-    parts = [
-        (table, name)
-        for table in _ACTIVITY_TABLES
-        for name in names
-        if table == "activity" or name not in (*recent, FORUM)
-    ]
-    content = _read_rows(ledger, [*parts, ("criterion", ""), ("completion", "")])
+    parts: list[Sequence[str]] = [("criterion", ""), ("completion", "")]
+    for name in load_criteria(context.db, ledger.course.id):
+        parts.append(("activity", name))
+        if name != FORUM:
+            parts += _list_old_parts(ledger, record, name, recent.get(name, 0))
+    content = _read_rows(ledger, parts)
     _replace_rows(ledger, content, {})
     context.db.executemany("insert into activity values (?, ?, ?, ?)", [(*key[::-1], *item) for item in recent.items()])
-    context.db.execute("delete from plugin_reset where user = ? and course = ? and state <> 'done'", key)
+    query = "delete from plugin_reset where user = ? and course = ? and state in (?, ?, ?)"
+    context.db.execute(query, (*key, WAITING, APPROVED, KEPT))
     add_reset(ledger, record.completed, DONE, content)
+    _notify_learner(ledger, record)
     ledger.shown = 0
     for other in ledger.present.values():
         other.state = RESET if other.origin != "bridge" else HISTORY if other.state == CURRENT else other.state
@@ -80,12 +79,36 @@ def undo_latest_reset(ledger: Ledger, *, by_hand: bool = False) -> bool:
     return True
 
 
+def _is_recent(ledger: Ledger, record: Record, time: int) -> bool:
+    of_that_day = ledger.records.get(ledger.context.calendar.to_day(time), record)
+    return record.is_present and of_that_day.is_present and ledger.is_recent_pass(record, time)
+
+
+def _list_old_parts(ledger: Ledger, record: Record, name: str, passed: int) -> list[Sequence[str]]:
+    """Return what a reset takes of an activity's attempts and mark. ``passed`` is the time of a recent pass, or 0."""
+    rows = _run_statement(ledger, "select finished, id in open_attempt", "attempt", name)
+    times = [time for time, is_open in rows if is_open or time == passed or name == WORKBOOK]
+    kept = [time for time in times if _is_recent(ledger, record, time)]
+    attempts = ("attempt", name, str(min(kept))) if kept else ("attempt", name)
+    return [attempts] if passed else [attempts, ("mark", name)]
+
+
+def _notify_learner(ledger: Ledger, record: Record) -> None:
+    db, key = ledger.context.db, (ledger.user, ledger.course.id, record.completed)
+    is_enabled = db.execute("select 1 from meta where name = ?", (MESSAGE_ENABLED,)).fetchone()
+    if not (is_enabled and record.is_present and is_enrolled(db, ledger.course.id, ledger.user)):
+        return
+    was_sent = db.execute("select 1 where (?, ?, ?) in plugin_notified", key).fetchone()
+    if not was_sent and mail.send(db, ledger.user, mail.COURSE_RESET.format(course=ledger.course.name)):
+        db.execute("insert into plugin_notified values (?, ?, ?)", key)
+
+
 def _read_rows(ledger: Ledger, parts: Sequence[Sequence[str]]) -> Json:
-    """Return the rows of each table and activity, under ``table:name``. An empty name means the whole course."""
-    return {
-        f"{table}:{name}": [dict(row) for row in _run_statement(ledger, "select *", table, name)]
-        for table, name in parts
-    }
+    """Return the rows of each table and activity, under ``table:name``. An empty name means the whole course.
+
+    ``attempt:name:time`` has only the attempts before that time.
+    """
+    return {":".join(part): [dict(row) for row in _run_statement(ledger, "select *", *part)] for part in parts}
 
 
 def _replace_rows(ledger: Ledger, old: Json, new: Json) -> None:
@@ -97,6 +120,8 @@ def _replace_rows(ledger: Ledger, old: Json, new: Json) -> None:
             ledger.context.db.execute(f"insert into {part.split(':')[0]} values ({values})", row)  # noqa: S608
 
 
-def _run_statement(ledger: Ledger, verb: str, table: str, name: str) -> sqlite3.Cursor:
+def _run_statement(ledger: Ledger, verb: str, table: str, name: str, before: str = "") -> sqlite3.Cursor:
     query = f"{verb} from {table} where user = :user and course = :course{' and name = :name' if name else ''}"
+    if before:
+        query += f" and finished < {int(before)}"
     return ledger.context.db.execute(query, {"user": ledger.user, "course": ledger.course.id, "name": name})

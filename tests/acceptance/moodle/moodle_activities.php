@@ -32,6 +32,7 @@ function add_criterion(stdClass $course, string $name): array {
     $assignment = $graded + ['submissiondrafts' => 0, 'assignfeedback_comments_enabled' => 1];
     [$module, $settings] = match (strtok($name, ' ')) {
         'quiz' => ['quiz', $graded],
+        'lesson' => ['lesson', $graded + ['retake' => 1, 'custom' => 0, 'usemaxgrade' => 1]],
         'h5p' => ['h5pactivity', $graded],
         'scorm' => ['scorm', ['completionstatusrequired' => 2]],
         'workbook' => ['assign', $assignment + ['assignsubmission_onlinetext_enabled' => 1]],
@@ -44,6 +45,8 @@ function add_criterion(stdClass $course, string $name): array {
     $activity = $generator->create_module($module, $settings);
     if ($module === 'quiz') {
         add_question($activity);
+    } else if ($module === 'lesson') {
+        $generator->get_plugin_generator('mod_lesson')->create_question_truefalse($activity);
     }
     return ['criteriatype' => COMPLETION_CRITERIA_TYPE_ACTIVITY, 'module' => $module, 'moduleinstance' => $activity->cmid];
 }
@@ -60,6 +63,7 @@ function train(stdClass $user, stdClass $course, string $name, bool $passes): vo
     }
     match (strtok($name, ' ')) {
         'quiz' => finish_attempt($user, $course, $name, time(), $passes),
+        'lesson' => take_lesson($user, $activity, $passes),
         'h5p' => finish_h5p($user, $activity, $passes),
         'scorm' => track_scorm($user, $activity, $passes ? 'passed' : 'failed'),
         'workbook', 'practical' => give_mark($user, $course, $name, $passes),

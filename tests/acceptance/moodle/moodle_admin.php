@@ -15,6 +15,7 @@ use local_esrbridge\writes;
 
 require(__DIR__ . '/moodle_upkeep.php');
 require(__DIR__ . '/moodle_work.php');
+require(__DIR__ . '/moodle_renewal_work.php');
 require(__DIR__ . '/moodle_activities.php');
 
 core\session\manager::set_user(get_admin());
@@ -207,6 +208,21 @@ switch ($argv[2]) {
         break;
     case 'train':
         train($user, $course, $input['name'], $input['passes']);
+        break;
+    case 'begin_work':
+        begin_work($user, $course, $input['name']);
+        break;
+    case 'finish_work':
+        echo finish_work($user, $course, $input['name']);
+        break;
+    case 'enable_recompletion':
+        enable_recompletion($course);
+        break;
+    case 'enable_reset_message':
+        set_config('local_esrbridge_reset_disable', 0, 'message');
+        break;
+    case 'open_certificate':
+        echo json_encode(open_certificate($user, $course));
         break;
     case 'mark_register':
         mark_register($user, $course, $input['time'], $input['attended']);

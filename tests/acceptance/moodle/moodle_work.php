@@ -81,6 +81,9 @@ function list_work(): array {
     $conditions = array_fill_keys([
         'quiz_attempts', 'quiz_grades', 'question_attempts', 'question_attempt_steps', 'question_attempt_step_data',
         'feedback_completed', 'feedback_value', 'course_modules_completion', 'course_completion_crit_compl', 'course_completions',
+        'scorm_attempt', 'scorm_scoes_value', 'h5pactivity_attempts', 'h5pactivity_attempts_results', 'xapi_states',
+        'lesson_attempts', 'lesson_grades', 'lesson_timer', 'assign_submission', 'assignsubmission_onlinetext', 'assign_grades',
+        'assignfeedback_comments', 'assign_user_flags',
     ], '');
     $conditions['grade_grades'] = "finalgrade IS NOT NULL AND itemid IN (SELECT id FROM {grade_items} WHERE itemtype <> 'course')";
     $read = fn($table, $where) => [$table, array_values($DB->get_records_select($table, $where))];

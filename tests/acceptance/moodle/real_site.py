@@ -18,7 +18,7 @@ from pathlib import Path
 from typing import Any
 
 from shared.common.clock import FixedClock
-from tests.acceptance.moodle.site_interface import MoodleSite, build_lms_settings, to_work_rows
+from tests.acceptance.moodle.site_interface import Certificate, MoodleSite, build_lms_settings, to_work_rows
 from tests.acceptance.real_databases import run_command
 from tests.acceptance.real_product import RealProduct
 from tests.acceptance.site_interface import SiteEvidence, SiteRecord, to_account, to_day, to_timestamp
@@ -134,6 +134,22 @@ class RealSite(RealProduct, MoodleSite):
 
     def train(self, idnumber, course, name, *, is_pass=True):
         self.act("train", user=idnumber, course=course, name=name, passes=is_pass)
+
+    def begin_work(self, idnumber, course, name):
+        self.act("begin_work", user=idnumber, course=course, name=name)
+
+    def finish_work(self, idnumber, course, name):
+        return int(self.act("finish_work", user=idnumber, course=course, name=name))
+
+    def enable_recompletion(self, course):
+        self.act("enable_recompletion", course=course)
+
+    def enable_reset_message(self):
+        self.act("enable_reset_message")
+
+    def open_certificate(self, idnumber, course):
+        issue = json.loads(self.act("open_certificate", user=idnumber, course=course))
+        return Certificate(issue["code"], to_day(int(issue["timecreated"])))
 
     def mark_register(self, idnumber, course, day, *, has_attended=True):
         self.act("mark_register", user=idnumber, course=course, time=to_timestamp(day), attended=has_attended)

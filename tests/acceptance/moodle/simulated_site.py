@@ -20,7 +20,7 @@ from sandbox.moodle.ratings import find_competency
 from sandbox.moodle.site import TOKEN, SandboxMoodle
 from sandbox.site_calendar import SiteCalendar
 from shared.common.clock import LONDON, Clock, SystemClock
-from tests.acceptance.moodle.site_interface import MoodleSite, build_lms_settings, to_work_rows
+from tests.acceptance.moodle.site_interface import Certificate, MoodleSite, build_lms_settings, to_work_rows
 from tests.acceptance.site_interface import (
     Person,
     SiteEmail,
@@ -139,6 +139,22 @@ class SimulatedSite(MoodleSite):
             self.moodle.courses.sign_off(*pair)
         else:
             self.moodle.courses.attempt(*pair, name, is_pass=is_pass or name in ("page", "forum"))
+
+    def begin_work(self, idnumber, course, name):
+        self.moodle.courses.begin_attempt(*self._require_pair(idnumber, course), name)
+
+    def finish_work(self, idnumber, course, name):
+        return self.moodle.courses.finish_attempt(*self._require_pair(idnumber, course), name)
+
+    def enable_recompletion(self, course):
+        """The simulator has one kind of reset, which does the same to the criteria."""
+
+    def enable_reset_message(self):
+        self.moodle.plugin.enable_reset_message()
+
+    def open_certificate(self, idnumber, course):
+        issue = self.moodle.courses.open_certificate(*self._require_pair(idnumber, course))
+        return Certificate(issue["code"], to_day(issue["issued"]))
 
     def mark_register(self, idnumber, course, day, *, has_attended=True):
         start = to_timestamp(datetime.combine(day, time(5), LONDON))

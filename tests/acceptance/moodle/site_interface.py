@@ -31,6 +31,11 @@ class WorkRow(NamedTuple):
     values: str
 
 
+class Certificate(NamedTuple):
+    code: str
+    day: date | None
+
+
 def list_values(row: Mapping[str, Any]) -> list[tuple[str, Any]]:
     """Leave out a mark's share of the total, which Moodle calculates."""
     return sorted(item for item in dict(row).items() if not item[0].startswith("aggregation"))
@@ -169,13 +174,32 @@ class MoodleSite(ABC):
     def add_course_with(self, idnumber: str, activities: Sequence[str]) -> None:
         """Add a course without a period that needs all of the activities.
 
-        They are "quiz", "scorm", "h5p", "workbook" (an assignment), "practical" (one with nothing to hand in),
+        They are "quiz", "scorm", "h5p", "lesson", "workbook" (an assignment), "practical" (nothing to hand in),
         "practical in gradebook" (the course's total), "class" (Face-to-face), "sign-off", "forum" and "page".
         """
 
     @abstractmethod
     def train(self, idnumber: Person, course: str, name: str, *, is_pass: bool = True) -> None:
         """Let an enrolled learner do an activity now, and a teacher mark it."""
+
+    @abstractmethod
+    def begin_work(self, idnumber: Person, course: str, name: str) -> None:
+        """Start an attempt and leave it open, or hand in a workbook that nobody marks yet."""
+
+    @abstractmethod
+    def finish_work(self, idnumber: Person, course: str, name: str) -> int:
+        """Pass the work that was begun, and return the number of its attempt, or 0 if it has gone."""
+
+    @abstractmethod
+    def enable_recompletion(self, course: str) -> None:
+        """Have a course's resets done by the plugin recompletion, which deletes all attempts and grades."""
+
+    @abstractmethod
+    def enable_reset_message(self) -> None: ...
+
+    @abstractmethod
+    def open_certificate(self, idnumber: Person, course: str) -> Certificate:
+        """Download an unrestricted Custom certificate, which issues it unless the person has one."""
 
     @abstractmethod
     def mark_register(self, idnumber: Person, course: str, day: date, *, has_attended: bool = True) -> None:

@@ -16,6 +16,7 @@
 
 namespace local_esrbridge\task;
 
+use local_esrbridge\certificates;
 use local_esrbridge\comparison;
 use local_esrbridge\courses;
 use local_esrbridge\writes;
@@ -38,6 +39,10 @@ final class check_completion extends \core\task\adhoc_task {
         global $DB;
         courses::load(true);
         $userids = $DB->get_fieldset('user', 'id', ['id' => $this->get_custom_data()->userid, 'deleted' => 0]);
-        writes::run_locked(fn() => comparison::run($userids), self::LOCK_WAIT_SECONDS);
+        writes::run_locked(function () use ($userids): void {
+            foreach (comparison::list_ledgers($userids) as $ledger) {
+                writes::run_atomically(fn() => certificates::update($ledger));
+            }
+        }, self::LOCK_WAIT_SECONDS);
     }
 }

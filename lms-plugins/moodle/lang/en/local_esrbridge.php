@@ -80,6 +80,7 @@ $string['frameworkchoice'] = 'Competency framework';
 $string['frameworkchoice_help'] = 'Transferred training also rates the competency that has the ID number of its course. If ESR Bridge has rated people on this site before, choose that framework. Its expired ratings then lapse.';
 $string['frameworkown'] = 'Create one';
 $string['inputinvalid'] = 'The input of this operation is not valid: {$a}';
+$string['messageprovider:reset'] = 'A course is ready to be taken again';
 $string['mytraining'] = 'My training';
 $string['newtoken'] = 'Replace the token. The old one stops working.';
 $string['nocompletions'] = 'No courses have been completed yet.';
@@ -133,11 +134,19 @@ $string['resetlimit'] = 'Resets in one night without approval';
 $string['resetlimit_help'] = 'If more resets than this fall due in one night, they wait for approval. If it is empty, the limit is 2% of the completions in the accounts that ESR Bridge manages, and at least 10.';
 $string['resetlink'] = 'reset now';
 $string['resetrecord'] = 'Reset a course';
-$string['resetrecordconfirm'] = 'The work on the completion conditions will be archived, so that the course can be taken again. If the course uses Course recompletion, its settings decide what is taken out.';
+$string['resetrecordconfirm'] = 'The work on the completion conditions will be archived, so that the course can be taken again. Recent work towards the renewal stays. If the course uses Course recompletion, its settings decide what is taken out.';
 $string['resetrecorddone'] = 'The course has been reset, and the work is listed under "Earlier work".';
 $string['resetrecordrefused'] = 'This course is not due any more, so nothing was changed.';
+$string['resetsubject'] = '{$a->course}: please take this course again';
+$string['resettext'] = 'Hello {$a->firstname},
+
+It is time to renew {$a->course}. {$a->dates}
+
+The course has been reset so that you can take it again. Your earlier work is listed under "My training".
+
+{$a->link}';
 $string['resetundo'] = 'Put work back';
-$string['resetundoconfirm'] = 'The attempts, grades and completion will return to the course. Anything done in those activities since is archived in their place. The expiry stays the same, and the course is not reset again until a manager does that.';
+$string['resetundoconfirm'] = 'The attempts, grades and completion will return to the course. Anything done in those activities since is archived in their place, except where the renewal had begun before the reset. The expiry stays the same, and the course is not reset again until a manager does that.';
 $string['resetundodone'] = 'The work is back in the course.';
 $string['resetundorefused'] = 'The course is complete again or its activities have changed, so the earlier work stays archived.';
 $string['scale'] = 'Not valid,Valid';
@@ -178,6 +187,7 @@ $string['warnresets'] = 'In managed accounts, those courses are reset tonight an
 $string['warnshorter'] = '{$a->course}: the period falls from {$a->old} to {$a->new} months. ESR will get the earlier expiries.';
 $string['work'] = 'Work';
 $string['workattempts'] = '{$a->name}, attempts: {$a->count}';
+$string['workcertificate'] = '{$a->name}, issued on {$a->day} with the code {$a->code}';
 $string['workgrade'] = '{$a->name}, grade: {$a->grade}';
 $string['workprogress'] = '{$a->name}, progress';
 $string['workresponses'] = '{$a->name}, responses: {$a->count}';
