@@ -55,7 +55,8 @@ function rescale_grades(stdClass $course): void {
             mod_quiz\quiz_settings::create($item->iteminstance)->get_grade_calculator()->update_quiz_maximum_grade($new);
         } else if ($item->itemmodule === 'assign') {
             $DB->set_field('assign', 'grade', $new, ['id' => $item->iteminstance]);
-            assign_rescale_activity_grades($course, get_activity($course, $item->itemname), 0, $old, 0, $new);
+            $activity = get_activity($course, $item->itemname);
+            component_callback('mod_assign', 'rescale_activity_grades', [$course, $activity, 0, $old, 0, $new]);
         } else if ($item->itemtype === 'manual') {
             $item->grademax = $new;
             $item->update();
