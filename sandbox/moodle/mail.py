@@ -5,6 +5,7 @@ from typing import Final
 
 SCHEMA: Final = "create table if not exists mail (address text not null, subject text not null);"
 
+BADGE_AWARDED: Final = "Badge awarded"
 NEW_ACCOUNT: Final = "Invented Learning: New user account"
 NEW_USERNAME: Final = "Invented Learning: your user name has changed"
 COURSE_RESET: Final = "{course}: please take this course again"

@@ -120,7 +120,7 @@ final class competencies {
      * @param bool $creates whether to create a missing one
      * @return competency|null
      */
-    private static function get_competency(\stdClass $course, bool $creates): ?competency {
+    public static function get_competency(\stdClass $course, bool $creates): ?competency {
         global $DB;
         if (isset(self::$cache[$course->id]) || !$frameworkid = self::get_framework_id()) {
             return self::$cache[$course->id] ?? null;

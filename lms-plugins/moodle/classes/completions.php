@@ -36,6 +36,9 @@ final class completions {
     /** @var enrolments The users' enrolments. */
     private enrolments $enrolments;
 
+    /** @var badge_forecast|null In a preview, the badges that the rows so far would earn. */
+    private ?badge_forecast $badges;
+
     /**
      * Compares the users of a call's rows, so that a person's earlier change is not taken for the bridge's.
      *
@@ -55,6 +58,7 @@ final class completions {
         $this->courses = courses::by_idnumber();
         $this->ledgers = comparison::run($userids);
         $this->enrolments = new enrolments($userids);
+        $this->badges = $ispreview ? new badge_forecast() : null;
     }
 
     /**
@@ -65,7 +69,7 @@ final class completions {
      */
     public function record(array $row): array {
         $write = fn(ledger $ledger, int $time) => $this->record_day($ledger, $time, clock::midnight($row['expires']));
-        return $this->run($row, $write) + ['enrols' => false];
+        return $this->run($row, $write) + ['enrols' => false, 'emails' => 0];
     }
 
     /**
@@ -191,7 +195,8 @@ final class completions {
         if (!$this->ispreview) {
             course_progress::apply($ledger);
         }
-        return writes::outcome($ledger->choose_valid() === $record ? 'certified' : 'history') + ['enrols' => $enrols];
+        $effects = ['enrols' => $enrols, 'emails' => $this->badges?->add_training($ledger) ?? 0];
+        return writes::outcome($ledger->choose_valid() === $record ? 'certified' : 'history') + $effects;
     }
 
     /**

@@ -4,6 +4,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import Final
 
+from sandbox.moodle import badges
 from sandbox.moodle.courses import is_enrolled
 from sandbox.moodle.plugin import competencies
 from sandbox.moodle.plugin.comparison import apply_ledger, compare_users
@@ -20,7 +21,10 @@ _MAX_REFERENCE_LENGTH: Final = 255
 def record_completions(context: Context, rows: list[Json], *, is_preview: bool = False) -> list[Json]:
     """Complete courses, enrolling users if need be. A preview also accepts users who have no account yet."""
     record = partial(_record_day, enrolled=set(), is_preview=is_preview)
-    return [{"enrols": False} | outcome for outcome in _run_rows(context, rows, record, is_preview=is_preview)]
+    if is_preview:
+        record = partial(_count_badge_emails, preview=record, gains={})
+    defaults = {"enrols": False, "emails": 0} if is_preview else {"enrols": False}
+    return [defaults | outcome for outcome in _run_rows(context, rows, record, is_preview=is_preview)]
 
 
 def withdraw_completions(context: Context, rows: list[Json]) -> list[Json]:
@@ -109,6 +113,23 @@ def _record_day(ledger: Ledger, row: Json, *, enrolled: set[tuple[int, int]], is
             db.execute("insert or ignore into plugin_enrolment (course, user) values (?, ?)", key)
         apply_ledger(ledger)
     return build_outcome("certified" if ledger.choose_valid() is record else "history") | {"enrols": enrols}
+
+
+def _count_badge_emails(
+    ledger: Ledger, row: Json, *, preview: Callable[[Ledger, Json], Json], gains: dict[int, set[badges.Attainment]]
+) -> Json:
+    """Add to a row's preview the e-mails that it causes. ``gains`` holds what this call gives each user."""
+    outcome = preview(ledger, row)
+    if outcome["outcome"] not in ("certified", "history"):
+        return outcome
+    db = ledger.context.db
+    gained = gains.setdefault(ledger.user, set())
+    earlier = badges.list_earned(db, ledger.user, gained)
+    if ledger.choose_valid():
+        gained.add((badges.COURSE, ledger.course.idnumber))
+    if ledger.context.framework and ledger.leading and not ledger.has_expired(ledger.leading):
+        gained.add((badges.COMPETENCY, ledger.course.idnumber))
+    return outcome | {"emails": len(badges.list_earned(db, ledger.user, gained) - earlier)}
 
 
 def _change_expiry(ledger: Ledger, record: Record, esr_expires: int) -> bool:

@@ -14,6 +14,7 @@ use local_esrbridge\work;
 use local_esrbridge\writes;
 
 require(__DIR__ . '/moodle_upkeep.php');
+require(__DIR__ . '/moodle_badges.php');
 require(__DIR__ . '/moodle_work.php');
 require(__DIR__ . '/moodle_renewal_work.php');
 require(__DIR__ . '/moodle_activities.php');
@@ -265,6 +266,12 @@ switch ($argv[2]) {
     case 'put_work_back':
         $id = $DB->get_field(resets::TABLE, 'MAX(id)', ['userid' => $user->id, 'courseid' => $course->id, 'state' => 'done']);
         writes::run_locked(fn() => resets::undo_by_hand($id)) || throw new coding_exception('the course is complete');
+        break;
+    case 'add_badge':
+        add_badge($input['kind'], $input['idnumbers']);
+        break;
+    case 'award_badges':
+        award_badges();
         break;
     case 'reset_by_hand':
         writes::run_locked(fn() => resets::perform_by_hand($user->id, $course->id));

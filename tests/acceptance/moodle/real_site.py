@@ -157,6 +157,12 @@ class RealSite(RealProduct, MoodleSite):
     def do_upkeep(self, steps):
         self.act("do_upkeep", steps=steps)
 
+    def add_badge(self, kind, *idnumbers):
+        self.act("add_badge", kind=kind, idnumbers=idnumbers)
+
+    def award_badges(self):
+        self.act("award_badges")
+
     def unlock_activities(self, course):
         self.act("unlock_activities", course=course)
 

@@ -10,7 +10,7 @@ from itertools import count
 from pathlib import Path
 
 from sandbox import database
-from sandbox.moodle import fields
+from sandbox.moodle import badges, fields
 from sandbox.moodle.accounts import save_user
 from sandbox.moodle.http import create_app
 from sandbox.moodle.plugin.competencies import list_proficient_grades
@@ -174,6 +174,14 @@ class SimulatedSite(MoodleSite):
                 self.train(idnumber, course, "class", is_pass=False)
             else:
                 self.moodle.courses.recalculate(*self._require_pair(idnumber, course))
+
+    def add_badge(self, kind, *idnumbers):
+        with database.transaction(self._state) as db:
+            badges.add_badge(db, kind, idnumbers)
+
+    def award_badges(self):
+        with database.transaction(self._state) as db:
+            badges.award_badges(db)
 
     def unlock_activities(self, course):
         self.moodle.courses.unlock_activities(self._find_course(course))

@@ -210,6 +210,14 @@ class MoodleSite(ABC):
         """Do steps in turn. Each names one of ``UPKEEP_ACTIONS``, a learner and a course."""
 
     @abstractmethod
+    def add_badge(self, kind: str, *idnumbers: str) -> None:
+        """Add a badge that needs all of these, each a "course" or each a "competency"."""
+
+    @abstractmethod
+    def award_badges(self) -> None:
+        """Run Moodle's task that awards badges."""
+
+    @abstractmethod
     def unlock_activities(self, course: str) -> None:
         """Save each activity with its completion settings unlocked."""
 

@@ -47,6 +47,7 @@ abstract class base extends external_api {
         'cursor' => [PARAM_RAW, 'Where the next page starts; empty for the first'],
         'datatype' => [PARAM_RAW, 'Type of the profile field'],
         'email' => [PARAM_RAW, 'E-mail address'],
+        'emails' => [PARAM_INT, 'Number of e-mails about the badges that the row earns'],
         'enrols' => [PARAM_BOOL, 'Whether the row enrols the user'],
         'expires' => [PARAM_RAW, 'Last valid day as YYYY-MM-DD, or empty'],
         'firstname' => [PARAM_RAW, 'First name'],

@@ -119,7 +119,7 @@ final class training extends base {
      * @return external_multiple_structure
      */
     public static function preview_completions_returns(): external_multiple_structure {
-        return self::outcomes(['enrols']);
+        return self::outcomes(['enrols', 'emails']);
     }
 
     /**

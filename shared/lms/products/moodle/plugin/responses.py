@@ -55,6 +55,7 @@ class Outcome(msgspec.Struct, frozen=True, gc=False):
     code: str
     id: int = 0
     enrols: bool = False
+    emails: int = 0
 
     def to_result(self) -> OperationResult:
         """Return the outcome as the port's result."""

@@ -57,21 +57,23 @@ class MoodlePluginWriter(PluginAccounts):
         await self._plugin.close()
 
     async def record_completion(self, certifications: Sequence[Certification]) -> list[OperationResult]:
-        """Complete the courses that have the certifications' idnumbers, without any e-mail."""
+        """Complete the courses that have the certifications' idnumbers. Only a badge causes an e-mail."""
         rows = [_to_row(item) | {"expires": item.expires_on} for item in certifications]
         return await self._send_rows("record_completions", rows, MAX_COMPLETIONS_PER_CALL)
 
     async def preview_completions(self, certifications: Sequence[Certification]) -> list[CompletionPreview]:
         """Return what recording these completions would do."""
-        # A person's completions of a course stay in one call, because each affects the next.
+        # A person's completions stay in one call, because each affects the next, and a badge may need several.
         keyed = sorted((item.idnumber, item.certification, index) for index, item in enumerate(certifications))
-        groups = [[index for _, _, index in group] for _, group in groupby(keyed, key=lambda entry: entry[:2])]
+        groups = [[index for _, _, index in group] for _, group in groupby(keyed, key=lambda entry: entry[0])]
         rows = [_to_row(item) | {"expires": item.expires_on} for item in certifications]
         outcomes = []
         for batch in self._plugin.split([[rows[index] for index in group] for group in groups]):
             outcomes += await self._plugin.send_rows("preview_completions", batch)
         previews = {
-            index: CompletionPreview(cast("_Previewed", item.outcome), item.code, assigns=item.enrols)
+            index: CompletionPreview(
+                cast("_Previewed", item.outcome), item.code, assigns=item.enrols, emails=item.emails
+            )
             for (_, _, index), item in zip(keyed, outcomes, strict=True)
         }
         return [previews[index] for index in range(len(rows))]
