@@ -94,7 +94,10 @@ final class renewal_rule {
      */
     public function find_basis(\stdClass $record): string {
         $rules = $this->ledger->get_rules();
-        $isarchived = $record->state === ledger::RESET && $rules->is_due($record);
+        // A reset also archives the work of the early renewals before it.
+        $since = array_filter($this->ledger->get_present(), fn($other) => $other->timecompleted >= $record->timecompleted);
+        $wasreset = fn($other) => $other->origin !== 'bridge' && $other->state === ledger::RESET && $rules->is_due($other);
+        $isarchived = (bool) array_filter($since, $wasreset);
         if ($record->origin === 'bridge' || !$record->earned || $isarchived) {
             return '';
         }

@@ -44,7 +44,8 @@ class RenewalRule:
 
     def find_basis(self, record: Record) -> str:
         """Return the basis of a record that an earlier release stored."""
-        is_archived = record.state == RESET and self._ledger.is_due(record)
+        reset = [other for other in self._ledger.present.values() if other.origin != "bridge" and other.state == RESET]
+        is_archived = any(other.completed >= record.completed and self._ledger.is_due(other) for other in reset)
         if record.origin == "bridge" or not record.is_earned or is_archived:
             return ""
         previous = self._get_previous(record)
