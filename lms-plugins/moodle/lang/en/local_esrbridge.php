@@ -44,6 +44,15 @@ Options:
   -h, --help              Show this text.';
 $string['climonths'] = '--months: "{$a->item}" must be a course ID number, a colon, and a number from 0 to {$a->max}. Nothing was changed.';
 $string['cliperiod'] = 'Months valid: {$a}.';
+$string['clirecallfile'] = '--file: this cannot be read as the list of a recall. Give the full path of the CSV file as ESR Bridge wrote it. Nothing was changed.';
+$string['clirecallhelp'] = 'Removes the unexplained completions that an approved recall lists. Earlier training takes their place. If that is due, the course is reset and the work archived.
+
+Options:
+--trust=VPD   The number of the trust in ESR
+--file=PATH   The full path of the recall\'s list of origins, as CSV
+--confirm     Remove them. Without this, they are only listed';
+$string['clirecallremoved'] = 'Completions removed: {$a}';
+$string['clirecallskipped'] = 'Row {$a} is skipped: it is not approved, or this trust has no unexplained completion for its person, course and day.';
 $string['clirecompletion'] = '--months: Course recompletion sets the period of {$a}, so this value has no effect while that is so.';
 $string['clirepeated'] = '{$a} is given twice. Nothing was changed.';
 $string['cliresetshelp'] = 'Lists the course resets that wait for approval.
