@@ -315,13 +315,18 @@ class CompletionCode(Code):
     )
     O109 = (
         "O109",
-        "it is on hold, because it is part of a surge or its expiry date looks mistyped",
+        "it is on hold, because it may not be training, it is part of a surge, or its expiry date looks mistyped",
         "Check that the training took place. Then approve or reject it with 'esrbridge approvals'.",
     )
     O110 = (
         "O110",
         "an operator rejected sending it",
         "Correct it in the LMS, or recall it. To send it after all, name it with 'esrbridge approvals approve --only'.",
+    )
+    O111 = (
+        "O111",
+        "it may not be training, and the trust keeps such completions back",
+        "Correct or remove it in the LMS. To send it after all, change 'basis' in the mappings.",
     )
     O201 = (
         "O201",

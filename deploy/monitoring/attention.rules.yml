@@ -410,6 +410,17 @@ groups:
           summary: "Trust {{ $labels.vpd }}: a recall of false training needs approval ({{ $value }} in total)"
           description: "Check whose training it covers, then approve or reject it."
           runbook_url: docs/runbook.md#recallwaits
+      - alert: UnexplainedCompletionsInEsr
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="unexplained-in-esr"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: ESR was sent completions for which the LMS shows no training ({{ $value }} in total)"
+          description: "Open a recall to list them. Nothing changes until it is approved."
+          runbook_url: docs/runbook.md#unexplainedcompletionsinesr
       - alert: RecalledOriginsRemain
         expr: >-
           max by (vpd) (esrbridge_attention{what="recall-origins"}
@@ -561,7 +572,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: completions for ESR need approval: they may be waivers, are unusually many, or expire too late ({{ $value }} in total)"
+          summary: "Trust {{ $labels.vpd }}: completions for ESR need approval: they may not be training, are unusually many, or expire too late ({{ $value }} in total)"
           description: "Check in the LMS whether the training took place. Then approve or reject the completions."
           runbook_url: docs/runbook.md#esrcompletionsheld
       - alert: AccountUpdatesHeld

@@ -260,9 +260,10 @@ TRUST_NOTES: Final = (
     ),
     UpgradeNote(
         "prior-learning",
-        "with Totara's plugin 6.0, a completion by RPL or with an unexplained date will wait for approval, and not "
-        "count until ESR has it. What ESR has already stays",
-        "Choose with 'basis' in the mappings, and list what was sent (docs/prior-learning.md).",
+        "with Totara's plugin 6.0 or Moodle's 5.0, a completion by RPL or with an unexplained date will wait for "
+        "approval, and not count until ESR has it. What ESR has already stays, but renewals without evidence will "
+        "need attention",
+        "Choose with 'basis' in the mappings, and list what was sent for a recall (docs/prior-learning.md).",
         concerns=lambda trust: Capability.REPORTS_BASIS in trust.lms.learning_capabilities,
         revision=SURGES_REVISION,
     ),

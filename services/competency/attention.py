@@ -11,7 +11,9 @@ from services.competency.mappings.active import count_settings_faults, load_acti
 from services.competency.mappings.questions import UNANSWERED
 from services.competency.recalls.store import FALSE_ORIGINALS
 from services.competency.renewal.renewal_warnings import MAX_WRITE_ATTEMPTS, NOT_SHOWN_WARNING
+from services.competency.schema import IS_DOUBTED_LATE
 from services.competency.versioning.store import BRIDGE_YAML
+from shared.common.basis import Basis
 from shared.config import TrustConfig
 from shared.config.mappings import mappings_from_config
 from shared.contracts.issues import Issue, IssueKind
@@ -49,6 +51,14 @@ FROM competency.recalls r WHERE r.vpd = ANY(CAST(:vpd AS text[])) AND (SELECT tr
     WHERE (e.vpd, e.state, e.number) = (r.vpd, 'waiting', r.number) LIMIT 1) GROUP BY r.vpd
 UNION ALL
 SELECT vpd, '{IssueKind.RECALL_ORIGINS}', count(*), NULL FROM ({FALSE_ORIGINALS}) originals GROUP BY vpd
+UNION ALL
+SELECT d.vpd, '{IssueKind.UNEXPLAINED_IN_ESR}', count(*), NULL FROM competency.decisions d
+WHERE d.vpd = ANY(CAST(:vpd AS text[])) AND {IS_DOUBTED_LATE} AND d.verdict = 'to_esr'
+    AND d.decision -> 'provenance' ->> 'completion_basis' = '{Basis.UNKNOWN}'
+    AND d.decision -> 'provenance' ->> 'is_uncounted' IS DISTINCT FROM 'true'
+    AND NOT EXISTS (SELECT FROM competency.recalled_records e
+        WHERE (e.vpd, e.person_id, e.record ->> 'key') = (d.vpd, d.person_id, d.key) OFFSET 0)
+GROUP BY d.vpd
 UNION ALL
 SELECT v.vpd, '{IssueKind.MAPPING_REPLACED}', count(*), max(v.at) FROM competency.mapping_versions v
 WHERE v.vpd = ANY(CAST(:vpd AS text[])) AND v.state = '{UNANSWERED}' GROUP BY v.vpd

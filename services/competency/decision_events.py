@@ -171,6 +171,7 @@ def _build_completion_event(key: PersonKey, decision: Decision, revision: int) -
         newer_removed=decision.provenance.newer_removed,
         basis=decision.provenance.completion_basis,
         doubt=_describe_doubt(decision),
+        kept_back=decision.provenance.is_kept_back,
         reason=decision.reason,
     )
 

@@ -272,10 +272,11 @@ def _apply_decision(
 
 
 def _has_news_for_hold(decision: Decision, stored: StoredDecision) -> bool:
-    """Whether a doubt has come or gone before ESR got the completion. Afterwards, a revision could resend it."""
+    """Whether its doubt, or the trust's choice, changed before ESR got it. Afterwards, a revision could resend it."""
     if decision.verdict != "to_esr" or (stored.answer and not stored.is_withdrawn_from_esr):
         return False
-    return decision.provenance.is_doubted != stored.decision.provenance.is_doubted
+    new, old = decision.provenance, stored.decision.provenance
+    return new.is_doubted != old.is_doubted or new.is_kept_back != old.is_kept_back
 
 
 def _has_news_of_copies(decision: Decision, before: Decision) -> bool:

@@ -126,7 +126,7 @@ _DOUBTED: Final = text(f"""
 SELECT t.vpd, t.person_id FROM {build_unnest("vpd", "person_id", "key")} CROSS JOIN LATERAL (
     SELECT decision FROM competency.decisions
     WHERE (vpd, person_id, source, key) = (t.vpd, t.person_id, 'lms', t.key) OFFSET 0) d
-WHERE d.decision -> 'provenance' ->> 'is_doubted' = 'true'
+WHERE 'true' IN (d.decision -> 'provenance' ->> 'is_doubted', d.decision -> 'provenance' ->> 'is_uncounted')
 """)  # noqa: S608 - made of constants
 
 _SUMMARISE: Final = text(f"""

@@ -68,6 +68,8 @@ SHARED_UPDATES: Final = Table(
 )
 """People whose shared training has changed since they were last derived."""
 
+IS_DOUBTED_LATE: Final = "decision -> 'provenance' ->> 'is_doubted_late' = 'true'"
+
 DECISIONS: Final = Table(
     "decisions",
     METADATA,
@@ -82,6 +84,7 @@ DECISIONS: Final = Table(
     Column("answer", Text, nullable=False, server_default="", comment="ESR's answer to a completion we sent"),
     Column("approved_revision", BigInteger, comment="the revision that a recall or its undo caused"),
     Index("decisions_by_verdict", "vpd", "verdict"),
+    Index("decisions_doubted_late", "vpd", postgresql_where=text(IS_DOUBTED_LATE)),
 )
 
 

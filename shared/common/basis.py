@@ -18,6 +18,6 @@ class Basis(StrEnum):
 
 DOUBTS: Final[dict[str, str]] = {
     Basis.PRIOR_LEARNING: "granted for prior learning, which may be a waiver",
-    Basis.UNKNOWN: "the LMS shows no training that explains this date",
+    Basis.UNKNOWN: "the LMS shows no pass, mark or attendance that explains this date",
 }
 """The bases that may not be training, each with its reason."""

@@ -9,7 +9,7 @@ from typing import Annotated, Any, Final, Literal, Self
 from pydantic import BaseModel, ConfigDict, Field, StringConstraints, WithJsonSchema, model_validator
 
 from shared.codes import Code
-from shared.common.basis import Basis
+from shared.common.basis import DOUBTS, Basis
 from shared.common.config_types.days import Day
 from shared.config.documents import parse_json, parse_yaml, write_yaml
 from shared.formats.cstf import SUBJECTS, parse_core_skill
@@ -82,6 +82,17 @@ class DateRules(_Section):
 BasisChoice = Literal["send", "keep-back", "ask"]
 
 
+class CourseBasisRules(_Section):
+    """The choices for one course or certification. One that is left out is the trust's."""
+
+    certification: Name
+    """The ID number in the LMS, as in the mappings."""
+    prior_learning: BasisChoice | None = None
+    """Overrides the trust's choice about prior learning."""
+    unknown: BasisChoice | None = None
+    """Overrides the trust's choice about unexplained dates."""
+
+
 class BasisRules(_Section):
     """Whether completions that may not be training are sent to ESR, kept back, or wait for approval."""
 
@@ -89,14 +100,24 @@ class BasisRules(_Section):
     """A completion that needed recognition of prior learning (RPL), which may be a waiver."""
     unknown: BasisChoice = "ask"
     """A completion whose date nothing that the learner did explains."""
+    courses: tuple[CourseBasisRules, ...] = ()
+    """Other choices for single courses or certifications."""
 
-    def get_choice(self, basis: str) -> BasisChoice:
-        """Return what happens to a completion with this basis."""
+    @model_validator(mode="after")
+    def _check_unique_courses(self) -> Self:
+        named = [course.certification for course in self.courses]
+        if len(named) != len(set(named)):
+            raise ValueError("a certification is in 'courses' more than once")
+        return self
+
+    def get_choice(self, basis: str, certification: str) -> BasisChoice:
+        """Return what happens to a certification's completion with this basis."""
+        if basis not in DOUBTS:
+            return "send"
+        own = next((course for course in self.courses if course.certification == certification), self)
         if basis == Basis.PRIOR_LEARNING:
-            return self.prior_learning
-        if basis == Basis.UNKNOWN:
-            return self.unknown
-        return "send"
+            return own.prior_learning or self.prior_learning
+        return own.unknown or self.unknown
 
 
 class Renewal(_Section):
@@ -291,6 +312,11 @@ class MappingCode(Code):
         "MW11",
         "the competence and the certification have different levels or topics",
         "Choose a certification of the same level and topic. Otherwise a new or wider mapping must be confirmed.",
+    )
+    MW12 = (
+        "MW12",
+        "'basis' has a choice for a course that is not mapped",
+        "Write its ID number as in the mappings, or remove the choice.",
     )
 
 

@@ -752,6 +752,21 @@ class IssueKind(StrEnum):
         """,
         since="0.4.0",
     )
+    UNEXPLAINED_IN_ESR = Declaration(
+        "unexplained-in-esr",
+        meaning="ESR was sent completions for which the LMS shows no training",
+        advice="Open a recall to list them. Nothing changes until it is approved.",
+        page="recalls",
+        section="mappings",
+        command=Command("completions recall open", "--basis unknown --sent unasked --why REASON"),
+        alert=Alert("UnexplainedCompletionsInEsr"),
+        topic=Topic.TRAINING,
+        runbook="""
+        They were sent before their basis was known, usually before an upgrade, and they still count.
+        [List them](prior-learning.md#unexplained-renewals-that-esr-already-has), and recall those that are false.
+        """,
+        since="0.4.0",
+    )
     RECALL_ORIGINS = Declaration(
         "recall-origins",
         meaning="recalled training is still in the system where it was entered, which shows those people as trained",
@@ -953,7 +968,7 @@ class IssueKind(StrEnum):
     ESR_COMPLETIONS = Declaration(
         "esr-completions",
         since="0.4.0",
-        meaning="completions for ESR need approval: they may be waivers, are unusually many, or expire too late",
+        meaning="completions for ESR need approval: they may not be training, are unusually many, or expire too late",
         advice="Check in the LMS whether the training took place. Then approve or reject the completions.",
         page="guards",
         command=Command("approvals list"),
@@ -962,7 +977,8 @@ class IssueKind(StrEnum):
         runbook="""
         A course or the whole trust has [far more completions than usual](approvals.md#surges), or one expires years too
         late. Ask whether a course was edited, a mapping added or a file uploaded. For
-        [prior learning](prior-learning.md), read the reason in the LMS.
+        [prior learning](prior-learning.md), read the reason in the LMS. If the plugin cannot tell what a course's
+        learners did, [decide once for that course](prior-learning.md#decide-once-for-a-course).
 
         ```sh
         esrbridge approvals show TARGET esr-completions
@@ -970,8 +986,8 @@ class IssueKind(StrEnum):
         esrbridge approvals reject TARGET esr-completions --checksum CHECKSUM --why REASON
         ```
 
-        A rejected completion is not sent, but it counts for compliance until it is corrected in the LMS or
-        [recalled](recall.md).
+        A rejected completion is not sent. Unless its basis is in doubt, it counts for compliance until it is corrected
+        in the LMS or [recalled](recall.md).
         """,
     )
     ACCOUNT_UPDATES = Declaration(

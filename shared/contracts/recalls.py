@@ -59,6 +59,9 @@ class Selection(RequestModel):
     basis: Literal["prior-learning", "unknown"] | None = Field(
         default=None, description="Completions with this basis, except those that were kept back."
     )
+    sent: Literal["unasked"] | None = Field(
+        default=None, description="Only completions that went to ESR before their basis was in doubt."
+    )
     origin: Origin | None = Field(default=None, description="Only training that began on this side.")
 
     def describe(self) -> str:
@@ -67,6 +70,7 @@ class Selection(RequestModel):
             f"mapping of {self.competence} to {self.certification}": self.competence,
             f"course {self.course}": self.course,
             f"basis {self.basis}": self.basis,
+            "sent unasked": self.sent,
             f"file {self.file}": self.file,
             f"arrived since {self.since}": self.since,
             f"until {self.until}": self.until,

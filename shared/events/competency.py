@@ -175,6 +175,8 @@ class CertificationCompleted(Event, frozen=True, kw_only=True):
     """What the LMS reported that it rests on, such as ``attendance`` or ``prior-learning``, if anything."""
     doubt: str = ""
     """Why it waits for an operator's approval before it is sent, if it does."""
+    kept_back: bool = False
+    """Whether the trust has since chosen not to send completions with its basis. What was sent stays."""
     approved: bool = False
     """Whether an approved recall, or its undo, caused this revision. It then needs no other approval."""
 

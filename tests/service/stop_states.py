@@ -82,6 +82,7 @@ STOP_STATES = {
     "completion: `rejected` with any other code": "completions",
     "completion: `overdue` at an ESR that cannot detect a repeat": "completions",
     "completion: `worklist`": "esr-worklist",
+    "completion: sent, and then found to be unexplained": "unexplained-in-esr",
     "recall: a false original remains": "recall-origins",
     "surge: of completions": "esr-completions",
     "surge: of account updates": "account-updates",

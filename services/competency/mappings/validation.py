@@ -53,6 +53,7 @@ def validate_mappings(catalogue: Catalogue, day: date, active: Sequence[MappingR
         *_check_coverage(rows, catalogue, day),
         *_check_scope(rows, catalogue),
         *_check_successors(catalogue),
+        *_check_basis_rules(catalogue.mapping_set),
         *_check_against_lms(rows, catalogue, day),
     ]
     of_names = (MappingCode.MW10, MappingCode.MW11)
@@ -228,6 +229,13 @@ def _check_scope(rows: Iterable[NumberedRow], catalogue: Catalogue) -> Iterator[
         elif row.to_esr and definition is not None and definition.skill is None:
             message = f"'{row.competence_reference}' is not in the CSTF, but completions are sent to ESR as it"
             yield MappingFinding(MappingCode.MW09, message, (number,))
+
+
+def _check_basis_rules(mapping_set: MappingSet) -> Iterator[MappingFinding]:
+    mapped = {row.certification for row in mapping_set.mappings}
+    for course in mapping_set.basis.courses:
+        if course.certification not in mapped:
+            yield MappingFinding(MappingCode.MW12, f"'basis' names '{course.certification}', which is not mapped")
 
 
 def _check_successors(catalogue: Catalogue) -> Iterator[MappingFinding]:

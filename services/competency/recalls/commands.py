@@ -92,7 +92,12 @@ class RecallCommands:
             raise DecisionError("this mapping is still in force. Correct or remove it first, and then recall it")
 
     async def _resolve(self, vpd: str, selection: Selection) -> Criteria:
-        criteria = Criteria(course=selection.course or "", basis=selection.basis or "", origin=selection.origin or "")
+        criteria = Criteria(
+            course=selection.course or "",
+            basis=selection.basis or "",
+            is_sent_unasked=bool(selection.sent),
+            origin=selection.origin or "",
+        )
         if selection.competence and selection.certification:
             async with self._work.reading() as connection:
                 definitions = await load_definitions(connection, vpd)

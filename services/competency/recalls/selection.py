@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from datetime import date
 
 from services.competency.translation.arrival import get_arrival, identify_origin
-from services.competency.translation.basis_policy import KEPT_BACK
+from services.competency.translation.basis_policy import KEPT_BACK, was_sent_unasked
 from services.competency.translation.catalogue import Catalogue
 from services.competency.translation.decision import Decision
 from services.competency.translation.provenance import LmsCopy
@@ -25,6 +25,7 @@ class Criteria:
     """With ``competence_ids``, a mapping."""
     course: str = ""
     basis: str = ""
+    is_sent_unasked: bool = False
     origin: str = ""
     files: Mapping[str, Collection[int]] | None = None
     """The numbers of the files that brought it, by source."""
@@ -45,6 +46,8 @@ def select_records(person_id: str, decisions: Sequence[Decision], criteria: Crit
         if criteria.sent is not None and (decision.source == "esr" or (person_id, decision.key) not in criteria.sent):
             continue
         if criteria.basis and (decision.provenance.completion_basis != criteria.basis or decision.why == KEPT_BACK):
+            continue
+        if criteria.is_sent_unasked and not was_sent_unasked(decision):
             continue
         arrival = arrivals.get(identify_origin(decision))
         if criteria.files is not None and arrival not in criteria.files[decision.source]:

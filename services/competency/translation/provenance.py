@@ -61,7 +61,11 @@ class Provenance(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     is_doubted: bool = False
     """Whether the trust sends nothing with this basis unasked."""
     is_uncounted: bool = False
-    """Whether it is doubted and ESR does not have it. It is then not counted, shared or written back to the LMS."""
+    """Whether it has been doubted and ESR lacks it. It is then not counted, shared or written back to the LMS."""
+    is_kept_back: bool = False
+    """Whether the trust sends nothing with this basis at all."""
+    is_doubted_late: bool = False
+    """Whether it was published before it was doubted, so that ESR may have got it without an approval."""
     is_mapped: bool = False
     ignores_case: bool = False
     """Whether an unmapped completion may take a mapping with other capitals. Those of earlier releases may not."""

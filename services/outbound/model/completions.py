@@ -186,8 +186,11 @@ class CompletionCase:
     @property
     def fingerprint(self) -> str:
         """Identifies what ESR would be told. A decision about sending it lasts while this stays the same."""
-        if self.doubtful_basis:  # a waiver that is corrected to training is fresh news
-            return make_digest(*self.desired.content.achievement, self.doubtful_basis)
+        if self.doubtful_basis:
+            # A waiver that is corrected to training is fresh news. So is the choice to send it, unless it was rejected.
+            doubted = make_digest(*self.desired.content.achievement, self.doubtful_basis)
+            if self.doubt or (self.hold_state == "rejected" and self.hold_fingerprint == doubted):
+                return doubted
         return make_digest(*self.desired.content.achievement)
 
     @property
@@ -200,6 +203,11 @@ class CompletionCase:
     def is_rejected(self) -> bool:
         """Whether an operator has rejected sending it as it is now."""
         return self.desired.is_active and self.hold_state == "rejected" and self.hold_fingerprint == self.fingerprint
+
+    @property
+    def is_kept_back(self) -> bool:
+        """Whether the trust chose to keep back completions with its basis before it was ever sent."""
+        return bool(self.event_data.get("kept_back")) and not self.items
 
     @property
     def doubt(self) -> str:

@@ -45,8 +45,14 @@ class HoldKind(StrEnum):
     JOB_UPDATES = ("job-updates", "The jobs are changed or removed as shown.", "They keep their present values.")
     ESR_COMPLETIONS = (
         "esr-completions",
-        "The completions go to ESR with the next file.",
-        "They are not sent. Unless their basis is in doubt, they count for compliance until corrected or recalled.",
+        (
+            "The completions go to ESR with the next file. To decide once about a course's unexplained dates or prior "
+            "learning, add it to 'basis.courses' in the mappings (docs/prior-learning.md)."
+        ),
+        (
+            "They are not sent, but the LMS shows them until they are removed there. Unless their basis is in doubt, "
+            "they count for compliance until corrected or recalled."
+        ),
     )
     LMS_WITHDRAWALS = ("lms-withdrawals", "The training is removed from the LMS.", "It stays in the LMS.")
     ESR_WITHDRAWALS = (

@@ -74,6 +74,8 @@ def park_if_held(change: EsrChange) -> EsrChange | None:
     step = replace(step, tasks=case.known.tasks)
     if case.is_rejected:
         return EsrChange(case, replace(step, state="withheld", code="O110"))
+    if case.is_kept_back:
+        return EsrChange(case, replace(step, state="withheld", code="O111"))
     if case.hold_state == "held" and case.hold_fingerprint == case.fingerprint:
         return EsrChange(case, replace(step, code="O109"))
     return None

@@ -33,3 +33,18 @@ def test_renewal_counts_only_once_it_is_approved(trust):
     trust.lms.remove(account(rejected), COURSE, second)
     trust.run_nights()
     assert (show(trust, rejected), trust.esr.days(rejected, FIRE)) == ([None], [first])
+
+
+def test_choice_for_the_course_drops_or_releases_what_waits_but_not_what_was_rejected(trust):
+    (waiting, rejected), first, second = renew_by_forum(trust, 2)
+    decide(trust, "reject", "--only", rejected)
+
+    trust.settings["basis"] = {"courses": [{"certification": COURSE, "unknown": "keep-back"}]}
+    trust.run_nights()
+    assert (list_held(trust), trust.received_by_esr()) == (set(), [("NEW", first)] * 2)
+    assert "esr-completions" not in str(trust.report)
+
+    trust.apply_mappings(basis={"courses": [{"certification": COURSE, "unknown": "send"}]})
+    trust.run_nights(2)
+    assert [trust.esr.days(person, FIRE) for person in (waiting, rejected)] == [[first, second], [first]]
+    assert trust.compliance() == {(waiting, FIRE): add_years(second, 1), (rejected, FIRE): add_years(first, 1)}

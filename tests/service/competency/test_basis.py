@@ -2,7 +2,10 @@
 
 from sqlalchemy import text
 
+from services.competency.attention import find_issues
 from shared import events
+from shared.config import TrustConfig
+from shared.contracts.issues import Issue, IssueKind
 from tests.service.competency.test_comparison import SECOND, confirmation, deliver_events
 from tests.service.competency.test_mapping_versions import VPD, running_rig
 
@@ -38,3 +41,19 @@ async def test_only_what_esr_does_not_have_waits_and_it_counts_once_confirmed(da
             assert "8" not in await list_counted(rig, OTHER_DAY)
         await deliver_events(rig, confirmation(rig, "8", file=SECOND, change="correction", achieved_on=OTHER_DAY))
         assert "8" in await list_counted(rig, OTHER_DAY)
+
+
+async def test_what_esr_got_before_it_was_found_to_be_unexplained_needs_attention(database, passwords):
+    async with running_rig(database, passwords) as rig:
+        sent, unsent, approved, explained = people = ("6", "7", "8", "9")
+        await rig.hire(*people)
+        await rig.deliver_records(status(sent), status(unsent), status(approved, basis="unknown"), status(explained))
+        await deliver_events(
+            rig, *(confirmation(rig, person, achieved_on=DAY) for person in people if person != unsent)
+        )
+        await rig.deliver_records(
+            status(sent, basis="unknown"), status(unsent, basis="unknown"), status(explained, basis="attempt")
+        )
+        async with rig.work.reading() as connection:
+            issues = await find_issues(connection, [TrustConfig(vpd=VPD)], rig.work.clock.now())
+        assert Issue(VPD, IssueKind.UNEXPLAINED_IN_ESR, 1) in issues

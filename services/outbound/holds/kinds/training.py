@@ -35,7 +35,7 @@ class EsrCompletions(HoldSource):
             proposal = describe_completion(change.case, self.today)
             if not is_sendable[change.key]:
                 proposed.append(replace(proposal, state="unsettled"))
-            elif find_esr_hold(change) is self.kind:
+            elif find_esr_hold(change) is self.kind and not change.case.is_kept_back:
                 proposed.append(proposal)
             else:  # it is not due, but a rejection must still stand if the completion comes back
                 proposed.append(replace(proposal, state="upcoming"))

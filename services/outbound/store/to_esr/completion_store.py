@@ -56,7 +56,7 @@ def _build_version_condition(other: str) -> str:
 IS_OUTDATED_HISTORY: Final = f"""(c.content->>'achieved_on' < :history_before AND (
     EXISTS (SELECT FROM outbound.completions n WHERE (n.vpd, n.person_id) = (c.vpd, c.person_id)
         AND NOT (n.withdrawn OR n.barred) AND n.given_up IS DISTINCT FROM n.revision
-        AND (n.code <> 'O110' OR n.content->>'achieved_on' = c.content->>'achieved_on')
+        AND (n.code NOT IN ('O110', 'O111') OR n.content->>'achieved_on' = c.content->>'achieved_on')
         AND (n.content->>'competence_id' = c.content->>'competence_id' OR {_build_version_condition("n")})
         AND n.content->>'achieved_on' <= :today
         AND (n.content->>'achieved_on', n.key) > (c.content->>'achieved_on', c.key) OFFSET 0)

@@ -4,6 +4,8 @@ import pytest
 
 from services.competency.compliance.holdings import compute_holdings
 from services.competency.domain import Catalogue, PersonState, decide
+from services.competency.mappings.validation import validate_mappings
+from services.competency.recalls.selection import Criteria, select_records
 from services.competency.translation.history import summarise_history
 from shared.config.mappings import BasisRules
 from tests.unit.services.competency.test_domain import FIRE_NAME, MAPPED, MOVING_NAME, catalogue, mapped
@@ -54,3 +56,30 @@ def test_a_waiver_counts_only_as_the_competence_that_esr_loaded():
     approved, _ = before.values()
     decided = derive([WAIVER], mappings, before, {approved.key: str(FIRST)})
     assert [holding.competence_id for holding in compute_holdings(mappings, decided)] == [approved.competence_id]
+
+
+def test_a_choice_for_a_course_overrides_only_what_it_names():
+    rules = BasisRules(prior_learning="keep-back", courses=[{"certification": "FIRE", "unknown": "send"}])
+    cases = [("unknown", "FIRE"), ("prior-learning", "FIRE"), ("unknown", "WARDEN")]
+    assert [rules.get_choice(*case) for case in cases] == ["send", "keep-back", "ask"]
+
+
+def test_a_choice_for_a_mistyped_course_is_reported():
+    rules = BasisRules(courses=[{"certification": name, "unknown": "send"} for name in ("FIRE", "FIER")])
+    mappings = Catalogue(MAPPED.definitions, MAPPED.mapping_set.model_copy(update={"basis": rules}))
+    (finding,) = [finding for finding in validate_mappings(mappings, TODAY) if finding.code == "MW12"]
+    assert "FIER" in finding.message
+
+
+@pytest.mark.parametrize(
+    ("first_basis", "is_in_esr", "count"),
+    [("", True, 1), ("", False, 0), ("unknown", True, 0)],
+    ids=["sent", "still unsent", "approved"],
+)
+def test_a_recall_can_select_only_what_was_sent_unasked(first_basis, is_in_esr, count):
+    decided = derive([row(FIRST, 1, basis=first_basis)])
+    confirmed = {decision.key: str(FIRST) for decision in decided.values() if is_in_esr}
+    for _ in range(2):
+        decided = derive([row(FIRST, 2, basis="unknown")], MAPPED, decided, confirmed)
+    criteria = Criteria(basis="unknown", is_sent_unasked=True)
+    assert len(list(select_records("7", list(decided.values()), criteria))) == count

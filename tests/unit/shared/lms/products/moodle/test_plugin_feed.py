@@ -123,3 +123,19 @@ async def test_busy_lock_loses_no_change(site, read):
     with pytest.raises(LmsBusyError):
         await read()
     assert summarise(await read()) == [("certified", FIRE.completed_on)]
+
+
+async def test_rows_with_a_basis_are_read_again_once_by_an_upgraded_bridge(site, monkeypatch):
+    monkeypatch.setattr(feed, "MAX_ROWS_PER_PAGE", 1)
+    for name in ("FIRST", "SECOND"):
+        course = site.courses.add(name, 0, named=["quiz"])
+        site.courses.enrol(course, LEARNER_ID)
+        site.courses.attempt(course, LEARNER_ID, "quiz", is_pass=True)
+    store = Store()
+    bases = []
+    for reads_basis in (False, True, True):
+        reader = StatusReader(create_plugin_client(site), VPD, store, reads_basis=reads_basis)
+        await reader.read()
+        await reader.close()
+        bases.append([status.basis for status in store.changes.statuses])
+    assert bases == [["", "", ""], ["attempt", "attempt"], []]
