@@ -30,7 +30,7 @@ final class attempts {
     public const ASSESSED = ['assign', 'facetoface', 'h5pactivity', 'lesson', 'quiz', 'scorm'];
 
     /** @var int Face-to-face's status of someone who did not come. */
-    private const NO_SHOW = 80;
+    public const NO_SHOW = 80;
 
     /** @var int Its status of someone who attended all of a session. */
     private const FULLY_ATTENDED = 100;

@@ -124,8 +124,30 @@ final class callbacks {
     public static function delete_course(\core\event\course_deleted $event): void {
         global $DB;
         resets::discard(['courseid' => $event->objectid]);
-        foreach ([ledger::TABLE, enrolments::TABLE] as $table) {
-            $DB->delete_records($table, ['courseid' => $event->objectid]);
-        }
+        restored_ledgers::forget($event->objectid);
+        $DB->delete_records(enrolments::TABLE, ['courseid' => $event->objectid]);
+        // The days that were no training stay, or an older backup of the course would bring them back.
+        $params = [$event->objectid, ledger::REMOVED, ledger::WITHDRAWN];
+        $DB->delete_records_select(ledger::TABLE, 'courseid = ? AND state NOT IN (?, ?)', $params);
+    }
+
+    /**
+     * Notes that a course has been emptied, as it is before a backup is restored over it.
+     *
+     * @param \core\event\course_content_deleted $event
+     */
+    public static function record_emptying(\core\event\course_content_deleted $event): void {
+        lost_completions::record_loss($event->courseid);
+        course_archives::watch($event->courseid);
+    }
+
+    /**
+     * Notes that an activity or a grade item has been deleted, which archives may have work in.
+     *
+     * @param \core\event\base $event
+     */
+    public static function record_deleted_part(\core\event\base $event): void {
+        $kind = $event instanceof \core\event\course_module_deleted ? 'cm' : 'item';
+        course_archives::watch($event->courseid, $kind . $event->objectid);
     }
 }

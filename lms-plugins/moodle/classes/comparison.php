@@ -52,6 +52,7 @@ final class comparison {
         if (!$userids) {
             return [];
         }
+        restored_ledgers::reconcile();
         $courses = courses::load();
         [$ledgers, $hasremovals] = self::observe($userids, $courses);
         if ($hasremovals) {

@@ -45,6 +45,10 @@ final class health {
         foreach (courses::list_lost_idnumbers() as $idnumber) {
             $problems[] = ['code' => 'idnumber-missing', 'course' => $idnumber, 'used' => true, 'count' => 1];
         }
+        foreach (array_intersect_key(course_archives::count_detached(), courses::load()) as $id => $count) {
+            $idnumber = courses::load()[$id]->idnumber;
+            $problems[] = ['code' => 'archives-detached', 'course' => $idnumber, 'used' => true, 'count' => $count];
+        }
         $copied = $DB->get_fieldset_select(ledger::TABLE, 'DISTINCT courseid', "state = 'current' AND origin = 'bridge'");
         foreach (self::check_courses() as $id => $codes) {
             $course = courses::load()[$id];

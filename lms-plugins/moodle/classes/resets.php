@@ -95,6 +95,7 @@ final class resets {
             'userid' => $ledger->userid, 'courseid' => $ledger->course->id, 'timecompleted' => $timecompleted, 'state' => $state,
             'timecreated' => time(), 'content' => json_encode($content, JSON_THROW_ON_ERROR), 'shifts' => json_encode($shifts),
         ], false);
+        archived_files::keep($content);
     }
 
     /**
@@ -262,6 +263,7 @@ final class resets {
             self::add($ledger, 0, self::DONE, $newer);
         }
         $DB->delete_records(self::TABLE, ['id' => $reset->id]);
+        archived_files::put_back($content);
         course_progress::clear_caches($ledger);
     }
 }

@@ -86,6 +86,7 @@ final class setup {
         self::save_fields();
         courses::remember_periods();
         courses::forget_lost_idnumbers();
+        course_archives::accept_detached();
         set_config('framework', $frameworkid ?: self::save_framework(), 'local_esrbridge');
         $userid = self::save_account();
         role_assign(self::save_role(), $userid, \context_system::instance());

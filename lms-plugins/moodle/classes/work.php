@@ -81,7 +81,7 @@ final class work {
     ];
 
     /** @var array The files that belong to a table's rows: the pattern for their areas, by component. */
-    private const FILES = [
+    public const FILES = [
         'grade_grades' => ['grade' => 'feedback'],
         'lesson_attempts' => ['mod_lesson' => 'essay%'],
         'question_attempt_steps' => ['question' => 'response%'],

@@ -35,7 +35,7 @@ final class writes {
      * @return mixed
      */
     public static function run_locked(callable $function, int $waitseconds = self::LOCK_WAIT_SECONDS): mixed {
-        $lock = \core\lock\lock_config::get_lock_factory('local_esrbridge')->get_lock('write', $waitseconds);
+        $lock = self::take_lock($waitseconds);
         if (!$lock) {
             throw new \moodle_exception('locktimeout');
         }
@@ -44,6 +44,16 @@ final class writes {
         } finally {
             $lock->release();
         }
+    }
+
+    /**
+     * Returns the plugin's lock for the caller to release, or false if it stays taken.
+     *
+     * @param int $waitseconds
+     * @return \core\lock\lock|false
+     */
+    public static function take_lock(int $waitseconds): \core\lock\lock|false {
+        return \core\lock\lock_config::get_lock_factory('local_esrbridge')->get_lock('write', $waitseconds);
     }
 
     /**

@@ -29,6 +29,9 @@ $observers = [
     ['eventname' => '\local_recompletion\event\completion_reset', 'callback' => '\local_esrbridge\callbacks::record_reset'],
     ['eventname' => '\core\event\user_deleted', 'callback' => '\local_esrbridge\callbacks::delete_user'],
     ['eventname' => '\core\event\course_deleted', 'callback' => '\local_esrbridge\callbacks::delete_course'],
+    ['eventname' => '\core\event\course_content_deleted', 'callback' => '\local_esrbridge\callbacks::record_emptying'],
+    ['eventname' => '\core\event\course_module_deleted', 'callback' => '\local_esrbridge\callbacks::record_deleted_part'],
+    ['eventname' => '\core\event\grade_item_deleted', 'callback' => '\local_esrbridge\callbacks::record_deleted_part'],
     ['eventname' => '\core\event\course_module_updated', 'callback' => '\local_esrbridge\callbacks::record_unlocking'],
     ['eventname' => '\core\event\course_completed', 'callback' => '\local_esrbridge\callbacks::queue_check'],
 ];

@@ -59,6 +59,7 @@ function xmldb_local_esrbridge_upgrade(int $oldversion): bool {
         local_esrbridge_upgrade_tables();
         local_esrbridge\reset_message::disable();
         set_config('reissuefrom', time(), 'local_esrbridge');
+        local_esrbridge\archived_files::keep_all();
         upgrade_plugin_savepoint(true, 2026123100, 'local', 'esrbridge');
     }
     return true;

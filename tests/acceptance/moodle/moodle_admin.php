@@ -15,6 +15,7 @@ use local_esrbridge\writes;
 
 require(__DIR__ . '/moodle_upkeep.php');
 require(__DIR__ . '/moodle_badges.php');
+require(__DIR__ . '/moodle_backups.php');
 require(__DIR__ . '/moodle_work.php');
 require(__DIR__ . '/moodle_renewal_work.php');
 require(__DIR__ . '/moodle_activities.php');
@@ -278,6 +279,9 @@ switch ($argv[2]) {
         break;
     case 'reset_whole_course':
         reset_course_userdata((object) ['id' => $course->id, 'reset_completion' => 1]);
+        break;
+    case 'backups':
+        echo json_encode((new backup_actions($course))->{$input['step']}(...$input['values']));
         break;
     case 'copy_course':
         require_once("$CFG->dirroot/course/externallib.php");

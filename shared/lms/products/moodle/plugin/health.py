@@ -23,6 +23,11 @@ _SENTENCES: Final = {
         "'esrbridge approvals', or in Moodle "
         "(Site administration, Plugins, Local plugins, ESR Bridge resets to approve)."
     ),
+    "archives-detached": (
+        "Activities or grade items have been deleted from the course '{course}', so the work in {count} of its reset "
+        "archives cannot be put back. Restore them from the recycle bin or a backup, or run the plugin's set-up again "
+        "to accept that."
+    ),
     "idnumber-missing": (
         "The course that had the ID number '{course}' has lost it. Give it back, or run the plugin's set-up again if "
         "the course is retired."
