@@ -96,7 +96,8 @@ final class kept_attempts_test extends \PHPUnit\Framework\TestCase {
     private static function create_tables(array $tables): array {
         foreach ($tables as $table => $rows) {
             foreach ($rows as $id => $values) {
-                $tables[$table][$id] = array_combine(self::COLUMNS[$table], $values) + ['id' => $id, 'preview' => 0, 'timefinish' => 0];
+                $fixed = ['id' => $id, 'preview' => 0, 'timefinish' => 0];
+                $tables[$table][$id] = array_combine(self::COLUMNS[$table], $values) + $fixed;
             }
         }
         return $tables;
