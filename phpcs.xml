@@ -132,4 +132,9 @@
     <exclude-pattern>/lms-plugins/totara/version\.php$</exclude-pattern>
     <exclude-pattern>/tests/acceptance/moodle/moodle_admin\.php$</exclude-pattern>
     <exclude-pattern>/tests/acceptance/totara_admin\.php$</exclude-pattern>
+    <!-- Moodle looks for backup classes in the global namespace. -->
+    <rule ref="PSR1.Classes.ClassDeclaration.MissingNamespace">
+        <exclude-pattern>*/backup/moodle2/*</exclude-pattern>
+        <exclude-pattern>*/moodle_backups.php</exclude-pattern>
+    </rule>
 </ruleset>

@@ -76,6 +76,7 @@ final class restored_ledgers {
             $ledger = new ledger($userid, $course, $stored[$userid] ?? []);
             $ledger->timeshown = $completions[$userid]->timecompleted ?? 0;
             self::inherit($ledger, $sources[$userid] ?? [], $issuccessor);
+            self::confirm_corrections($ledger);
             writes::run_atomically(fn() => self::reconcile_ledger($ledger, $completions[$userid]->id ?? 0));
         }
     }
@@ -96,6 +97,19 @@ final class restored_ledgers {
                 $record->courseid = $ledger->course->id;
                 $record->state = $record->state === ledger::CURRENT ? ledger::HISTORY : $record->state;
                 $ledger->records[$day] = $record;
+            }
+        }
+    }
+
+    /**
+     * Turns the days whose register was corrected into ordinary removals, because the backup may hold the wrong register.
+     *
+     * @param ledger $ledger
+     */
+    private static function confirm_corrections(ledger $ledger): void {
+        foreach ($ledger->records as $record) {
+            if ($record->basis === basis::REVOKED) {
+                $record->basis = basis::ATTENDANCE;
             }
         }
     }

@@ -12,9 +12,8 @@ final class backup_actions {
     public function back_up(int ...$settings): int {
         global $DB, $USER;
         $DB->set_field('course', 'startdate', time(), ['id' => $this->course->id, 'startdate' => 0]);
-        $controller = new backup_controller(
-            backup::TYPE_1COURSE, $this->course->id, backup::FORMAT_MOODLE, backup::INTERACTIVE_NO, backup::MODE_GENERAL, $USER->id
-        );
+        $options = [backup::FORMAT_MOODLE, backup::INTERACTIVE_NO, backup::MODE_GENERAL, $USER->id];
+        $controller = new backup_controller(backup::TYPE_1COURSE, $this->course->id, ...$options);
         foreach ($settings as $name => $value) {
             $controller->get_plan()->get_setting($name)->set_value($value);
         }
@@ -23,20 +22,25 @@ final class backup_actions {
         return get_file_storage()->create_file_from_storedfile($place, $controller->get_results()['backup_destination'])->get_id();
     }
 
-    // Returns the names of the backup's files that have a text in them.
+    // Returns the paths of the backup's files that have a text in them.
     public function search(int $backup, string $text): array {
         $folder = new RecursiveDirectoryIterator(make_backup_temp_directory($this->unpack($backup)), FilesystemIterator::SKIP_DOTS);
         $paths = array_keys(iterator_to_array(new RecursiveIteratorIterator($folder)));
-        return array_values(array_map('basename', array_filter($paths, fn($path) => str_contains(file_get_contents($path), $text))));
+        return array_values(array_filter($paths, fn($path) => str_contains(file_get_contents($path), $text)));
     }
 
     // Returns the id of the course that it restored into.
     public function restore(int $backup, string $how, int $shift = 0, bool $elsewhere = false): int {
         global $CFG, $USER;
         $CFG->siteidentifier .= $elsewhere ? 'another' : '';
-        $targets = ['delete' => backup::TARGET_CURRENT_DELETING, 'merge' => backup::TARGET_CURRENT_ADDING, 'copy' => backup::TARGET_NEW_COURSE];
+        $target = match ($how) {
+            'delete' => backup::TARGET_CURRENT_DELETING,
+            'merge' => backup::TARGET_CURRENT_ADDING,
+            'copy' => backup::TARGET_NEW_COURSE,
+        };
+        $folder = $this->unpack($backup);
         $id = $how === 'copy' ? restore_dbops::create_new_course('Copy', uniqid(), 1) : $this->course->id;
-        $controller = new restore_controller($this->unpack($backup), $id, backup::INTERACTIVE_NO, backup::MODE_GENERAL, $USER->id, $targets[$how]);
+        $controller = new restore_controller($folder, $id, backup::INTERACTIVE_NO, backup::MODE_GENERAL, $USER->id, $target);
         if ($shift && $how !== 'copy') {
             $controller->get_plan()->get_setting('overwrite_conf')->set_value(true);
         }
@@ -74,7 +78,8 @@ final class backup_actions {
         $activity = get_activity($this->course, 'quiz');
         $category = $DB->get_record('question_categories', ['contextid' => $activity->context->id, 'name' => 'Questions']);
         $text = fn($text) => ['text' => $text, 'format' => FORMAT_HTML];
-        $texts = array_fill_keys(['questiontext', 'generalfeedback', 'correctfeedback', 'partiallycorrectfeedback', 'incorrectfeedback'], $text('-'));
+        $fields = ['questiontext', 'generalfeedback', 'correctfeedback', 'partiallycorrectfeedback', 'incorrectfeedback'];
+        $texts = array_fill_keys($fields, $text('-'));
         $question = question_bank::get_qtype('multichoice')->save_question((object) ['qtype' => 'multichoice'], (object) ($texts + [
             'category' => "$category->id,$category->contextid", 'name' => 'Way out', 'answer' => [$text('Stairs'), $text('Lift')],
             'fraction' => [1, 0], 'feedback' => [$text(''), $text('')], 'single' => 1, 'shuffleanswers' => 0,
@@ -88,8 +93,9 @@ final class backup_actions {
         $activity = get_activity($this->course, 'workbook');
         foreach ($DB->get_records('assign_submission', ['assignment' => $activity->instance]) as $submission) {
             get_file_storage()->create_file_from_string([
-                'contextid' => $activity->context->id, 'component' => 'assignsubmission_onlinetext', 'filearea' => 'submissions_onlinetext',
-                'itemid' => $submission->id, 'filepath' => '/', 'filename' => 'plan.txt', 'userid' => $submission->userid,
+                'contextid' => $activity->context->id, 'component' => 'assignsubmission_onlinetext',
+                'filearea' => 'submissions_onlinetext', 'itemid' => $submission->id,
+                'filepath' => '/', 'filename' => 'plan.txt', 'userid' => $submission->userid,
             ], "Escape plan $submission->userid");
         }
     }
@@ -97,7 +103,8 @@ final class backup_actions {
     // Counts files and quiz answers in the whole site, archived or not.
     public function count_stored(): array {
         global $DB;
-        return ['files' => $DB->count_records('files', ['filename' => 'plan.txt']), 'answers' => $DB->count_records('question_usages')];
+        $files = $DB->count_records('files', ['filename' => 'plan.txt']);
+        return ['files' => $files, 'answers' => $DB->count_records('question_usages')];
     }
 
     public function erase(string $idnumber): void {

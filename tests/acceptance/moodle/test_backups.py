@@ -171,3 +171,19 @@ def test_later_start_date_renews_nothing(trust, activities):
         restore(trust, act(trust, "back_up"), how, shift=250)
         run_everything(trust)
         assert (show(trust, person), trust.received_by_esr(), list_issues(trust)) == ([first], [("NEW", first)], {})
+
+
+def test_register_from_before_its_correction_renews_nothing(trust):
+    add_course(trust, "class")
+    (person,) = add_trained(trust, 1, "class")
+    first = trust.clock.today()
+    second = go_to(trust, 340)
+    train(trust, person, "class")
+    backup = act(trust, "back_up")
+    trust.lms.mark_register(account(person), COURSE, second, has_attended=False)
+    trust.run_nights()
+
+    restore(trust, backup, "delete")
+    run_everything(trust)
+
+    assert (show(trust, person), trust.received_by_esr()) == ([None], [("NEW", first)])
