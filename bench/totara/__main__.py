@@ -13,7 +13,7 @@ from typing import Final
 from bench.release import REPO_ROOT, prepare_release
 from bench.totara.night import Night, get_server, run_night, use_plugin
 from bench.totara.staff import Staff, create_staff
-from tests.acceptance.real_product import run_command
+from tests.acceptance.real_databases import run_command
 from tests.acceptance.real_totara import RealSite, open_real_site
 
 BASELINE_RELEASE: Final = "2601a7f9"

@@ -84,12 +84,13 @@ final class marks {
      * @return result[]
      */
     public function list_results(int $userid, int $itemid): array {
+        global $CFG;
         $grade = $this->get_grade($userid, $itemid);
         if (!$grade?->isentered) {
             return [];
         }
         $oldest = null;
-        $isdated = true;
+        $isdated = !empty($CFG->disablegradehistory);
         foreach ($this->history[$grade->id] ?? [] as $version) {
             if ($version->finalgrade === null && $version->action != GRADE_HISTORY_UPDATE) {
                 $isdated = true;
@@ -100,7 +101,8 @@ final class marks {
                 break;
             }
             $oldest = $version;
-            $isdated = $version->action == GRADE_HISTORY_INSERT; // Otherwise Moodle has deleted the history's start.
+            // Otherwise Moodle has deleted the history's start, or a backup has left it out.
+            $isdated = $version->action == GRADE_HISTORY_INSERT && $version->source !== 'restore';
         }
         $times = array_filter([$grade->timemodified, $oldest?->timemodified]);
         $score = $grade->grademax > 0 ? $grade->finalgrade / $grade->grademax : 1;

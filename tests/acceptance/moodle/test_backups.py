@@ -187,3 +187,17 @@ def test_register_from_before_its_correction_renews_nothing(trust):
     run_everything(trust)
 
     assert (show(trust, person), trust.received_by_esr()) == ([None], [("NEW", first)])
+
+
+@pytest.mark.parametrize("name", ["practical", "practical in gradebook"])
+def test_commented_mark_renews_nothing_once_a_restore_has_lost_its_history(trust, name):
+    add_course(trust, name)
+    (person,) = add_trained(trust, 1, name)
+    first = trust.clock.today()
+    go_to(trust, 300)
+    trust.lms.do_upkeep([("comment", account(person), COURSE)])
+
+    restore(trust, act(trust, "back_up"), "delete")
+    run_everything(trust)
+
+    assert (show(trust, person), trust.received_by_esr()) == ([first], [("NEW", first)])
