@@ -37,7 +37,7 @@ _SENTENCES: Final = {
     "criteria-missing": "The course '{course}' has no completion conditions, so nobody can complete it. Add them.",
     "criteria-recur": (
         "After a reset, Moodle can complete the course '{course}' again although the learner does nothing. Base its "
-        "completion on activities that the plugin archives (see docs/lms-moodle.md)."
+        "completion on activities (see docs/moodle-renewals.md)."
     ),
     "enrolment-off": "The course '{course}' has no manual enrolment, so the bridge cannot enrol people. Enable it.",
     "period-missing": (
