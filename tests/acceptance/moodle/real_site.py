@@ -198,6 +198,9 @@ class RealSite(RealProduct, MoodleSite):
         (option,) = re.findall(r"--approve=\w+", self._run_script("resets.php"))
         assert "Resets approved" in self._run_script("resets.php", option)
 
+    def remove_recalled(self, *options):
+        return self._run_script("recall.php", *options)
+
     def put_work_back(self, idnumber, course):
         self.act("put_work_back", user=idnumber, course=course)
 
