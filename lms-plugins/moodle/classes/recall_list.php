@@ -38,7 +38,8 @@ final class recall_list {
             return null;
         }
         $file = new \SplTempFileObject();
-        $file->fwrite(\core_text::trim_utf8_bom(file_get_contents($path)));
+        $text = \core_text::trim_utf8_bom(file_get_contents($path));
+        $file->fwrite(preg_replace('/\r\n?/', "\n", $text));
         $file->rewind();
         $headings = $file->fgetcsv(escape: '') ?: [];
         if (array_diff(self::HEADINGS, $headings)) {
@@ -54,6 +55,9 @@ final class recall_list {
                 return null;
             }
             $rows[$number] = array_combine($headings, $cells);
+            if (!clock::is_day($rows[$number]['Achieved on'])) {
+                return null; // A spreadsheet has rewritten the dates.
+            }
         }
         return $rows;
     }

@@ -44,7 +44,7 @@ Options:
   -h, --help              Show this text.';
 $string['climonths'] = '--months: "{$a->item}" must be a course ID number, a colon, and a number from 0 to {$a->max}. Nothing was changed.';
 $string['cliperiod'] = 'Months valid: {$a}.';
-$string['clirecallfile'] = '--file: this cannot be read as the list of a recall. Give the full path of the CSV file as ESR Bridge wrote it. Nothing was changed.';
+$string['clirecallfile'] = '--file: this cannot be read as the list of a recall. Give the full path of the CSV file as ESR Bridge wrote it, not as a spreadsheet saved it. Nothing was changed.';
 $string['clirecallhelp'] = 'Removes the unexplained completions that an approved recall lists. Earlier training takes their place. If that is due, the course is reset and the work archived.
 
 Options:
