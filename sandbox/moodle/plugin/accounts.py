@@ -52,7 +52,8 @@ def send_login_messages(context: Context, rows: list[Json]) -> list[Json]:
 def _save_account(context: Context, row: Json, user: sqlite3.Row | None) -> Json:
     db, user_id = context.db, user["id"] if user else 0
     row["auth"] = row["auth"] or (user["auth"] if user else "manual")
-    changes = {name: row[name] for name in _COLUMNS if not user or row[name] != user[name].strip()}
+    given = [name for name in _COLUMNS if name in row]
+    changes = {name: row[name] for name in given if not user or row[name] != user[name].strip()}
     suspension = {"suspended": 1} if row["suspended"] and not (user and user["suspended"]) else {}
     fields, field_code = _find_field_changes(context, user_id, row.get("fields", []))
     if not (changes or suspension or fields or field_code):

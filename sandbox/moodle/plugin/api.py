@@ -38,7 +38,8 @@ def _rows(*names: str, **lists: Node) -> ListParam:
 
 
 _ACCOUNTS: Final = _rows(
-    *("user", "username", "firstname", "middlename", "lastname", "email", "auth", "suspended"),
+    *("user", "username", "firstname", "lastname", "email", "auth", "suspended"),
+    middlename=ScalarParam("raw"),
     fields=_rows("shortname", "value"),
 )
 _COMPLETIONS: Final = _values(rows=_rows("user", "course", "completed", "expires"))

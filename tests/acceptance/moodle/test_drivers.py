@@ -60,6 +60,22 @@ async def test_deleted_account_is_told_from_a_lost_one(rig):
         assert await driver.find_deleted_accounts(lms_ids) == {str(deleted)}
 
 
+async def test_middle_names_change_only_if_they_are_known(rig):
+    driver = rig.plugin
+    await driver.describe_plugin()
+    account = replace(LEARNER, idnumber="999-2", username="second", email="second@trust.example")
+    steps = [
+        (account, ""),
+        (replace(account, middle_names="Ann"), "Ann"),
+        (replace(account, last_name="Renamed"), "Ann"),
+        (replace(account, cleared=("middle_names",)), ""),
+    ]
+    for written, middle_names in steps:
+        await driver.ensure_account([written])
+        stored = await driver.find_account(account.idnumber)
+        assert (stored.middle_names, stored.last_name) == (middle_names, written.last_name)
+
+
 async def test_only_the_named_resets_that_still_wait_are_approved(rig):
     site, driver, day = rig.site, rig.plugin, rig.day(-400)
     own, others = [f"999-{number}" for number in range(2, 12)], ["998-1"]  # together more than a night's limit

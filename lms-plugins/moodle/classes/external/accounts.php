@@ -19,6 +19,7 @@ namespace local_esrbridge\external;
 use core_external\external_function_parameters;
 use core_external\external_multiple_structure;
 use core_external\external_single_structure;
+use core_external\external_value;
 use local_esrbridge\account_writer;
 use local_esrbridge\links;
 use local_esrbridge\login_messages;
@@ -135,7 +136,8 @@ final class accounts extends base {
      */
     public static function save_accounts_parameters(): external_function_parameters {
         return self::row_parameters([
-            'user', 'username', 'firstname', 'middlename', 'lastname', 'email', 'auth', 'suspended',
+            'user', 'username', 'firstname', 'lastname', 'email', 'auth', 'suspended',
+            'middlename' => new external_value(PARAM_RAW, 'Middle names, which stay as they are if left out', VALUE_OPTIONAL),
             'fields' => self::rows(['shortname', 'value']),
         ], ['create']);
     }

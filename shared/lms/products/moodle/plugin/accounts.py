@@ -2,9 +2,9 @@
 
 from collections.abc import AsyncIterator, Sequence
 from contextlib import suppress
-from dataclasses import replace
 from typing import Final
 
+from shared.common.json_types import Json
 from shared.errors import LmsMisconfiguredError
 from shared.lms.linking_port import AccountLink, IdnumberChange, LoginMessage
 from shared.lms.products.moodle.accounts.adopt import BRIDGE_IDNUMBER
@@ -22,6 +22,8 @@ MAX_SLOW_ROWS_PER_CALL: Final = 50
 """For rows that each hash a password and send an e-mail, or compare a user's training."""
 
 MAX_UPDATES_PER_CALL: Final = 250
+
+OPTIONAL_MIDDLE_NAMES_PROTOCOL_VERSION: Final = 5
 
 
 class PluginAccounts:
@@ -136,18 +138,18 @@ class PluginAccounts:
         return self.list_accounts("")
 
     async def _save_accounts(self, accounts: Sequence[Account], size: int, *, creates: bool) -> list[OperationResult]:
-        sendable = await self._repeat_middle_names([account for account in accounts if _can_send(account)])
-        rows = [_to_row(account) for account in sendable]
+        rows = [_to_row(account) for account in accounts if _can_send(account)]
+        if self._plugin.protocol < OPTIONAL_MIDDLE_NAMES_PROTOCOL_VERSION:
+            await self._add_stored_middle_names([row for row in rows if "middlename" not in row])
         results = iter(await self._change_accounts("save_accounts", rows, size, create=creates))
         return [next(results) if _can_send(item) else OperationResult("rejected", "value-invalid") for item in accounts]
 
-    async def _repeat_middle_names(self, accounts: Sequence[Account]) -> list[Account]:
-        """The plugin always writes middle names, so an account with unknown ones is sent those that it has."""
-        sought = [AccountSearchCriteria(account.idnumber) for account in accounts if "middle_names" in account.unknown]
-        names: dict[str, str | None] = {}
-        for criteria, candidates in zip(sought, await self.find_candidates(sought), strict=True):
-            names |= {item.idnumber: item.middle_names for item in candidates if item.idnumber == criteria.idnumber}
-        return [replace(item, middle_names=names.get(item.idnumber) or item.middle_names) for item in accounts]
+    async def _add_stored_middle_names(self, rows: Sequence[Json]) -> None:
+        """An older plugin always writes middle names, so an account with unknown ones is sent those that it has."""
+        found = await self.find_candidates([AccountSearchCriteria(row["user"]) for row in rows])
+        for row, candidates in zip(rows, found, strict=True):
+            names = {candidate.idnumber: candidate.middle_names for candidate in candidates}
+            row["middlename"] = names.get(row["user"]) or ""
 
     async def _change_accounts(
         self, function: str, rows: Sequence[object], size: int = MAX_ROWS_PER_CALL, **options: object
@@ -172,19 +174,21 @@ def _can_send(account: Account) -> bool:
     return is_sendable("".join(values))
 
 
-def _to_row(account: Account) -> dict[str, object]:
+def _to_row(account: Account) -> Json:
     account = normalise_account(account)
-    return {
+    row: Json = {
         "user": account.idnumber,
         "username": account.username,
         "firstname": account.first_name,
-        "middlename": account.middle_names,
         "lastname": account.last_name,
         "email": account.email,
         "auth": account.auth,
         "suspended": account.suspended,
         "fields": [{"shortname": field.name, "value": field.value} for field in account.fields],
     }
+    if "middle_names" not in account.unknown:
+        row["middlename"] = account.middle_names
+    return row
 
 
 def to_user_id(lms_id: str) -> int:

@@ -153,3 +153,17 @@ async def test_capability_that_is_taken_away_stops_the_work_instead_of_rejecting
     with pytest.raises(LmsMisconfiguredError) as caught:
         await writer.record_completion([FIRE])
     assert caught.value.finding == "right-missing"
+
+
+@pytest.mark.parametrize(("protocol", "reads"), [(4, 1), (5, 0)])
+async def test_unknown_middle_names_are_kept_and_only_an_old_plugin_needs_a_read(site, monkeypatch, protocol, reads):
+    monkeypatch.setattr(listing, "PROTOCOL", protocol)
+    (account,) = build_accounts(1)
+    async with open_plugin_writer(site) as writer:
+        await writer.check()
+        await writer.ensure_account([replace(account, middle_names="Ann")])
+        site.calls.clear()
+        await writer.update_account([replace(account, last_name="Renamed")])
+        assert len(list_calls(site, "find_accounts")) == reads
+        stored = await writer.find_account(account.idnumber)
+    assert (stored.middle_names, stored.last_name) == ("Ann", "Renamed")
