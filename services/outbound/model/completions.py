@@ -9,7 +9,7 @@ from services.outbound.model.esr_holdings import Amendments, EsrFeed, SentComple
 from services.outbound.model.esr_records import NO_CONTEXT, CompletionContent, ItemContext, person_columns
 from services.outbound.model.esr_state import CompletionItem
 from services.outbound.model.holds import make_digest
-from shared.common.basis import DOUBTS
+from shared.common.basis import DOUBTS, Basis
 from shared.esr.abilities import Abilities
 from shared.events import Change, Person, PersonState
 
@@ -198,6 +198,11 @@ class CompletionCase:
         """Its basis, if that may not be training."""
         basis: str = self.event_data.get("basis", "")
         return basis if basis in DOUBTS else ""
+
+    @property
+    def may_be_e_learning(self) -> bool:
+        """Whether it rests on an attempt, or the LMS does not say what it rests on."""
+        return self.event_data.get("basis", "") in ("", Basis.ATTEMPT)
 
     @property
     def is_rejected(self) -> bool:

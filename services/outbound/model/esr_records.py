@@ -10,6 +10,9 @@ from shared.events import EsrRecord, Person
 FREE_TEXT_COLUMNS = ("certification_method", "source_course")
 """Columns containing free text from the LMS. ESR does not match on them, so they may be left out."""
 
+ASSUMED_METHOD = "e-Learning"
+"""The method of every completion from a plugin or a report, which name none."""
+
 
 class CompletionContent(msgspec.Struct, frozen=True, omit_defaults=True):
     """An achievement's fields, named as in CertificationCompleted. Dates are ISO strings."""

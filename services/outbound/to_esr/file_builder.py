@@ -15,6 +15,7 @@ from services.outbound.holds.gate import Admitted, admit_to_esr
 from services.outbound.model.completions import CompletionCase, EsrChange, NextStep
 from services.outbound.model.esr_interface import describe_interface
 from services.outbound.model.esr_records import (
+    ASSUMED_METHOD,
     FREE_TEXT_COLUMNS,
     completion_record,
     make_reference,
@@ -221,6 +222,10 @@ class CompletionFileBuilder:
         if unfit and not _awaits_resend(case):  # the achievement matters more than its course or method
             facts = {fact: value for fact, value in facts.items() if fact not in unfit}
             line = spell_record(self._profile, self._kind, name, facts)
+        if record.content.method == ASSUMED_METHOD and not case.may_be_e_learning:
+            without_method = spell_record(self._profile, self._kind, name, facts | {"certification_method": ""})
+            if not without_method.faults:
+                return without_method
         return line
 
 

@@ -316,6 +316,32 @@ async def test_a_completion_that_an_earlier_release_refused_for_its_course_waits
     assert [record.get("source_course", "") for record in bench.records(name)] == [""]
 
 
+@pytest.mark.parametrize(
+    ("basis", "method", "sent"),
+    [
+        ("", "e-Learning", "e-Learning"),
+        ("attempt", "e-Learning", "e-Learning"),
+        ("attendance", "e-Learning", ""),
+        ("sign-off", "e-Learning", ""),
+        ("attendance", "Classroom", "Classroom"),
+    ],
+)
+async def test_training_without_an_attempt_is_not_called_e_learning(bench, basis, method, sent):
+    await bench.send_completion(basis=basis, method=method)
+    (name,) = await bench.run_night()
+    assert [record.get("certification_method", "") for record in bench.records(name)] == [sent]
+
+
+async def test_esr_that_requires_a_method_still_gets_a_class(open_bench, tmp_path):
+    profile = tmp_path / "profile.yaml"
+    profile.write_text("extends: esr-cstf\nrecords: {TCA: {change: [certification_method M]}}\n")
+    async with open_bench(profile=str(profile)) as bench:
+        await bench.send_person()
+        await bench.send_completion(basis="attendance", method="e-Learning")
+        (name,) = await bench.run_night()
+        assert [record["certification_method"] for record in bench.records(name)] == ["e-Learning"]
+
+
 async def test_rows_over_the_limit_go_into_more_files_at_the_cut_off(open_bench: BenchFactory) -> None:
     async with open_bench(completions={"rows_per_file": 2}) as bench:
         await bench.send_person()
