@@ -25,6 +25,9 @@ def test_only_confirmed_approved_and_unexplained_completions_are_removed(trust, 
     vpd = account(person).partition("-")[0]
 
     trust.lms.remove_recalled(f"--trust={vpd}", f"--file={unapproved}", "--confirm")
+    rewritten = tmp_path / "rewritten.csv"
+    rewritten.write_text(approved.read_text().replace(str(second), f"{second:%d/%m/%Y}"))
+    assert "spreadsheet" in trust.lms.remove_recalled(f"--trust={vpd}", f"--file={rewritten}", "--confirm")
     trust.lms.remove_recalled("--trust=999", f"--file={approved}", "--confirm")
     trust.lms.remove_recalled(f"--trust={vpd}", f"--file={approved}")
     assert trust.lms.completions(account(person), COURSE) == {first, second}
