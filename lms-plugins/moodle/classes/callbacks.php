@@ -44,7 +44,7 @@ final class callbacks {
             $iscurrent = (bool) $ledger->get_current();
             $sentences = [
                 training_page::describe($record),
-                $iscurrent ? '' : get_string('takeagain', 'local_esrbridge'),
+                $iscurrent ? '' : get_string(self::awaits_mark($ledger) ? 'awaitsmark' : 'takeagain', 'local_esrbridge'),
                 $ledger->get_due() ? get_string('askforreset', 'local_esrbridge') : '',
                 \html_writer::link(new \moodle_url('/local/esrbridge/index.php'), get_string('mytraining', 'local_esrbridge')),
             ];
@@ -149,5 +149,25 @@ final class callbacks {
     public static function record_deleted_part(\core\event\base $event): void {
         $kind = $event instanceof \core\event\course_module_deleted ? 'cm' : 'item';
         course_archives::watch($event->courseid, $kind . $event->objectid);
+    }
+
+    /**
+     * Returns whether the course needs work that the learner has handed in since their last training, and nobody has marked.
+     *
+     * @param ledger $ledger
+     * @return bool
+     */
+    private static function awaits_mark(ledger $ledger): bool {
+        $unmet = array_filter($ledger->criteria->list_single(), fn($criterion) => !$criterion->ismet);
+        $parts = array_column($unmet, 'part');
+        $isneeded = fn($activity) => in_array($activity->modname, ['assign', 'quiz']) && in_array("cm$activity->id", $parts);
+        $attempts = new attempts([$ledger->userid]);
+        foreach (array_filter(get_fast_modinfo($ledger->course->id)->get_cms(), $isneeded) as $activity) {
+            $latest = result::choose_best($attempts->list_results($ledger->userid, $activity));
+            if ($latest && $latest->score === null && $latest->time > $ledger->get_leading()->timecompleted) {
+                return true;
+            }
+        }
+        return false;
     }
 }

@@ -214,6 +214,9 @@ switch ($argv[2]) {
     case 'begin_work':
         begin_work($user, $course, $input['name']);
         break;
+    case 'read_notice':
+        echo read_notice($user, $course);
+        break;
     case 'finish_work':
         echo finish_work($user, $course, $input['name']);
         break;

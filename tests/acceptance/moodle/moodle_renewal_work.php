@@ -132,3 +132,13 @@ function open_certificate(stdClass $user, stdClass $course): stdClass {
     }
     return $DB->get_record('customcert_issues', $key, '*', MUST_EXIST);
 }
+
+// Returns what the top of the course's page tells a learner.
+function read_notice(stdClass $user, stdClass $course): string {
+    global $PAGE;
+    core\session\manager::set_user($user);
+    $PAGE->set_course($course);
+    $PAGE->set_url('/course/view.php', ['id' => $course->id]);
+    core\di::get(core\hook\manager::class)->dispatch(new core\hook\output\before_http_headers($PAGE->get_renderer('core')));
+    return implode(' ', array_map(fn($notification) => $notification->get_message(), core\notification::fetch()));
+}

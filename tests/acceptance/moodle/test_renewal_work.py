@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.acceptance.moodle.real_site import wants_real_site
 from tests.acceptance.moodle.renewals import COURSE, add_course, add_trained, go_to, show, train
 from tests.acceptance.trust import FIRE, account
 
@@ -36,6 +37,21 @@ def test_unfinished_work_stays_as_the_first_attempt_and_renews(trust, has_recomp
     assert finish(trust, person, *RESUMABLE) == [1] * 5
     trust.run_nights(2)
     assert (show(trust, person), trust.esr.days(person, FIRE)) == ([second], [first, second])
+
+
+@pytest.mark.skipif(not wants_real_site(), reason="Only a real Moodle site has pages.")
+def test_learner_whose_work_awaits_marking_is_not_told_to_start_again(trust):
+    add_course(trust, "workbook")
+    waiter, failer, _ = people = add_trained(trust, 3, "workbook")
+    go_to(trust, 334)
+    begin(trust, waiter, "workbook")
+    train(trust, failer, "workbook", is_pass=False)
+    go_to(trust, 337)
+
+    notices = [trust.lms.act("read_notice", user=account(person), course=COURSE) for person in people]
+
+    assert ["take this course again" in notice for notice in notices] == [False, True, True]
+    assert "waiting to be marked" in notices[0]
 
 
 def test_old_work_is_put_back_exactly_before_the_work_that_stayed(trust):

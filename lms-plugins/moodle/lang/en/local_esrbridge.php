@@ -28,6 +28,7 @@ $string['archived'] = 'Archived';
 $string['archives'] = 'Earlier work';
 $string['archivesintro'] = 'This work was taken out of the course so that the course could be taken again. It has not been deleted.';
 $string['askforreset'] = 'It cannot be taken again until it has been reset. If it is not reset by tomorrow, ask your learning team.';
+$string['awaitsmark'] = 'Your new work is waiting to be marked. Please finish any other activities that this course needs.';
 $string['cliapprove'] = 'To approve exactly these, run this again with --approve={$a}';
 $string['cliconfirm'] = 'Nothing was changed. If this is right, add --confirm.';
 $string['clicourse'] = 'No course has the ID number "{$a}". Set it in the course settings first. Nothing was changed.';
