@@ -1,0 +1,100 @@
+"""The facts that a staff list and a competence report can give."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Final, Literal
+
+from shared.esr.faults import Fault
+
+ColumnChoice = Mapping[str, str]
+"""The heading of the column that has each fact. No other column is read."""
+
+
+@dataclass(frozen=True, slots=True)
+class ReportFact:
+    """One fact. An ``end_date`` may be open, and is then left out."""
+
+    name: str
+    label: str
+    form: Literal["text", "number", "date", "end_date", "birth_date", "yes_no", "email"] = "text"
+
+
+@dataclass(frozen=True, slots=True)
+class ReportType:
+    """A kind of report. A choice of columns must have one fact of each entry in ``needs``."""
+
+    label: str
+    facts: tuple[ReportFact, ...]
+    needs: tuple[tuple[str, ...], ...]
+
+
+@dataclass(frozen=True, slots=True)
+class ReportRow:
+    """A row's values by fact, without empty ones. Dates are in ISO form, and yes and no are Y and N."""
+
+    line: int
+    values: dict[str, str]
+    faults: tuple[Fault, ...] = ()
+
+
+LEVELS: Final = tuple(f"level_{number}" for number in range(1, 11))
+"""The organisations above a ward, from the top down."""
+
+_NUMBERS: Final = (
+    ReportFact("employee_number", "Employee number", "number"),
+    ReportFact("assignment_number", "Assignment number", "number"),
+)
+_ANY_NUMBER: Final = tuple(fact.name for fact in _NUMBERS)
+
+STAFF_LIST: Final = ReportType(
+    "staff list",
+    (
+        *_NUMBERS,
+        ReportFact("primary", "Primary assignment", "yes_no"),
+        *(ReportFact(name, f"Organisation level {number}") for number, name in enumerate(LEVELS, start=1)),
+        ReportFact("organisation", "Ward or department"),
+        ReportFact("position", "Position"),
+        ReportFact("staff_group", "Staff group"),
+        ReportFact("job_role", "Job role"),
+        ReportFact("pay_scale", "Pay scale"),
+        ReportFact("category", "Assignment category"),
+        ReportFact("status", "Assignment or absence status"),
+        ReportFact("start", "Assignment start date", "date"),
+        ReportFact("end", "Assignment end date", "end_date"),
+        ReportFact("manager_employee_number", "Manager's employee number", "number"),
+        ReportFact("manager_assignment_number", "Manager's assignment number", "number"),
+        ReportFact("assignment_id", "Assignment ID", "number"),
+        ReportFact("organisation_id", "Ward's ID", "number"),
+        ReportFact("position_id", "Position ID or number", "number"),
+    ),
+    (_ANY_NUMBER,),
+)
+"""Beside a feed, which says who the people are."""
+
+STAFF_LIST_WITH_PEOPLE: Final = ReportType(
+    "staff list",
+    (
+        *STAFF_LIST.facts,
+        ReportFact("last_name", "Last name"),
+        ReportFact("first_name", "First name"),
+        ReportFact("full_name", "Full name"),
+        ReportFact("email", "E-mail address", "email"),
+        ReportFact("date_of_birth", "Date of birth", "birth_date"),
+        ReportFact("ni_number", "NI number"),
+        ReportFact("hire_date", "Hire date", "date"),
+        ReportFact("leaving_date", "Leaving date", "end_date"),
+    ),
+    (_ANY_NUMBER, ("last_name", "full_name")),
+)
+"""For a readiness report, which has no feed. A full name is read as a last and a first name."""
+
+COMPETENCE_REPORT: Final = ReportType(
+    "competence report",
+    (
+        *_NUMBERS,
+        ReportFact("competence", "Competence name"),
+        ReportFact("achieved", "Date achieved", "date"),
+        ReportFact("expires", "Expiry date", "end_date"),
+    ),
+    (_ANY_NUMBER, ("competence",), ("achieved",)),
+)
