@@ -36,7 +36,14 @@ LMS_STREAM: Final = "lms"
 TRUST_STREAM: Final = "trust"
 """The stream of a trust's own lists of people, applied in any order."""
 
-RELEASABLE_CODES: Final = frozenset({FileCode.F006, FileCode.F008, FileCode.F016, FileCode.F017, FileCode.F018})
+POSTS_STREAM: Final = "posts"
+"""The stream of a second source of posts. Its files take turns with the feed's, and are published as part of it."""
+
+STAFF_LIST_KIND: Final = "staff_list"
+
+RELEASABLE_CODES: Final = frozenset(
+    {FileCode.F006, FileCode.F008, FileCode.F016, FileCode.F017, FileCode.F018, FileCode.F023}
+)
 """Hold codes that an operator may override. Refusals (F014, F015) are final."""
 
 WEEK: Final = timedelta(days=7)

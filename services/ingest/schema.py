@@ -305,3 +305,10 @@ FEED_FINDINGS: Final = Table(
     Column("sentence", Text, nullable=False),
 )
 """What stopped the last read of a feed, until a read succeeds."""
+
+COLUMN_CHOICES: Final = Table(
+    "column_choices",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("choice", JSONB, nullable=False, comment="the staff list's heading for each fact"),
+)

@@ -25,6 +25,7 @@ from shared.config.lms import LmsSettings
 from shared.config.mappings import MappingSet
 from shared.config.notifications import NotificationChannel, TimeOfDay
 from shared.config.people import PeopleSettings
+from shared.config.posts import PostSettings
 from shared.config.retention import RetentionSettings
 from shared.config.secret_file import Sender
 from shared.config.surges import SurgePolicy
@@ -115,6 +116,8 @@ class TrustConfig(MappingSet):
     """The layout of the trust's ESR files: a built-in profile, or a ``.yaml`` file relative to ``bridge.yaml``."""
     esr: Connection = Connection()
     """The connection for ESR's files. Without one, another system fills ``from-esr`` and empties ``to-esr``."""
+    posts: PostSettings = PostSettings()
+    """A staff list or GO feed, for the wards, positions and managers that ESR's feed lacks."""
     lms: LmsSettings = LmsSettings()
     """The trust's learning management system."""
     people: PeopleSettings = PeopleSettings()
@@ -175,6 +178,7 @@ class TrustConfig(MappingSet):
             profile = str(folder / profile)
         parts = {
             "esr": self.esr.resolve_paths(folder),
+            "posts": self.posts.resolve_paths(folder),
             "lms": self.lms.resolve_paths(folder),
             "accounts": self.accounts.resolve_paths(folder),
             "notify": tuple(channel.resolve_paths(folder) for channel in self.notify),

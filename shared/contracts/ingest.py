@@ -56,7 +56,7 @@ class UploadQuery(RequestModel):
     """The name of an uploaded file and its destination folder."""
 
     name: str = Field(pattern=r"^[^/\\\x00-\x1f]{1,200}$")
-    origin: Literal["esr", "lms", "trust"] = "esr"
+    origin: Literal["esr", "lms", "trust", "posts"] = "esr"
 
 
 class FeedDayQuery(RequestModel):

@@ -133,6 +133,16 @@ class FileCode(Code):
             "it and ask for another."
         ),
     )
+    F022 = (
+        "F022",
+        "The trust has not said how to read its staff list",
+        "Set `posts.source` in bridge.yaml, and choose the columns with `esrbridge staff-list columns`.",
+    )
+    F023 = (
+        "F023",
+        "The staff list or GO file seems to be cut off or filtered",
+        "Export it again without filters. If it is right, release it: staff who are not in it keep their posts.",
+    )
 
 
 class RecordCode(Code):
@@ -216,6 +226,11 @@ class RecordCode(Code):
         "R114",
         "The first name is empty, so the person was loaded without one (warning)",
         "If the person has only one name, no action is needed. Otherwise add the first name in the source system.",
+    )
+    R115 = (
+        "R115",
+        "Two rows of a staff list describe the same assignment differently",
+        "Correct the list and send it again, or replay the right row and discard the other.",
     )
     B201 = (
         "B201",

@@ -17,7 +17,7 @@ from services.ingest.schema import FILES
 from services.ingest.store import AnyRow, Arrival
 from shared.esr.faults import FileCode
 
-VERSIONED_ORIGINS: Final = frozenset({"lms", "trust"})
+VERSIONED_ORIGINS: Final = frozenset({"lms", "trust", "posts"})
 """Origins whose files are often saved again under the same name."""
 
 _FAILED: Final = frozenset({"quarantined", "refused", "discarded"})
@@ -37,9 +37,7 @@ async def assign_name(connection: AsyncConnection, arrival: Arrival) -> Arrival:
     # exclude files that earlier releases refused with F014
     if known and known[0].name == versions[0].name and known[0].code != FileCode.F014:
         return _with_name(arrival, known[0].name)
-    return _with_name(
-        arrival, await _next_free_name(connection, arrival, len({version.name for version in versions}) + 1)
-    )
+    return await name_next_version(connection, arrival, len({version.name for version in versions}) + 1)
 
 
 def _with_name(arrival: Arrival, name: str) -> Arrival:
@@ -54,12 +52,12 @@ async def _load_versions(connection: AsyncConnection, arrival: Arrival) -> Seque
     return sorted(rows, key=lambda row: (len(row.name), row.name, row.status not in _FAILED), reverse=True)
 
 
-async def _next_free_name(connection: AsyncConnection, arrival: Arrival, number: int) -> str:
-    """Return the next unused name, numbered as a browser numbers downloads."""
+async def name_next_version(connection: AsyncConnection, arrival: Arrival, number: int = 2) -> Arrival:
+    """Return the arrival under the next unused name, numbered as a browser numbers downloads."""
     path = PurePath(arrival.name)
     while True:
         name = f"{path.stem} ({number}){path.suffix}"
         query = select(FILES.c.name).where(FILES.c.vpd == arrival.vpd, FILES.c.name == name).limit(1)
         if await connection.scalar(query) is None:
-            return name
+            return _with_name(arrival, name)
         number += 1

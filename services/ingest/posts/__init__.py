@@ -1,0 +1,1 @@
+"""Reads a second source of posts: a staff list, or a feed beside the main one."""
