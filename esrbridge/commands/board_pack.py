@@ -31,6 +31,8 @@ def write_pack(target: "Target", filters: Mapping[str, Any], form: str, output: 
     pack = run_async(target.run_reads(lambda session: session.call(GET_PACK, **filters)))
     with exit_on_error():
         if pack.covers and not pack.headcount.total:
+            if pack.gap_note:
+                raise ConfigurationError(f"nobody matches --organisation and --staff-group. {pack.gap_note}")
             raise ConfigurationError(
                 "nobody matches --organisation and --staff-group. To list their values, use --by organisation "
                 "--format csv or --by staff-group"
@@ -41,6 +43,8 @@ def write_pack(target: "Target", filters: Mapping[str, Any], form: str, output: 
     with exit_on_error():
         save_file(output, _render(pack, chosen))
     typer.echo(f"{output}: {pack_sheets.name_owner(pack)}, {pack_sheets.name_period(pack)}")
+    if pack.gap_note:
+        typer.echo(pack.gap_note, err=True)
 
 
 def _render(pack: BoardPack, form: str) -> bytes:

@@ -129,6 +129,8 @@ def compliance(
         _write_report(report, "json" if json_ else form, output)
     if form == "csv":  # the file stays a plain table
         typer.echo("\n".join(report.notes), err=True)
+    elif output and report.gap_note:
+        typer.echo(report.gap_note, err=True)
 
 
 def _write_report(report: "Report", form: Format, output: Path | None) -> None:

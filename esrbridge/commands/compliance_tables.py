@@ -26,7 +26,10 @@ _STATUS_WORDS: Final = {"compliant": "ok", "expired": "EXP", "never": "NONE"}
 def print_report(report: dict[str, Any], screen: Console) -> None:
     """Print a report, followed by the rules that it follows."""
     is_grouped = "by" in report
-    if "subjects" in report:
+    is_empty = not report["total"]["required"] if is_grouped else not report["rows"]
+    if is_empty and report.get("post_gaps", {}).get("missing"):
+        screen.print("Nobody was found for this report.")
+    elif "subjects" in report:
         table = _build_matrix(report) if is_grouped else _build_people_matrix(report)
         # Rich would shorten cells to fit the terminal.
         screen.width = max(screen.width, screen.measure(table, options=screen.options.update_width(10_000)).maximum)
@@ -77,8 +80,13 @@ def _name_row(row: dict[str, Any]) -> str:
 
 
 def _list_person_columns(report: dict[str, Any]) -> list[str]:
-    named = any("name" in row for row in report["rows"])
-    return [column for column in _PERSON_COLUMNS if named or column != "name"]
+    missing = report.get("post_gaps", {}).get("missing", ())
+    is_shown = {
+        "name": any("name" in row for row in report["rows"]),
+        "organisation": "organisations" not in missing,
+        "staff_group": "staff_groups" not in missing,
+    }
+    return [column for column in _PERSON_COLUMNS if is_shown.get(column, True)]
 
 
 def _to_text(row: dict[str, Any], column: str) -> str:

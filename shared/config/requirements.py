@@ -42,6 +42,11 @@ class RequirementCode(Code):
         "the requirements in bridge.yaml are not used",
         "Remove them from bridge.yaml, or roll back the applied versions to use them again.",
     )
+    QW11 = (
+        "QW11",
+        "a rule selects people by something that is known for nobody, such as wards",
+        "A staff list from ESR can supply them (see docs/staff-list.md).",
+    )
 
 
 def requirements_from_yaml(text: str) -> RequirementSet:

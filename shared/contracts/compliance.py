@@ -8,6 +8,7 @@ from pydantic import Field
 from shared.contracts.base import STORABLE, TRUST, RequestModel, ResponseModel
 from shared.contracts.choices import MAX_COMPLIANCE_ROWS, ComplianceGrouping, ComplianceStatus, MatrixGrouping
 from shared.contracts.operation import Audit, Operation
+from shared.contracts.post_gaps import PostGaps
 from shared.contracts.rights import Right
 from shared.formats.spreadsheets import Sheet
 
@@ -133,6 +134,12 @@ class ComplianceReport(ResponseModel):
     organisation_path: list[Heading] = Field(default_factory=list)
     subject_name: str = ""
     covers: str = Field(default="", description="Whose figures these are. Empty for the whole trust.")
+    post_gaps: PostGaps = Field(default_factory=PostGaps)
+
+    @property
+    def gap_note(self) -> str:
+        """The one of ``notes`` that says what is not known about posts; empty if there is none."""
+        return self.post_gaps.describe(is_stored=self.basis == "stored")
 
     def mark_basis(self, table: Sheet, heading: str) -> Sheet:
         """Add a last column to a table that is recalculated or a forecast, so that every copy of a row says so."""

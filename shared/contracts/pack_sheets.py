@@ -9,6 +9,7 @@ from shared.common.clock import format_day
 from shared.common.counts import format_count
 from shared.contracts.board import Assurance, BoardPack, ChartPoint, ChartSeries, Variation
 from shared.contracts.compliance import ComplianceMatrix, ComplianceRow
+from shared.contracts.post_gaps import describe_missing
 from shared.formats.cstf import format_competence_name
 from shared.formats.spreadsheets import Sheet
 
@@ -35,12 +36,15 @@ STARTERS_NOTE: Final = (
 
 def build_sheets(pack: BoardPack) -> list[Sheet]:
     """Return the workbook's sheets."""
+    counts = _tabulate_counts(pack)
     tables = [
         tabulate_subjects(pack),
-        tabulate_matrix("By division", pack.divisions),
-        tabulate_matrix("By staff group", pack.staff_groups),
-        _tabulate_counts(pack),
-        tabulate_wards(pack),
+        _explain_if_empty(pack, tabulate_matrix("By division", pack.divisions), pack.divisions.rows, "organisations"),
+        _explain_if_empty(
+            pack, tabulate_matrix("By staff group", pack.staff_groups), pack.staff_groups.rows, "staff_groups"
+        ),
+        _explain_if_empty(pack, counts, counts.rows, "organisations", "staff_groups"),
+        _explain_if_empty(pack, tabulate_wards(pack), pack.wards, "organisations"),
         tabulate_expiries(pack),
     ]
     notes = [*pack.notes, *pack.chart_notes, STARTERS_NOTE]
@@ -94,7 +98,8 @@ def list_highlights(pack: BoardPack) -> list[str]:
         "Below the target": [row.name for row in lowest_first if row.percent < pack.target_percent],
     }
     lines = [f"{label}: {_join_names(found)}." for label, found in names.items() if found]
-    lines.append(f"Wards and teams below the target: {below:,} of {len(pack.wards):,}.")
+    if pack.wards:
+        lines.append(f"Wards and teams below the target: {below:,} of {len(pack.wards):,}.")
     lines.append(f"Expiring within 90 days: {format_count(total.valid - total.compliant, 'requirement')}.")
     for month in (month for month in pack.starters if month.day == pack.day):
         hours = (
@@ -204,8 +209,18 @@ def tabulate_starters(pack: BoardPack) -> Sheet:
     return Sheet("Starters", headings, rows)
 
 
+def _explain_if_empty(pack: BoardPack, table: Sheet, groups: Sequence[object], *facts: str) -> Sheet:
+    """A sheet without groups says why. It stays in the workbook, because other workbooks may refer to it."""
+    missing = [fact for fact in facts if fact in pack.post_gaps.missing]
+    if groups or not missing:
+        return table
+    return Sheet(table.title, ["Not available"], [[describe_missing(missing, is_stored=pack.basis == "stored")]])
+
+
 def _list_summary(pack: BoardPack) -> list[Sequence[object]]:
     count, total = pack.headcount, pack.total
+    below = sum(row.percent < pack.target_percent for row in pack.wards)
+    lacks_wards = "organisations" in pack.post_gaps.missing and not pack.wards
     return [
         ("Figures for", name_owner(pack)),
         ("Period", name_period(pack)),
@@ -222,11 +237,12 @@ def _list_summary(pack: BoardPack) -> list[Sequence[object]]:
         ("Valid, %", total.percent if total.required else None),
         ("Target, %", pack.target_percent),
         ("More needed for target", count_shortfall(total, pack.target_percent)),
-        ("Wards and teams", len(pack.wards)),
-        ("Wards and teams below the target", sum(row.percent < pack.target_percent for row in pack.wards)),
+        ("Wards and teams", "Not known" if lacks_wards else len(pack.wards)),
+        ("Wards and teams below the target", "Not known" if lacks_wards else below),
         ("Variation and assurance", pack.overall.statement),
         ("ESR and the LMS", pack.verification_statement),
         *(("In brief", line) for line in list_highlights(pack)),
+        *(("Note", caveat) for caveat in pack.caveats),
     ]
 
 

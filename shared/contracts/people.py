@@ -135,6 +135,7 @@ class PersonMatches(ResponseModel):
 
     total: int
     people: list[PersonMatch]
+    lacks_wards: bool = Field(default=False, description="Nobody in the trust has an organisation.")
 
 
 class Post(ResponseModel):

@@ -22,6 +22,7 @@ from shared.contracts.base import (
 from shared.contracts.choices import MAX_ROWS, PlanStage
 from shared.contracts.command import Command, Table
 from shared.contracts.operation import Audit, Operation
+from shared.contracts.post_gaps import describe_missing
 from shared.contracts.rights import Right
 
 MAX_POSITION: Final = 2**31 - 1
@@ -274,7 +275,7 @@ COMMANDS: Final = (
         "go-live wards",
         LIST_ORGANISATIONS,
         "List the wards and other organisations for which a stage can be applied.",
-        text=Table({"Name": "{name}", "ID": "{id}"}, empty="ESR has sent no organisations yet."),
+        text=Table({"Name": "{name}", "ID": "{id}"}, empty=describe_missing(["organisations"])),
     ),
     Command(
         "go-live start",

@@ -12,6 +12,7 @@ from pydantic import Field, model_validator
 from shared.contracts.base import STORABLE, TRUST, Counts, Identifier, RequestModel, ResponseModel
 from shared.contracts.choices import MAX_COMPLIANCE_ROWS
 from shared.contracts.operation import Audit, Operation
+from shared.contracts.post_gaps import PostGaps
 from shared.contracts.rights import Right
 
 EARLIEST_DAY: Final = date(1948, 1, 1)
@@ -209,6 +210,7 @@ class StartersReport(ResponseModel):
     starters: list[Starter]
     undated_total: int
     undated: list[Starter]
+    post_gaps: PostGaps = Field(default_factory=PostGaps)
 
 
 _PATH: Final = f"{TRUST}/starters"

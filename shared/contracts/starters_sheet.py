@@ -75,7 +75,7 @@ def list_figures(report: StartersReport) -> list[tuple[str, str]]:
     share = "" if figures.percent is None else f" ({figures.percent:g}%)"
     values = (
         f"{figures.starters:,}",
-        f"{figures.fully_trained:,} of {figures.with_requirements:,}{share}",
+        f"{figures.fully_trained:,} of {figures.with_requirements:,}{share}" if share else "Nobody to count",
         f"{figures.records_transferred:,}",
         "No durations set" if figures.hours_saved is None else f"{figures.hours_saved:,.1f} (estimate)",
         f"{figures.repeated:,}",
@@ -87,6 +87,7 @@ def list_caveats(report: StartersReport) -> list[str]:
     """Return what a reader of the figures needs to know."""
     figures = report.figures
     caveats = (
+        (report.post_gaps.missing, report.post_gaps.describe()),
         (figures.to_start, f"Yet to start: {figures.to_start:,}. Their figures are a forecast."),
         (figures.left, f"Left since, and still counted: {figures.left:,}."),
         (

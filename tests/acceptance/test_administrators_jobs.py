@@ -2,6 +2,7 @@
 
 import asyncio
 from importlib import import_module
+from pathlib import Path
 
 import asyncpg
 import pytest
@@ -9,6 +10,9 @@ import pytest
 from tests.acceptance.established import LINK_BY_NUMBER, add_old_account, edit_person
 from tests.acceptance.site_interface import SiteJob
 from tests.acceptance.trust import account
+from tests.dialects.esr.records import Person
+from tests.dialects.esr.system import SmallEsr
+from tests.dialects.known import EXAMPLE
 from tests.support.embedded import keep_database_running
 
 LIST_EMPTIED = import_module("services.outbound.migrations.versions.0044_emptied_jobs").LIST_EMPTIED
@@ -70,6 +74,30 @@ def test_values_that_esr_lacks_stay_and_those_that_it_clears_go(trust):
     assert trust.lms.required_of(users[0]) == REQUIRED
     assert run_cron(trust) == before
     assert trust.people_needing_attention() == set()
+
+
+def test_feed_without_posts_leaves_departments_jobs_and_managers(trust):
+    assign_by_job(trust)
+    trust.settings["profile"] = str(Path(__file__).parents[2] / "docs/examples/example-esr.yaml")
+    trust.settings["accounts"] |= {"hierarchies": True, "fields": [{"from": "organisation_name", "to": "ward"}]}
+    trust.lms.define_field("ward")
+    esr = SmallEsr(EXAMPLE, trust.folder, trust.vpd)
+    fern = esr.records.people["Fern"] = Person(1, "Fern", "Sampleton", {trust.ago(3650): "EMP"})
+    director = trust.lms.add_account("", "director")
+    user = trust.lms.add_account("29900001", "fern", first_name="Fern", last_name="Sampleton", fields={"ward": "Ash"})
+    enter_job(trust, director)
+    enter_job(trust, user, director)
+    jobs = trust.lms.jobs(user)
+    before = run_cron(trust)
+
+    for last_name in ("Sampleton", "Renamed"):
+        fern.last_name = last_name
+        esr.send_feed(trust.clock.today())
+        trust.run_nights(esr_runs=False)
+
+    assert trust.lms.account(user).last_name == "Renamed"
+    assert (trust.lms.jobs(user), trust.lms.fields(user)) == (jobs, {"ward": "Ash"})
+    assert run_cron(trust) == before
 
 
 def test_job_that_an_administrator_entered_is_adopted_or_a_question(trust):

@@ -35,6 +35,9 @@ def build_pack(
     if basis != "stored" and (so_far := total_starters(figures, scope, scope.day)):
         starters = [*starters, so_far]
     verification = Verification.model_validate(figures.verification) if figures.verification else None
+    caveats = list(tables.caveats)
+    if tables.description.gap_note:
+        caveats.append(tables.description.gap_note)
     return BoardPack(
         **vars(tables.description),
         trust_name=trust_name,
@@ -47,7 +50,7 @@ def build_pack(
             without_requirements=total.without_requirements if figures.has_levels else None,
         ),
         total=by_level.total,
-        caveats=tables.caveats,
+        caveats=caveats,
         verification=verification,
         verification_statement=_describe_verification(verification),
         overall=build_series(months, OVERALL, "All subjects", target),

@@ -12,6 +12,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.compliance import store
 from services.competency.compliance.holdings import Holding
+from services.competency.compliance.post_gaps import find_post_gaps
 from services.competency.compliance.reporting.expiries import ExpiryTable
 from services.competency.compliance.reporting.figures import Figures, count_members
 from services.competency.compliance.reporting.scope import ComplianceScope, select_members
@@ -47,7 +48,9 @@ async def count_people(
     """Count these people's figures, with the training that they had achieved by the scope's day."""
     members = await asyncio.to_thread(select_members, individuals, requirements, scope, keep_all=scope.subject is None)
     expiries = await load_expiries(connection, vpd, [member.individual for member in members], scope.day)
-    return await asyncio.to_thread(count_members, members, expiries, requirements, scope.day)
+    figures = await asyncio.to_thread(count_members, members, expiries, requirements, scope.day)
+    gaps = await asyncio.to_thread(find_post_gaps, individuals, requirements)
+    return msgspec.structs.replace(figures, post_gaps=gaps.to_json())
 
 
 async def load_started(connection: AsyncConnection, vpd: str, day: date, *, details: bool = True) -> list[Individual]:

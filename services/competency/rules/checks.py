@@ -4,6 +4,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
 from services.competency.compliance.audiences import list_conditions, list_value_traits
+from services.competency.compliance.post_gaps import list_rule_facts
 from services.competency.compliance.requirements import Requirements
 from services.competency.compliance.rule_warnings import RuleWarning, find_unresolved_esr_requirements
 from services.competency.compliance.targets import parse_patient_group
@@ -11,6 +12,7 @@ from services.competency.rules.population import Population
 from shared.common.counts import format_count
 from shared.config.compliance import AUDIENCE_FIELDS, ComplianceRule
 from shared.config.requirements import RequirementCode
+from shared.contracts.post_gaps import name_facts
 from shared.contracts.requirements import EsrRequirementEffect, RuleEffect
 
 
@@ -77,9 +79,13 @@ def _check_audience(
         f"'{value}' in {field.replace('_', ' ')}"
         for field in AUDIENCE_FIELDS
         for value in getattr(rule, field)
-        if not population.find(list_value_traits(field, value))
+        if field not in population.missing_facts and not population.find(list_value_traits(field, value))
     )
-    if not effect.people:
+    missing = list_rule_facts(rule) & population.missing_facts
+    if missing:
+        reach = "misses people" if effect.people else "applies to nobody"
+        yield RequirementCode.QW11, f"{reach}, because no {name_facts(missing)} are known"
+    if not effect.people and not missing:
         yield RequirementCode.QW01, f"applies to nobody: no one matches {unmatched or 'all of its lists'}"
     elif unmatched:
         yield RequirementCode.QW02, f"names something that matches nobody: {unmatched}"

@@ -4,6 +4,7 @@ from collections import defaultdict
 from collections.abc import Iterable
 
 from services.competency.compliance.audiences import TraitExpander
+from services.competency.compliance.post_gaps import find_missing_facts
 from services.competency.compliance.staff import Individual
 
 
@@ -12,6 +13,7 @@ class Population:
 
     def __init__(self, individuals: Iterable[Individual], expander: TraitExpander) -> None:
         self.people = [individual for individual in individuals if individual.traits]
+        self.missing_facts = find_missing_facts(self.people)
         stored: dict[str, list[int]] = defaultdict(list)
         for index, individual in enumerate(self.people):
             for trait in individual.traits:

@@ -6,6 +6,7 @@ from fastapi import APIRouter
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.compliance import loading
+from services.competency.compliance.post_gaps import find_post_gaps
 from services.competency.starters import views
 from services.competency.starters.loading import assess_starts, load_starts
 from shared.common.clock import Clock
@@ -40,11 +41,10 @@ async def _build_report(
     counted, apart = assessments[: len(starts)], assessments[len(starts) :]
     ordered = views.sort_by_attention(counted, request.accounts) if request.attention_first else counted
     listed = ordered[request.offset : request.offset + request.limit]
+    everyone = await loading.load_individuals(connection, vpd, details=request.reveal)
     managers = None
     if request.reveal:
-        keys = {item.start.person.manager_person_id for item in (*listed, *apart)}
-        people = await loading.load_individuals(connection, vpd, keys)
-        managers = {key: person for person in people for key in person.person_ids}
+        managers = {key: person for person in everyone for key in person.person_ids}
     has_durations = bool(requirements.settings.duration_minutes)
     return contract.StartersReport(
         today=today,
@@ -56,4 +56,5 @@ async def _build_report(
         starters=[views.to_starter(item, request.accounts, managers) for item in listed],
         undated_total=len(undated),
         undated=[views.to_starter(item, request.accounts, managers) for item in apart],
+        post_gaps=find_post_gaps(everyone, requirements, ["managers"] if request.reveal else []),
     )

@@ -6,6 +6,7 @@ from typing import Final
 from jinja2 import Environment, FileSystemLoader, StrictUndefined
 
 from services.console.web import formatting
+from shared.contracts.post_gaps import HOW_TO_SUPPLY, describe_missing
 from shared.contracts.rights import Right
 
 WEB_DIR: Final = Path(__file__).parent
@@ -17,5 +18,5 @@ def create_environment() -> Environment:
     environment = Environment(loader=loader, autoescape=True, undefined=StrictUndefined, trim_blocks=True)
     environment.lstrip_blocks = True
     environment.filters |= formatting.FILTERS
-    environment.globals |= {"Right": Right}
+    environment.globals |= {"Right": Right, "describe_missing": describe_missing, "HOW_TO_SUPPLY": HOW_TO_SUPPLY}
     return environment

@@ -108,6 +108,11 @@ class SearchIndex:
                 self._by_email[entry.email].append(person_id)
         self._words = list(self._by_word)
 
+    @property
+    def lacks_wards(self) -> bool:
+        """Whether there are people, and none of them is in an organisation."""
+        return bool(self._entries) and not any(any(entry.organisation_ids) for entry in self._entries.values())
+
     def search(self, text: str, organisation_ids: Collection[str] | None = None) -> list[tuple[str, int]]:
         """Return the person ID and score of each match, best first. Merged records are found as their primary one."""
         best: dict[str, int] = {}

@@ -30,6 +30,7 @@ async def find_people(
     people = await cache.load_people(connection, vpd, list(shown))
     return PersonMatches(
         total=len(matches),
+        lacks_wards=index.lacks_wards,
         people=[PersonMatch(**dict(_summarise(people[key])), is_exact=score >= EXACT) for key, score in shown.items()],
     )
 

@@ -289,6 +289,6 @@ async def test_upgrade_backfills_known_people_and_their_holdings(database: str, 
         assert await rig.statuses() == ["1 Fire safety: never"]
         await rig.run_until_idle()
         assert await rig.statuses() == ["1 Fire safety: compliant"]
-        assert [row["key"] for row in (await rig.statistics("organisation"))["rows"]] == [""]
+        assert (await rig.statistics("organisation"))["rows"] == []
         await rig.deliver_people(person("1"))
         assert [row["key"] for row in (await rig.statistics("organisation"))["rows"]] == ["W1"]

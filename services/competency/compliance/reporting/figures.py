@@ -125,6 +125,8 @@ class Figures(msgspec.Struct, frozen=True):
     """Those who started in the month. None if they were not counted, like ``verification``."""
     verification: Json | None = None
     """A ``shared.contracts.month_ends.Verification``."""
+    post_gaps: Json = {}
+    """A ``shared.contracts.post_gaps.PostGaps``."""
 
     def list_caveats(self, *, is_late: bool) -> list[str]:
         """Return what a reader of a stored month end needs to know about it."""

@@ -12,6 +12,7 @@ from services.competency.compliance.reporting.scope import ComplianceScope
 from shared.common.clock import format_day
 from shared.common.counts import format_count
 from shared.contracts import compliance as contract
+from shared.contracts.post_gaps import PostGaps
 
 Basis = Literal["current", "stored", "recalculated", "forecast"]
 
@@ -41,6 +42,7 @@ def describe_report(
     subject_titles: Mapping[str, str],
     *,
     basis: Basis,
+    gaps: PostGaps,
     stored_on: date | None = None,
 ) -> contract.ComplianceReport:
     """Return the fields that every report has."""
@@ -48,7 +50,7 @@ def describe_report(
     organisations = [contract.Heading(key=key, name=tree.name(key) or key) for key in path]
     subject_name = subject_titles.get(scope.subject or "", scope.subject or "")
     people = {name: getattr(total, name) for name in ("absent_people", "left_out_absent", "left_out_starters")}
-    return contract.ComplianceReport(
+    report = contract.ComplianceReport(
         day=scope.day,
         basis=basis,
         stored_on=stored_on,
@@ -59,12 +61,16 @@ def describe_report(
             else _BASES[basis],
             *_describe_scope(scope, tree, subject_name),
             *["Nobody needs this subject. Check its key."] * (scope.subject not in (None, *subject_titles)),
-            *_describe_rules(rules, total),
+            *_describe_rules(rules, total, gaps),
         ],
         organisation_path=organisations,
         subject_name=subject_name,
         covers=_name_people(scope, tree),
+        post_gaps=gaps,
     )
+    if report.gap_note:
+        report.notes.append(report.gap_note)
+    return report
 
 
 def _name_people(scope: ComplianceScope, tree: OrganisationTree) -> str:
@@ -95,9 +101,11 @@ def _describe_scope(scope: ComplianceScope, tree: OrganisationTree, subject_name
         yield f"Limited to people with an assignment in or beneath: {names or 'no organisation'}."
 
 
-def _describe_rules(rules: ReportRules, total: Counts) -> Iterator[str]:
+def _describe_rules(rules: ReportRules, total: Counts, gaps: PostGaps) -> Iterator[str]:
     absent = "People on a long absence, such as maternity leave or a career break,"
-    if rules.exclude_absent:
+    if not (gaps.has_posts or total.absent_people or total.left_out_absent):
+        yield f"{absent} are counted, because it is not known who they are."
+    elif rules.exclude_absent:
         yield f"{absent} are left out: {_count_people(total.left_out_absent)}."
     else:
         yield f"{absent} are counted: {_count_people(total.absent_people)}."
@@ -113,7 +121,8 @@ def _describe_rules(rules: ReportRules, total: Counts) -> Iterator[str]:
     if rules.unresolved_esr_requirements:
         unresolved = format_count(rules.unresolved_esr_requirements, "requirement")
         yield f"{unresolved} from ESR could not be resolved. The warnings on the requirements say why."
-    yield "Each person counts once, in the organisation and staff group of their main assignment."
+    if gaps.has_posts:
+        yield "Each person counts once, in the organisation and staff group of their main assignment."
 
 
 def _count_people(count: int) -> str:

@@ -7,6 +7,7 @@ from functools import cache, cached_property
 from operator import attrgetter, itemgetter
 
 from services.competency.compliance.organisations import OrganisationTree
+from services.competency.compliance.post_gaps import find_post_gaps
 from services.competency.compliance.reporting.expiries import ExpiryTable
 from services.competency.compliance.reporting.figures import (
     Counts,
@@ -60,7 +61,8 @@ class PeopleTables:
         )
         tree = OrganisationTree(list_organisations(requirements.organisations, members))
         rules = extract_rules(requirements)
-        self._description = describe_report(scope, rules, people, tree, self._titles, basis=basis)
+        gaps = find_post_gaps(individuals, requirements, ["positions", "managers"] if reveal else [])
+        self._description = describe_report(scope, rules, people, tree, self._titles, basis=basis, gaps=gaps)
 
     def build_list(self, expiries: ExpiryTable, status: ComplianceStatus, page: slice) -> CompliancePeople:
         """Return a row for each person and requirement with a status: never achieved first, then by expiry."""

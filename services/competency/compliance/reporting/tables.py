@@ -26,6 +26,7 @@ from shared.contracts.compliance import (
     MatrixCell,
     MatrixRow,
 )
+from shared.contracts.post_gaps import GROUPING_FACTS, PostGaps
 
 _Row = TypeVar("_Row", bound=ComplianceRow)
 
@@ -85,8 +86,16 @@ class FigureTables:
         self._tree = OrganisationTree(figures.organisations)
         self._groups = select_groups(figures, self._tree, scope)
         self.total = add_counts(group.total for group in self._groups)
+        self._gaps = PostGaps.model_validate(figures.post_gaps)
         self.description = describe_report(
-            scope, figures.rules, self.total, self._tree, self._titles, basis=basis, stored_on=stored_on
+            scope,
+            figures.rules,
+            self.total,
+            self._tree,
+            self._titles,
+            basis=basis,
+            gaps=self._gaps,
+            stored_on=stored_on,
         )
         self.caveats = figures.list_caveats(is_late=stored_on is not None and stored_on > scope.day)
         self.description.notes += self.caveats
@@ -126,6 +135,8 @@ class FigureTables:
         for group in self._groups:
             key = group.staff_group if by == "staff-group" else group.organisation_id
             rows[level.find_row(key) if by == "division" else key].append(group)
+        if GROUPING_FACTS[by] in self._gaps.missing and not any(rows):
+            return []  # one row without a name would only repeat the total
         if by == "staff-group":
             return [({"key": key, "name": key}, groups) for key, groups in rows.items()]
         return [

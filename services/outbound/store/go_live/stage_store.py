@@ -23,6 +23,7 @@ from services.outbound.store.schema import COMPLETION_CASES, REFUSED_LEARNING, S
 from services.outbound.store.to_esr.completion_store import MAY_BE_SENT
 from shared.config import TrustConfig
 from shared.contracts.plan import Organisation
+from shared.contracts.post_gaps import describe_missing
 from shared.errors import DecisionError
 from shared.lms.files.plausible import FIRST_PLAUSIBLE_DAY
 from shared.lms.writer_port import ObservedTraining
@@ -56,6 +57,8 @@ async def resolve_organisation(connection: AsyncConnection, vpd: str, organisati
         return organisation
     wanted = organisation.casefold().split()
     known = await list_organisations(connection, vpd)
+    if not known:
+        raise DecisionError(describe_missing(["organisations"]))
     # ESR begins an organisation's name with the trust's number, which nobody says.
     found = [item.id for item in known if item.name.casefold().split() in (wanted, [vpd, *wanted])]
     if not found:

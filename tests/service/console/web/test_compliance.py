@@ -263,7 +263,7 @@ async def test_pages_work_against_the_real_service(
         transport = httpx2.ASGITransport(pages)
         async with httpx2.AsyncClient(transport=transport, base_url=ADDRESS, cookies=site.browser.cookies) as browser:
             figures = await browser.get(f"{PAGE}?by=organisation")
-            assert ">None<" in figures.text
+            assert (">None<" in figures.text, "data-post-gap>No wards or staff" in figures.text) == (False, True)
             rows = await browser.get(f"{PEOPLE}?status=never&organisation={UNASSIGNED}&subject=fire_safety")
             assert ("1 entry." in rows.text, "Never achieved" in rows.text, "never achieved" in rows.text) == (
                 True,
@@ -273,6 +273,12 @@ async def test_pages_work_against_the_real_service(
             download = await browser.post(PEOPLE, data=form_data)
             assert len(list(csv.DictReader(io.StringIO(download.text)))) == 11
             assert "Mockford" in download.text
+
+            await site.sign_in("manager")
+            browser.cookies = site.browser.cookies
+            for path in (PAGE, PEOPLE, f"{PAGE}/matrix", f"{PAGE}/people-matrix"):
+                page = (await browser.get(path)).text
+                assert ("data-post-gap>No wards" in page, "None of your people" in page) == (True, False)
     await engine.dispose()
 
 

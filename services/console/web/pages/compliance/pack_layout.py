@@ -32,7 +32,9 @@ def lay_out(pack: BoardPack) -> dict[str, Any]:
         "charts": [(series, plot) for series in pack.subjects if (plot := build_plot(series, target, *SMALL_CHART))],
         "subjects": sheets.tabulate_subjects(pack),
         "expiries": sheets.tabulate_expiries(pack),
-        "matrices": [(title, _split_columns(sheets.tabulate_matrix(title, matrix))) for title, matrix in matrices],
+        "matrices": [
+            (title, _split_columns(sheets.tabulate_matrix(title, matrix))) for title, matrix in matrices if matrix.rows
+        ],
         "wards": _cut_rows(sheets.tabulate_wards(pack), min(below, WARDS_SHOWN)),
         "wards_below": below,
         "starters": _cut_rows(sheets.tabulate_starters(pack), STARTER_MONTHS_SHOWN),

@@ -121,6 +121,7 @@ async def show(context: PageRequest, status: int = 200, problem: tuple[str, str]
         stage_labels=contract.STAGE_LABELS,
         kind_labels=contract.KIND_LABELS,
         wards=wards,
+        lacks_wards=listed == [],
         ward=ward,
         everyone=EVERYONE,
         chosen_stage=form_field(context, "stage") or context.query_param("apply"),

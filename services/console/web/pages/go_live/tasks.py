@@ -9,7 +9,7 @@ from shared.contracts.plan import STAGE_LABELS, PlanStatus, StageStatus
 TaskState = Literal["Completed", "In progress", "Not started", "Cannot start yet", "Needs attention"]
 
 _STAGE_TASKS: Final = {
-    "accounts": ("Apply the accounts stage", "Try one ward first, and check its accounts in the LMS."),
+    "accounts": ("Apply the accounts stage", "If wards are known, try one first and check its accounts in the LMS."),
     "training": ("Apply the training stage", "Writes ESR's training to the LMS."),
     "completions": ("Apply the completions stage", "First switch off any other system that sends completions to ESR."),
 }

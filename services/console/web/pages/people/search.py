@@ -25,7 +25,7 @@ async def find(context: PageRequest) -> Response:
     matches = await find_people(context, text)
     hash_person = await load_person_hasher(context)
     found = [(person, context.path("people", hash_person(person.person_id))) for person in matches.people]
-    return _render(context, 200, text=text, found=found, total=matches.total)
+    return _render(context, 200, text=text, found=found, total=matches.total, lacks_wards=matches.lacks_wards)
 
 
 async def find_people(context: PageRequest, text: str) -> people.PersonMatches:
@@ -43,5 +43,5 @@ def format_scope(context: PageRequest) -> str:
 
 
 def _render(context: PageRequest, status: int, **variables: object) -> Response:
-    defaults = {"text": "", "found": [], "total": 0, "problem": None}
+    defaults = {"text": "", "found": [], "total": 0, "lacks_wards": False, "problem": None}
     return context.page("people/search.html", status, trust=context.trust, **defaults | variables)

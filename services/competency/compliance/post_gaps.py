@@ -1,0 +1,55 @@
+"""Finds the facts about posts that nobody has, because the trust has no source for them. No I/O."""
+
+from collections.abc import Collection, Sequence
+from typing import Final
+
+from services.competency.compliance.audiences import TRAIT_KINDS
+from services.competency.compliance.requirements import Requirements
+from services.competency.compliance.staff import EVERYONE, Individual
+from shared.config.compliance import ComplianceRule
+from shared.contracts.post_gaps import FACT_LABELS, GROUPING_FACTS, PostGaps
+
+_FACTS_BY_TRAIT_KIND: Final = {kinds[0]: fact for fact, kinds in TRAIT_KINDS.items() if fact in FACT_LABELS}
+
+
+def find_missing_facts(individuals: Sequence[Individual]) -> set[str]:
+    """Return the facts that no employee has. Before the first employee arrives, nothing counts as missing."""
+    employees = [person for person in individuals if EVERYONE in person.traits]
+    if not employees:
+        return set()
+    missing = set()
+    for kind, fact in _FACTS_BY_TRAIT_KIND.items():
+        prefix = f"{kind}:"
+        if not any(trait.startswith(prefix) for person in employees for trait in person.traits):
+            missing.add(fact)
+    if not any(person.manager_person_id for person in employees):
+        missing.add("managers")
+    return missing
+
+
+def list_rule_facts(rule: ComplianceRule) -> set[str]:
+    """Return the facts about posts by which a rule selects people."""
+    return {fact for fact in _FACTS_BY_TRAIT_KIND.values() if getattr(rule, fact)}
+
+
+def find_post_gaps(
+    individuals: Sequence[Individual], requirements: Requirements, shown: Collection[str] = ()
+) -> PostGaps:
+    """Return a report's gaps, given the whole trust. ``shown`` is what it shows besides wards and staff groups."""
+    missing = find_missing_facts(individuals)
+    affected = [facts for facts in _list_required_facts(requirements) if facts & missing]
+    used = set(GROUPING_FACTS.values()).union(shown, *affected)
+    has_posts = not missing.issuperset(_FACTS_BY_TRAIT_KIND.values())
+    return PostGaps(missing=sorted(missing & used), rules=len(affected), has_posts=has_posts)
+
+
+def _list_required_facts(requirements: Requirements) -> list[set[str]]:
+    """Return the facts that each rule in use, and each of ESR's requirements, selects people by."""
+    facts = []
+    if requirements.settings.esr_requirements != "only":
+        facts += [list_rule_facts(rule) for rule in requirements.settings.effective_rules]
+    for required in requirements.from_esr:
+        kind = required.audience_trait.partition(":")[0]
+        if kind in _FACTS_BY_TRAIT_KIND:
+            facts.append({_FACTS_BY_TRAIT_KIND[kind]})
+    return facts
