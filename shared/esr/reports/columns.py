@@ -17,6 +17,7 @@ class ReportFact:
     name: str
     label: str
     form: Literal["text", "number", "date", "end_date", "birth_date", "yes_no", "email"] = "text"
+    max_characters: int = 240
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,10 +28,18 @@ class ReportType:
     facts: tuple[ReportFact, ...]
     needs: tuple[tuple[str, ...], ...]
 
+    @property
+    def facts_by_name(self) -> dict[str, ReportFact]:
+        """The facts, in their order."""
+        return {fact.name: fact for fact in self.facts}
+
 
 @dataclass(frozen=True, slots=True)
 class ReportRow:
-    """A row's values by fact, without empty ones. Dates are in ISO form, and yes and no are Y and N."""
+    """A row's values by fact, without empty ones. Dates are in ISO form, and yes and no are Y and N.
+
+    A value with a fault is left out too. It is unknown, not empty, unless the fault is only a warning.
+    """
 
     line: int
     values: dict[str, str]
@@ -44,7 +53,8 @@ _NUMBERS: Final = (
     ReportFact("employee_number", "Employee number", "number"),
     ReportFact("assignment_number", "Assignment number", "number"),
 )
-_ANY_NUMBER: Final = tuple(fact.name for fact in _NUMBERS)
+OWN_NUMBERS: Final = tuple(fact.name for fact in _NUMBERS)
+PERSONAL_FACTS: Final = ("last_name", "first_name", "full_name", "email", "date_of_birth", "ni_number")
 
 STAFF_LIST: Final = ReportType(
     "staff list",
@@ -67,7 +77,7 @@ STAFF_LIST: Final = ReportType(
         ReportFact("organisation_id", "Ward's ID", "number"),
         ReportFact("position_id", "Position ID or number", "number"),
     ),
-    (_ANY_NUMBER,),
+    (OWN_NUMBERS,),
 )
 """Beside a feed, which says who the people are."""
 
@@ -84,7 +94,7 @@ STAFF_LIST_WITH_PEOPLE: Final = ReportType(
         ReportFact("hire_date", "Hire date", "date"),
         ReportFact("leaving_date", "Leaving date", "end_date"),
     ),
-    (_ANY_NUMBER, ("last_name", "full_name")),
+    (OWN_NUMBERS, ("last_name", "full_name")),
 )
 """For a readiness report, which has no feed. A full name is read as a last and a first name."""
 
@@ -92,9 +102,9 @@ COMPETENCE_REPORT: Final = ReportType(
     "competence report",
     (
         *_NUMBERS,
-        ReportFact("competence", "Competence name"),
+        ReportFact("competence", "Competence name", max_characters=700),
         ReportFact("achieved", "Date achieved", "date"),
         ReportFact("expires", "Expiry date", "end_date"),
     ),
-    (_ANY_NUMBER, ("competence",), ("achieved",)),
+    (OWN_NUMBERS, ("competence",), ("achieved",)),
 )

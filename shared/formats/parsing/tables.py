@@ -21,7 +21,7 @@ MAX_HEADING_SEARCH_ROWS: Final = 50
 
 _MAX_NAMED_COLUMNS: Final = 30
 _MAX_HEADING_CHARACTERS: Final = 40
-_DELIMITERS: Final = ",;\t|"
+DELIMITERS: Final = ",;\t|"
 
 
 @dataclass(frozen=True, slots=True)
@@ -178,11 +178,8 @@ def _pad(cells: list[str], width: int) -> list[str]:
     return cells + [""] * (width - len(cells))
 
 
-def open_table(file: BinaryIO, headings: Headings, form: TextFormat) -> Table:
-    """Find the table in a file that is open at its start. ``form`` is the expected text format.
-
-    Raises UnreadableFileError naming what is missing; OSError propagates.
-    """
+def read_signature(file: BinaryIO) -> bytes:
+    """Return a file's first bytes and rewind it. Raises UnreadableFileError if it is empty or too large."""
     if file.seek(0, SEEK_END) > MOST_BYTES:
         raise UnreadableFileError(LmsCode.L008, 1)
     file.seek(0)
@@ -190,13 +187,21 @@ def open_table(file: BinaryIO, headings: Headings, form: TextFormat) -> Table:
     file.seek(0)
     if not head:
         raise UnreadableFileError(LmsCode.L006, 1)
-    if is_workbook(head):
+    return head
+
+
+def open_table(file: BinaryIO, headings: Headings, form: TextFormat) -> Table:
+    """Find the table in a file that is open at its start. ``form`` is the expected text format.
+
+    Raises UnreadableFileError naming what is missing; OSError propagates.
+    """
+    if is_workbook(read_signature(file)):
         return _open_workbook_table(file, headings)
     file = as_utf_8(file)
     search = _HeadingSearch(headings)
     for candidate in (
         form,
-        *(CsvFormat(form.encoding, delimiter, form.quote) for delimiter in _DELIMITERS if delimiter != form.delimiter),
+        *(CsvFormat(form.encoding, delimiter, form.quote) for delimiter in DELIMITERS if delimiter != form.delimiter),
     ):
         file.seek(0)
         if hit := search.find_in(read_rows(file, candidate)):

@@ -14,8 +14,8 @@ import msgspec
 
 from shared.codes import LmsCode
 from shared.formats.parsing.rows import UnreadableFileError
-from shared.formats.parsing.xlsx.cells import SheetHandler, SheetRow
-from shared.formats.parsing.xlsx.package import Package
+from shared.formats.parsing.xlsx.cells import SheetHandler, SheetRow, skip_later_rows
+from shared.formats.parsing.xlsx.package import Package, parse_chunks
 from shared.formats.parsing.xlsx.values import ValueConverter
 
 MAX_FILE_BYTES: Final = 32 * 1024 * 1024
@@ -56,6 +56,7 @@ class Sheet:
 
     def __init__(self, max_text_bytes: int) -> None:
         self.width = 0
+        self.row_count = 0
         self.hidden_columns: set[tuple[int, int]] = set()
         self.counts_from_1904 = False
         self.text_bytes = 0
@@ -77,6 +78,7 @@ class Sheet:
         _ENCODER.encode_into(row, self._pending, -1)
         self._pending += b"\n"
         self._last_number = row.number
+        self.row_count += 1
         if len(self._pending) >= _BLOCK_BYTES:
             self.flush()
 
@@ -126,7 +128,7 @@ def read_sheets(file: BinaryIO) -> tuple[Sheet, ...]:
     identity = _identify(file)
     if sheets := _cache.get(identity):  # a cache hit need not wait for a lock
         return sheets
-    with _small_lock if _estimate_unpacked_bytes(file) <= _SMALL_UNPACKED_BYTES else _large_lock:
+    with _choose_lock(file):
         file.seek(0)
         sheets = _cache.get(identity) or _read_book(file.read(MAX_FILE_BYTES + 1))
         if identity:
@@ -134,6 +136,19 @@ def read_sheets(file: BinaryIO) -> tuple[Sheet, ...]:
                 _trim_cache()
                 _cache[identity] = sheets
         return sheets
+
+
+def read_sheet_tops(file: BinaryIO, rows: int) -> tuple[Sheet, ...]:
+    """Return the visible sheets with at least their first ``rows`` rows. Raises as ``read_sheets`` does."""
+    if sheets := _cache.get(_identify(file)):
+        return sheets
+    with _choose_lock(file):
+        file.seek(0)
+        return _read_book(file.read(MAX_FILE_BYTES + 1), rows)
+
+
+def _choose_lock(file: BinaryIO) -> threading.Lock:
+    return _small_lock if _estimate_unpacked_bytes(file) <= _SMALL_UNPACKED_BYTES else _large_lock
 
 
 def _trim_cache() -> None:
@@ -153,7 +168,7 @@ def _identify(file: BinaryIO) -> tuple[int, ...]:
     return stat.st_dev, stat.st_ino, stat.st_size, stat.st_mtime_ns, stat.st_ctime_ns
 
 
-def _read_book(content: bytes) -> tuple[Sheet, ...]:
+def _read_book(content: bytes, top_rows: int = 0) -> tuple[Sheet, ...]:
     if len(content) > MAX_FILE_BYTES:
         raise UnreadableFileError(LmsCode.L008, 1, f"the workbook is larger than {MAX_FILE_BYTES >> 20} MiB")
     if content.startswith(_OLE_SIGNATURE):
@@ -167,7 +182,7 @@ def _read_book(content: bytes) -> tuple[Sheet, ...]:
             sheets: list[Sheet] = []
             bytes_left, columns = MAX_TEXT_BYTES, 0
             for part in contents.visible_sheets:
-                sheets.append(_read_sheet(package, part, converter, bytes_left))
+                sheets.append(_read_sheet(package, part, converter, bytes_left, top_rows))
                 sheets[-1].counts_from_1904 = contents.counts_from_1904
                 bytes_left -= sheets[-1].text_bytes
                 columns += sheets[-1].width + 1
@@ -178,10 +193,13 @@ def _read_book(content: bytes) -> tuple[Sheet, ...]:
         raise UnreadableFileError(LmsCode.L007, 1) from None
 
 
-def _read_sheet(package: Package, part: str, converter: ValueConverter, max_text_bytes: int) -> Sheet:
+def _read_sheet(package: Package, part: str, converter: ValueConverter, max_text_bytes: int, top_rows: int) -> Sheet:
     sheet = Sheet(max_text_bytes)
     handler = SheetHandler(converter, sheet.add)
-    package.parse(part, handler)
+    chunks = package.read_chunks(part)
+    if top_rows:
+        chunks = skip_later_rows(chunks, lambda: sheet.row_count >= top_rows)
+    parse_chunks(chunks, handler)
     sheet.flush()
     if handler.has_merges:
         unmarked, sheet = sheet, Sheet(max_text_bytes)

@@ -22,6 +22,8 @@ MAX_CELLS: Final = 3_000_000
 
 _MAX_COLUMNS: Final = 16_384
 _COLUMN: Final = re.compile(r"[A-Za-z]{1,3}")
+_ROW_END: Final = re.compile(rb"</(\w+:|)row>(?=\s*<\1row[ >])")
+"""Followed by another row, unlike the row elements of a drawing."""
 _RANGE: Final = re.compile(r"([A-Za-z]{1,3})([0-9]{1,7}):([A-Za-z]{1,3})([0-9]{1,7})")
 
 
@@ -152,6 +154,11 @@ class SheetHandler(RichTextHandler):
     def _check_limits(self) -> None:
         if self._row > MAX_ROWS:
             raise UnreadableFileError(LmsCode.L008, MAX_ROWS + 1, f"a sheet has more than {MAX_ROWS:,} rows")
+        if self._row * self.width > MAX_CELLS >= self._last_filled_row * self.width > MAX_CELLS - self.width:
+            message = (
+                f"a sheet has more than {MAX_CELLS:,} cells. Delete columns that are not needed, or save it as CSV"
+            )
+            raise UnreadableFileError(LmsCode.L008, self._row, message)
         if self._row * self.width > MAX_CELLS or self.width > _MAX_COLUMNS:
             raise UnreadableFileError(
                 LmsCode.L008, 1, "a sheet has data a long way outside its table. Remove that data"
@@ -168,6 +175,21 @@ class SheetHandler(RichTextHandler):
             if self._merged_cells > MAX_CELLS:
                 raise ValueError("merged ranges overlap")
             self._merges[top].extend((left - 1, right - 1, bottom))
+
+
+def skip_later_rows(chunks: Iterator[bytes], has_enough: Callable[[], bool]) -> Iterator[bytes]:
+    """Yield a sheet's XML without the rows that are not needed. The merges come after the rows, and are kept."""
+    for chunk in chunks:
+        if has_enough() and (row_end := _ROW_END.search(chunk)):
+            yield chunk[: row_end.end()]
+            data_end = b"</" + row_end[1] + b"sheetData"
+            rest = chunk[row_end.end() :]
+            while data_end not in rest and (following := next(chunks, b"")):
+                rest = rest[-len(data_end) :] + following
+            yield rest[rest.index(data_end) :]
+            yield from chunks
+            return
+        yield chunk
 
 
 def _is_hidden(attributes: Attributes, size: str) -> bool:

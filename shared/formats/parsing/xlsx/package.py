@@ -83,16 +83,7 @@ class Package:
 
     def parse(self, part: str, handler: PartHandler) -> None:
         """Stream a part through a handler."""
-        parser = _create_parser(handler.start, handler.end, handler.text)
-        fed_bytes = 0
-        for chunk in self._read_chunks(part):
-            parser.Parse(chunk, False)
-            fed_bytes += len(chunk)
-            if fed_bytes - parser.CurrentByteIndex > _MAX_TAG_BYTES or sum(map(len, handler.text)) > _MAX_TAG_BYTES:
-                raise ValueError("XML tag or text is too long")
-            if sum(map(len, parser.intern)) > _MAX_NAME_CHARACTERS:
-                raise ValueError("too many distinct XML names")
-        parser.Parse(b"", True)
+        parse_chunks(self.read_chunks(part), handler)
 
     def _read_relationships(self, source: str) -> tuple[dict[str, str], dict[str, str]]:
         """Return the parts that ``source`` refers to, by ID and by type. An empty source is the package itself."""
@@ -104,7 +95,8 @@ class Package:
             by_id[link["Id"]] = by_type[link["Type"].rpartition("/")[2]] = self._name_if_present(part) or unquote(part)
         return by_id, by_type
 
-    def _read_chunks(self, part: str) -> Iterator[bytes]:
+    def read_chunks(self, part: str) -> Iterator[bytes]:
+        """Yield a part's XML in pieces."""
         with self._archive.open(self._names[part.lower()]) as file:
             while chunk := file.read(_CHUNK_BYTES):  # count actual bytes; the ZIP directory's sizes may be wrong
                 self._bytes_left -= len(chunk)
@@ -114,6 +106,20 @@ class Package:
 
     def _name_if_present(self, part: str) -> str:
         return part if part.lower() in self._names else ""
+
+
+def parse_chunks(chunks: Iterator[bytes], handler: PartHandler) -> None:
+    """Stream XML through a handler."""
+    parser = _create_parser(handler.start, handler.end, handler.text)
+    fed_bytes = 0
+    for chunk in chunks:
+        parser.Parse(chunk, False)
+        fed_bytes += len(chunk)
+        if fed_bytes - parser.CurrentByteIndex > _MAX_TAG_BYTES or sum(map(len, handler.text)) > _MAX_TAG_BYTES:
+            raise ValueError("XML tag or text is too long")
+        if sum(map(len, parser.intern)) > _MAX_NAME_CHARACTERS:
+            raise ValueError("too many distinct XML names")
+    parser.Parse(b"", True)
 
 
 class _ElementCollector(PartHandler):

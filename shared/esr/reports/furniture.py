@@ -1,0 +1,68 @@
+"""Recognises the rows of a report that are not data: totals, footers, and what each page repeats."""
+
+import re
+from collections.abc import Iterable
+from typing import Final
+
+from shared.formats.parsing.grids import list_filled
+from shared.formats.parsing.rows import Row
+from shared.formats.parsing.titles import MAX_FOOTNOTE_CELLS, is_footnote
+
+_TOTAL: Final = re.compile(
+    r"(.* )?(sub-?)?totals?[ :=(]*[\d,.]*\)?|(sub-?|grand )?totals?( for |:| - ).*", re.IGNORECASE
+)
+_SUMMARY: Final = re.compile(r"((sub-?|grand )?totals?|(head)?count|sum|average)\b.*|.* count", re.IGNORECASE)
+_FIGURE: Final = re.compile(r"[-£]*[\d,. ]*%?")
+_PAGE: Final = re.compile(r"page \d+( ?(of|/) ?\d+)?", re.IGNORECASE)
+_ROWS: Final = "(?:rows?|records?|entries|assignments)"
+_COUNT: Final = r"(\d[\d,]{0,10})"
+_ROW_COUNT: Final = re.compile(
+    rf"(?:total:? )?(?:number of |no\.? of )?{_ROWS}(?: count| returned| exported)?[ :=]+{_COUNT}"
+    rf"|(?:(?:grand )?total:? |\()?{_COUNT} {_ROWS}(?: selected| returned| exported| found)?[.)]?"
+    rf"|(?:showing )?{_ROWS} 1 ?(?:-|to) ?[\d,]+ of {_COUNT}",
+    re.IGNORECASE,
+)
+
+
+class PageFurniture:
+    """The rows around one report's data. ``head`` is its titles and headings."""
+
+    def __init__(self, head: Iterable[Row]) -> None:
+        self._head = {tuple(list_filled(row.cells)) for row in head}
+
+    def is_repeated(self, row: Row) -> bool:
+        """Return whether a row repeats a title or the headings, as on a new page."""
+        return tuple(list_filled(row.cells)) in self._head
+
+    def includes(self, row: Row, *, has_number: bool) -> bool:
+        """Return whether a row is not data. A total may have a count where other rows have a person's number."""
+        filled = list_filled(row.cells)
+        if not filled or tuple(filled) in self._head:
+            return True
+        if len(filled) <= MAX_FOOTNOTE_CELLS and (is_footnote(filled) or find_row_count(row)):
+            return True
+        if has_number and "total" not in "".join(filled).lower():
+            return False
+        words = [text for text in filled if not _FIGURE.fullmatch(text)]
+        if has_number:
+            return bool(_TOTAL.fullmatch(words[-1])) and not _FIGURE.fullmatch(filled[0])
+        if any(_TOTAL.fullmatch(text) or _PAGE.fullmatch(text) for text in words):
+            return True
+        return bool(words) and all(map(_SUMMARY.fullmatch, words))
+
+
+def find_row_count(row: Row) -> int:
+    """Return the number of rows that a title or footer states, or 0. A bare total may be of hours or pay."""
+    filled = list_filled(row.cells)
+    for text in (" ".join(filled), *filled):
+        if match := _ROW_COUNT.fullmatch(text):
+            return int("".join(match.groups("")).replace(",", ""))
+    return 0
+
+
+def is_remark(row: Row) -> bool:
+    """Return whether a row could be a note below the table: words in its first cell only, or a label and a value."""
+    filled = list_filled(row.cells)
+    if len(filled) == 1:
+        return sum(map(str.isalpha, row.cells[0])) > 3 or filled[0].count(" ") > 4
+    return 1 < len(filled) <= MAX_FOOTNOTE_CELLS and filled[0].endswith(":")

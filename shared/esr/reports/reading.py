@@ -1,0 +1,141 @@
+"""Reads the chosen columns of a staff list or a competence report."""
+
+import itertools
+import re
+from collections.abc import Iterable, Iterator
+from typing import BinaryIO, Final
+
+from shared.codes import LmsCode
+from shared.esr.faults import Fault
+from shared.esr.reports.cells import clean_text, read_number_or_nothing
+from shared.esr.reports.choices import list_choice_problems, select_table
+from shared.esr.reports.columns import OWN_NUMBERS, ColumnChoice, ReportRow, ReportType
+from shared.esr.reports.fit import explain_misfit
+from shared.esr.reports.furniture import find_row_count, is_remark
+from shared.esr.reports.groups import GroupFiller, looks_grouped
+from shared.esr.reports.row_values import RowConverter
+from shared.esr.reports.tables import ReportTable, find_tables, trim_row
+from shared.formats.parsing.rows import Row, UnreadableFileError
+
+_MIN_VALUES_TO_REFUSE: Final = 5
+"""In a column with fewer values, bad ones are only faults of their rows."""
+_MAX_REMARKS: Final = 50
+_DIGIT: Final = re.compile(r"[0-9]")
+
+
+def read_report(file: BinaryIO, report: ReportType, choice: ColumnChoice) -> Iterator[ReportRow]:
+    """Yield the rows in one pass. A bad cell is a fault of its row.
+
+    Raises UnreadableFileError for whatever spoils the file, possibly after the last row: apply nothing before then.
+    """
+    choice = {fact.name: choice[fact.name] for fact in report.facts if choice.get(fact.name)}
+    if problems := list_choice_problems(report, choice):
+        raise UnreadableFileError(LmsCode.L002, 1, "; ".join(problems))
+    table = select_table(find_tables(file), report, choice)
+    reader = ReportReader(table, report, choice)
+    rest = table.grid.read_rows(after=table.top[-1]) if table.has_more else ()
+    yield from reader.read(itertools.chain(table.top, map(trim_row, rest)))
+    reader.check_complete()
+
+
+class ReportReader:
+    """Reads one table once. The choice must have an employee or assignment number."""
+
+    def __init__(self, table: ReportTable, report: ReportType, choice: ColumnChoice) -> None:
+        self._table = table
+        self._report = report
+        self._chosen = {name: column for name in choice if (column := table.find_column(choice[name]))}
+        self._numbers = [self._chosen[name].index for name in OWN_NUMBERS if name in self._chosen]
+        self._min_width = 1 + max(column.index for column in self._chosen.values())
+        self._converter = RowConverter(report, self._chosen, counts_from_1904=table.grid.counts_from_1904)
+        self.groups = GroupFiller(table, self._chosen)
+        self._stated_rows = max(map(find_row_count, table.titles), default=0)
+        self._row_count = 0
+        self._last_row: Row | None = None
+
+    def read(self, rows: Iterable[Row]) -> Iterator[ReportRow]:
+        """Yield the data among the table's rows. Raises UnreadableFileError."""
+        self._check_columns()
+        for row in self._select_data(rows):
+            if converted := self._convert(row):
+                self._row_count += 1
+                yield converted
+        self._converter.check_date_order()
+
+    def check_complete(self) -> None:
+        """After the last row, raise UnreadableFileError if rows are missing."""
+        last = self._last_row
+        if last and self._is_cut(last):
+            message = f"the file ends in the middle of row {last.line}, so it was probably cut off. Save it again"
+            raise UnreadableFileError(LmsCode.L003, last.line, message)
+        if not last or not self._row_count:
+            message = f"the {self._report.label} has headings but no rows. Check its filters and export it again"
+            raise UnreadableFileError(LmsCode.L006, self._table.line, message)
+        if self._stated_rows > self._row_count:
+            message = (
+                f"the file says that it has {self._stated_rows:,} rows, but it has {self._row_count:,}. "
+                "Export it again with all its rows"
+            )
+            raise UnreadableFileError(LmsCode.L003, last.line, message)
+
+    def _check_columns(self) -> None:
+        for name, column in self._chosen.items():
+            misfit = explain_misfit(self._report.facts_by_name[name], column)
+            if misfit and (len(column.values) >= _MIN_VALUES_TO_REFUSE or name in ("status", "pay_scale")):
+                raise UnreadableFileError(LmsCode.L002, self._table.line, misfit)
+            is_always_known = name in ("organisation", "level_1", "staff_group")
+            if is_always_known and column not in self.groups.columns and looks_grouped(column):
+                message = (
+                    f"the column {column.heading!r} seems to be filled only on the first row of each group. "
+                    "Export the report with values repeated on every row"
+                )
+                raise UnreadableFileError(LmsCode.L002, self._table.line, message)
+
+    def _select_data(self, rows: Iterable[Row]) -> Iterator[Row]:
+        """Leave out totals and the like. A remark is left out only if no data follows it."""
+        remarks: list[Row] = []
+        for row in rows:
+            has_number = self._has_number(row.cells)
+            if self._table.furniture.includes(row, has_number=has_number):
+                self._stated_rows = max(self._stated_rows, find_row_count(row))
+                continue
+            self._last_row = row
+            if not has_number and is_remark(row) and len(remarks) < _MAX_REMARKS:
+                remarks.append(row)
+                continue
+            yield from remarks
+            remarks.clear()
+            yield row
+
+    def _has_number(self, cells: list[str]) -> bool:
+        for index in self._numbers:
+            if index < len(cells) and (cells[index].isdecimal() or read_number_or_nothing(cells[index])):
+                return True
+        return False
+
+    def _convert(self, row: Row) -> ReportRow | None:
+        width = self._table.width
+        cells = row.cells + [""] * (width - len(row.cells))
+        is_title = self.groups.is_group_title(cells) and not self._has_number(cells)
+        if not is_title and not self._min_width <= len(row.cells) <= width:
+            # No value is kept: it may have moved here from a column that must not be read.
+            self.groups.end_group()
+            text = f"The row has {len(row.cells)} columns, not {width}. Look for a comma or line break outside quotes"
+            return ReportRow(row.line, {}, (Fault(LmsCode.L003, row.line, None, text),))
+        self.groups.fill(cells)
+        return None if is_title else self._converter.convert(row.line, cells)
+
+    def _is_cut(self, row: Row) -> bool:
+        if self._table.grid.has_line_ending(row):
+            return len(row.cells) < self._min_width and not is_remark(row)
+        last_column = self._table.columns[-1]
+        if len(row.cells) <= last_column.index:
+            return True
+        if last_column not in self._chosen.values():
+            return False
+        # Many programs end a file without a line break, so the last value must also look unfinished.
+        sampled = zip(self._table.sample, last_column.texts, strict=True)
+        shapes = {_DIGIT.sub("0", text) for other, text in sampled if other is not row}
+        shape = _DIGIT.sub("0", clean_text(row.cells[last_column.index]))
+        is_unfinished = shape not in shapes and any(other.startswith(shape) for other in shapes)
+        return is_unfinished and (bool(shape) or self._table.has_more)

@@ -1,0 +1,106 @@
+"""Turns a row's chosen cells into values and faults."""
+
+from collections.abc import Mapping
+from typing import Final
+
+from shared.codes import LmsCode
+from shared.esr.faults import Fault, RecordCode
+from shared.esr.reports.cells import CellError, read_cell, split_full_name
+from shared.esr.reports.columns import OWN_NUMBERS, ReportFact, ReportRow, ReportType
+from shared.esr.reports.tables import SampledColumn
+from shared.formats.parsing.dates import MonthFirstDetector, is_serial
+from shared.formats.parsing.rows import UnreadableFileError
+
+_MAX_CACHED_CELLS: Final = 20_000
+"""For each column: more than fifty years of dates."""
+_MAX_CACHED_CHARACTERS: Final = 200
+_SHORTENED_OPEN_END: Final = "2012-12-31"
+"""ESR's open end, 31 December 4712, after it was written with two digits for the year."""
+_STARTS: Final = {"expires": "achieved", "end": "start", "leaving_date": "hire_date"}
+
+
+class _ColumnReader:
+    def __init__(self, fact: ReportFact, column: SampledColumn, *, counts_from_1904: bool) -> None:
+        self.fact = fact
+        self.index = column.index
+        self.heading = column.heading
+        self.cache: dict[str, str] = {}
+        self.date_order = MonthFirstDetector[int]()
+        self._counts_from_1904 = counts_from_1904
+
+    def read(self, cell: str, line: int) -> str:
+        if self.fact.form.endswith("date"):
+            self.date_order.add(cell, line)
+            if self._counts_from_1904 and is_serial(cell):
+                raise CellError(RecordCode.R103, "is a number in a workbook that counts from 1904. Format it as a date")
+        value = read_cell(self.fact, cell)
+        if len(self.cache) >= _MAX_CACHED_CELLS:
+            self.cache.clear()
+        if len(cell) <= _MAX_CACHED_CHARACTERS:
+            self.cache[cell] = value
+        return value
+
+
+class RowConverter:
+    """Converts the rows of one table. A text that recurs in a column is parsed once."""
+
+    def __init__(self, report: ReportType, chosen: Mapping[str, SampledColumn], *, counts_from_1904: bool) -> None:
+        self._readers = {
+            name: _ColumnReader(report.facts_by_name[name], column, counts_from_1904=counts_from_1904)
+            for name, column in chosen.items()
+        }
+        self._numbers = [name for name in OWN_NUMBERS if name in chosen]
+
+    def convert(self, line: int, cells: list[str]) -> ReportRow:
+        """Return a row's values and faults."""
+        values, faults = {}, []
+        for name, reader in self._readers.items():
+            cell = cells[reader.index]
+            value = reader.cache.get(cell)
+            if value is None:
+                try:
+                    value = reader.read(cell, line)
+                except CellError as error:
+                    faults.append(Fault(error.code, line, name, f"{reader.fact.label} {error}"))
+            if value:
+                values[name] = value
+        if "full_name" in values:
+            names = split_full_name(values.pop("full_name"))
+            values = names | values
+        if _SHORTENED_OPEN_END in values.values():
+            faults += self._restore_open_ends(line, cells, values)
+        faults += self._list_missing(line, values, faults)
+        return ReportRow(line, values, tuple(faults))
+
+    def check_date_order(self) -> None:
+        """Raise UnreadableFileError if a column has had the month first, so that other dates were misread."""
+        for reader in self._readers.values():
+            if line := reader.date_order.location:
+                message = (
+                    f"the dates in {reader.heading!r} have the month before the day, as in row {line}. "
+                    "Save them like 31/01/2026 or 2026-01-31"
+                )
+                raise UnreadableFileError(LmsCode.L009, line, message)
+
+    def _list_missing(self, line: int, values: dict[str, str], faults: list[Fault]) -> list[Fault]:
+        present = values.keys() | {fault.column for fault in faults} if faults else values.keys()
+        if present.isdisjoint(self._numbers):
+            return [Fault(RecordCode.R101, line, self._numbers[0], "The row has no employee or assignment number")]
+        if "achieved" in values and "competence" not in present:
+            return [Fault(RecordCode.R101, line, "competence", "Competence name is empty")]
+        return []
+
+    def _restore_open_ends(self, line: int, cells: list[str], values: dict[str, str]) -> list[Fault]:
+        faults = []
+        for end, start in _STARTS.items():
+            if values.get(end) != _SHORTENED_OPEN_END:
+                continue
+            cell = cells[self._readers[end].index]
+            starts_later = values.get(start, "") > _SHORTENED_OPEN_END
+            if not starts_later and ("2012" in cell or is_serial(cell)):
+                continue
+            del values[end]
+            if end == "expires" and start in values and not starts_later:  # old training may really have expired then
+                text = "Expiry date could be in 2012 or ESR's 4712 (no expiry). Save the dates with 4-digit years"
+                faults.append(Fault(RecordCode.R103, line, end, text))
+        return faults
