@@ -29,6 +29,11 @@ class ReportType:
     needs: tuple[tuple[str, ...], ...]
 
     @property
+    def identifiers(self) -> tuple[str, ...]:
+        """The facts that say whose row it is."""
+        return self.needs[0]
+
+    @property
     def facts_by_name(self) -> dict[str, ReportFact]:
         """The facts, in their order."""
         return {fact.name: fact for fact in self.facts}

@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from shared.esr.reports.cells import read_number_or_nothing
-from shared.esr.reports.columns import OWN_NUMBERS, PERSONAL_FACTS
+from shared.esr.reports.columns import PERSONAL_FACTS
 from shared.esr.reports.tables import ReportTable, SampledColumn
 from shared.esr.reports.vocabulary import rank_facts
 
@@ -54,8 +54,8 @@ def looks_grouped(column: SampledColumn) -> bool:
 class GroupFiller:
     """Fills the rows of one table, in order."""
 
-    def __init__(self, table: ReportTable, chosen: Mapping[str, SampledColumn]) -> None:
-        numbers = [chosen[name] for name in OWN_NUMBERS if name in chosen]
+    def __init__(self, table: ReportTable, chosen: Mapping[str, SampledColumn], identifiers: Sequence[str]) -> None:
+        numbers = [chosen[name] for name in identifiers if name in chosen]
         never_filled = [chosen[name] for name in ("achieved", "expires") if name in chosen]
         if "competence" not in chosen or len(set(chosen["competence"].values)) == 1:
             never_filled += numbers  # each row is another assignment, or another person

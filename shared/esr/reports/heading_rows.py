@@ -9,6 +9,7 @@ from typing import Final
 
 from shared.esr.reports.cells import clean_text, is_placeholder, read_number_or_nothing
 from shared.esr.reports.columns import OWN_NUMBERS
+from shared.esr.reports.lms_vocabulary import are_lms_headings
 from shared.esr.reports.vocabulary import VALUE_PATTERNS, is_known_heading, names_other_person, rank_facts
 from shared.formats.parsing.cell_errors import MERGED
 from shared.formats.parsing.dates import parse_datetime
@@ -86,7 +87,7 @@ def _is_heading_row(texts: list[str], above: Sequence[Row], below: Sequence[Row]
         return True
     if any(map(_is_value, filled)):
         return False
-    if known > 2:
+    if known > 2 or are_lms_headings(filled):
         return True
     for row in above:
         earlier = list_filled(_read_texts(row))

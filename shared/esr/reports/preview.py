@@ -6,7 +6,7 @@ from typing import BinaryIO, Final
 from pydantic import BaseModel
 
 from shared.esr.reports.choices import describe_changed_headings, list_choice_problems, select_table
-from shared.esr.reports.columns import OWN_NUMBERS, ColumnChoice, ReportRow, ReportType
+from shared.esr.reports.columns import ColumnChoice, ReportRow, ReportType
 from shared.esr.reports.fit import explain_misfit
 from shared.esr.reports.reading import ReportReader
 from shared.esr.reports.suggestion import suggest_columns
@@ -104,7 +104,7 @@ def _add_rows(preview: ReportPreview, table: ReportTable, report: ReportType) ->
             preview.problems.append(misfit)
             del fitting[name]
     preview.notes += _explain_passed_over(table, report, preview.choice)
-    if not fitting.keys() & OWN_NUMBERS:
+    if not fitting.keys() & report.identifiers:
         return
     reader = ReportReader(table, report, fitting)
     rows = list(reader.read(table.top))
@@ -114,7 +114,7 @@ def _add_rows(preview: ReportPreview, table: ReportTable, report: ReportType) ->
         preview.notes.append(f"the report is grouped, so blanks in {', '.join(grouped)} repeat the value above")
     if not table.has_more:
         reader.check_complete()
-    preview.problems += _list_row_problems(rows)
+    preview.problems += _list_row_problems(rows, report)
 
 
 def _show_values(row: ReportRow, choice: ColumnChoice) -> dict[str, str]:
@@ -135,8 +135,8 @@ def _explain_passed_over(table: ReportTable, report: ReportType, choice: ColumnC
     return list(filter(None, notes))
 
 
-def _list_row_problems(rows: list[ReportRow]) -> list[str]:
-    if not any(row.values.keys() & OWN_NUMBERS for row in rows):
+def _list_row_problems(rows: list[ReportRow], report: ReportType) -> list[str]:
+    if not any(row.values.keys() & report.identifiers for row in rows):
         return ["none of the first rows has an employee or assignment number that can be read"]
     dated = [row.values for row in rows if row.values.keys() >= {"achieved", "expires"}]
     if 2 * sum(values["achieved"] > values["expires"] for values in dated) > len(dated):

@@ -9,7 +9,7 @@ from shared.codes import LmsCode
 from shared.esr.faults import Fault
 from shared.esr.reports.cells import clean_text, read_number_or_nothing
 from shared.esr.reports.choices import list_choice_problems, select_table
-from shared.esr.reports.columns import OWN_NUMBERS, ColumnChoice, ReportRow, ReportType
+from shared.esr.reports.columns import ColumnChoice, ReportRow, ReportType
 from shared.esr.reports.fit import explain_misfit
 from shared.esr.reports.furniture import find_row_count, is_remark
 from shared.esr.reports.groups import GroupFiller, looks_grouped
@@ -45,10 +45,10 @@ class ReportReader:
         self._table = table
         self._report = report
         self._chosen = {name: column for name in choice if (column := table.find_column(choice[name]))}
-        self._numbers = [self._chosen[name].index for name in OWN_NUMBERS if name in self._chosen]
+        self._numbers = [self._chosen[name].index for name in report.identifiers if name in self._chosen]
         self._min_width = 1 + max(column.index for column in self._chosen.values())
         self._converter = RowConverter(report, self._chosen, counts_from_1904=table.grid.counts_from_1904)
-        self.groups = GroupFiller(table, self._chosen)
+        self.groups = GroupFiller(table, self._chosen, report.identifiers)
         self._stated_rows = max(map(find_row_count, table.titles), default=0)
         self._row_count = 0
         self._last_row: Row | None = None

@@ -49,7 +49,7 @@ class RowConverter:
             name: _ColumnReader(report.facts_by_name[name], column, counts_from_1904=counts_from_1904)
             for name, column in chosen.items()
         }
-        self._numbers = [name for name in OWN_NUMBERS if name in chosen]
+        self._numbers = [name for name in report.identifiers if name in chosen]
 
     def convert(self, line: int, cells: list[str]) -> ReportRow:
         """Return a row's values and faults."""
@@ -85,8 +85,9 @@ class RowConverter:
     def _list_missing(self, line: int, values: dict[str, str], faults: list[Fault]) -> list[Fault]:
         present = values.keys() | {fault.column for fault in faults} if faults else values.keys()
         if present.isdisjoint(self._numbers):
-            return [Fault(RecordCode.R101, line, self._numbers[0], "The row has no employee or assignment number")]
-        if "achieved" in values and "competence" not in present:
+            missing = "employee or assignment number" if self._numbers[0] in OWN_NUMBERS else "user"
+            return [Fault(RecordCode.R101, line, self._numbers[0], f"The row has no {missing}")]
+        if "achieved" in values and "competence" in self._readers and "competence" not in present:
             return [Fault(RecordCode.R101, line, "competence", "Competence name is empty")]
         return []
 

@@ -8,6 +8,7 @@ from shared.esr.reports.columns import OWN_NUMBERS, PERSONAL_FACTS, ReportType
 from shared.esr.reports.fit import explain_misfit, measure_share
 from shared.esr.reports.groups import count_grouped_columns, fill_sample
 from shared.esr.reports.levels import is_nested, suggest_levels
+from shared.esr.reports.lms_vocabulary import rank_lms_facts
 from shared.esr.reports.tables import ReportTable, SampledColumn
 from shared.esr.reports.vocabulary import (
     VALUE_PATTERNS,
@@ -45,7 +46,8 @@ class _ColumnMatcher:
     def __init__(self, columns: list[SampledColumn], report: ReportType) -> None:
         self._columns = columns
         self._facts = report.facts_by_name
-        self._ranks = {column: rank_facts(column.heading) for column in columns}
+        rank = rank_facts if report.identifiers == OWN_NUMBERS else rank_lms_facts
+        self._ranks = {column: rank(column.heading) for column in columns}
         self.chosen: dict[str, SampledColumn] = {}
 
     def list_free(self) -> list[SampledColumn]:

@@ -113,11 +113,11 @@ def standardise_heading(heading: str) -> str:
     return " ".join(_SYNONYMS.get(word, word) for word in words if word not in _FILLERS)
 
 
-def rank_facts(heading: str) -> dict[str, int]:
+def rank_facts(heading: str, known: dict[str, tuple[str, ...]] = _HEADINGS) -> dict[str, int]:
     """Return the facts that a heading may name, each with a rank. 0 is best."""
     words = standardise_heading(heading).replace(" ", "")
     ranks: dict[str, int] = {}
-    for fact, patterns in _HEADINGS.items():
+    for fact, patterns in known.items():
         for rank, pattern in enumerate(patterns):
             if re.fullmatch(pattern, words):
                 ranks.setdefault(fact, rank)
