@@ -106,13 +106,26 @@ def sort_out(
 def split_line(record: Record) -> list[Record]:
     """Return all the records of one line. Its main record comes last, so that the line gets that one's outcome."""
     parts = []
-    for routing in record.fields[ALSO].split():
+    for routing, fields in detach_records(record.message.type, record.fields).items():
         entity, _, action = routing.partition(".")
-        prefix = f"{routing}:"
-        fields = {name.removeprefix(prefix): value for name, value in record.fields.items() if name.startswith(prefix)}
         parts.append(Record(record.message, entity, action, fields))
-    own_fields = {name: value for name, value in record.fields.items() if name != ALSO and ":" not in name}
-    return [*parts, Record(record.message, record.entity, record.action, own_fields)]
+    return parts
+
+
+def attach_records(others: Mapping[str, Mapping[str, str]]) -> dict[str, str]:
+    """Return the fields that carry a line's further records, which are given by routing key."""
+    fields = {f"{routing}:{name}": value for routing, facts in others.items() for name, value in facts.items()}
+    return {ALSO: " ".join(others), **fields} if others else {}
+
+
+def detach_records(routing: str, fields: Mapping[str, str]) -> dict[str, dict[str, str]]:
+    """Return the facts of each record of a line by routing key, the main one last."""
+    parts = {}
+    for other in fields.get(ALSO, "").split():
+        prefix = f"{other}:"
+        parts[other] = {name.removeprefix(prefix): value for name, value in fields.items() if name.startswith(prefix)}
+    parts[routing] = {name: value for name, value in fields.items() if name != ALSO and ":" not in name}
+    return parts
 
 
 def _format_decode_error(message: str) -> str:

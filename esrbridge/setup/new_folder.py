@@ -18,7 +18,7 @@ from shared.errors import ConfigurationError
 
 SCHEMA: Final = "bridge.schema.json"
 SECRETS: Final = "secrets"
-TRUST_FOLDERS: Final = ("from-esr", "from-lms", "from-trust", "to-esr", "to-lms")
+TRUST_FOLDERS: Final = ("from-esr", "from-lms", "from-posts", "from-trust", "to-esr", "to-lms")
 
 _LMS_SECRET: Final = f"{SECRETS}/lms"
 _ESR_PASSWORD: Final = f"{SECRETS}/esr"

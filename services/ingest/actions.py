@@ -30,12 +30,12 @@ _GAP_CODES: Final = frozenset({FileCode.F006, FileCode.F008, FileCode.F016})
 """Codes of files held because an earlier file is missing. A full file would close the gap."""
 
 
-def available_actions(status: str, code: str) -> list[str]:
+def available_actions(status: str, code: str, origin: str = "esr") -> list[str]:
     """Return the actions available for a file. ``request`` requests a full file."""
     possible: list[str] = [
         action for action in ACTIONS_BY_STATUS.get(status, ()) if action != "release" or code in RELEASABLE_CODES
     ]
-    return [*possible, "request"] if status == "held" and code in _GAP_CODES else possible
+    return [*possible, "request"] if status == "held" and code in _GAP_CODES and origin == "esr" else possible
 
 
 class FileCommands:

@@ -8,9 +8,10 @@ from typing import Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.ingest.domain import FEED_STREAM, FeedKind
+from services.ingest.domain import FEED_STREAM, POSTS_STREAM, FeedKind
 from services.ingest.esr.feed import describe_feed_kinds
 from services.ingest.lms.finding_store import list_findings
+from services.ingest.posts.attention import find_post_issues
 from services.ingest.schema import WITH_PARKED_COMPLETIONS
 from shared.accounting import Fate
 from shared.config import TrustConfig
@@ -48,6 +49,8 @@ async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig]
         if gaps := profiles[trust.vpd].gaps:
             issues.append(Issue(trust.vpd, IssueKind.PROFILE_INCOMPLETE, len(gaps)))
         issues += await _find_silent_parts(connection, trust, feeds[trust.vpd])
+        if trust.posts.source:
+            issues += await find_post_issues(connection, trust, now)
     findings = await list_findings(connection, trusts)
     return issues + [Issue(vpd, IssueKind.LMS_WAITS, 1, finding.code) for vpd, finding in findings]
 
@@ -87,6 +90,9 @@ _REPLACED: Final = f"""(EXISTS (SELECT FROM ingest.files o WHERE (o.vpd, o.name)
             {_COVERS_SAME_ROWS})
     OR f.found_as <> '' AND EXISTS (SELECT FROM ingest.files o WHERE (o.vpd, o.found_as) = (f.vpd, f.found_as)
         AND o.found_as <> '' AND o.status = 'complete' AND o.received_at > f.received_at AND {_COVERS_SAME_ROWS})
+    OR f.stream = '{POSTS_STREAM}' AND EXISTS (SELECT FROM ingest.files o WHERE (o.vpd, o.stream) = (f.vpd, f.stream)
+        AND o.mode = 'full' AND o.status = 'complete'
+        AND COALESCE((o.current_run, o.seq) > (f.current_run, f.seq), o.received_at > f.received_at))
     OR f.stream = '{FEED_STREAM}' AND EXISTS (SELECT FROM ingest.files o WHERE (o.vpd, o.stream) = (f.vpd, f.stream)
         AND o.number > f.number AND o.mode = 'full' AND o.status IN ({_IN_PROGRESS}, 'complete')
         AND concat_ws(' ', f.vpd, f.kind, o.kind) <> ALL(CAST(:unrelated AS text[]))

@@ -18,7 +18,8 @@ from shared.platform.connection_checks import Probe, report_failure, run_probes
 async def check_connections(files: Path, trust: TrustConfig) -> list[ConnectionCheck]:
     """Test the trust's own folder, and its connections to ESR and to the LMS's files."""
     probes: dict[str, Probe] = {"folder": partial(asyncio.to_thread, _check_local_folders, files / trust.vpd)}
-    for name, connection in (("esr", trust.esr), ("lms.connection", trust.lms.connection)):
+    connections = {"esr": trust.esr, "lms.connection": trust.lms.connection, "posts.connection": trust.posts.connection}
+    for name, connection in connections.items():
         if connection.remote:
             probes[name] = partial(_list_remote_folders, connection)
     return await run_probes(probes)

@@ -39,6 +39,8 @@ TRUST_STREAM: Final = "trust"
 POSTS_STREAM: Final = "posts"
 """The stream of a second source of posts. Its files take turns with the feed's, and are published as part of it."""
 
+FEED_STREAMS: Final = (FEED_STREAM, POSTS_STREAM)
+
 STAFF_LIST_KIND: Final = "staff_list"
 
 RELEASABLE_CODES: Final = frozenset(
@@ -49,6 +51,11 @@ RELEASABLE_CODES: Final = frozenset(
 WEEK: Final = timedelta(days=7)
 
 _NO_OBJECTION: Final = ("", "")
+
+
+def get_published_stream(stream: str) -> str:
+    """Return the stream of a file's messages. Each person's state rests on one sequence of file numbers."""
+    return FEED_STREAM if stream == POSTS_STREAM else stream
 
 
 def original_name(name: str) -> str:
@@ -152,6 +159,11 @@ class StreamFile:
         return self.current_run is not None
 
     @property
+    def own_order(self) -> tuple[int, int]:
+        """Its day and ESR's number, which stay when ``number`` is raised to follow a file of posts."""
+        return self.number // SEQUENCE_SPAN, self.seq
+
+    @property
     def extracted_at(self) -> datetime:
         """The time of the state that it shows."""
         return self.current_run or datetime.combine(self.day, time())
@@ -173,19 +185,28 @@ class AdmissionDecision:
 
 
 def decide_admissions(
-    stream: str, files: Sequence[StreamFile], policy: AdmissionPolicy = AdmissionPolicy()
+    stream: str,
+    files: Sequence[StreamFile],
+    policy: AdmissionPolicy = AdmissionPolicy(),
+    beside: Sequence[StreamFile] = (),
 ) -> list[AdmissionDecision]:
-    """Return the status changes for the waiting files of one trust's stream, oldest first."""
-    return _AdmissionPlanner(stream, files, policy).decide_all()
+    """Return the status changes for the waiting files of one trust's stream, oldest first.
+
+    ``beside`` are the accepted files with which they take turns.
+    """
+    return _AdmissionPlanner(stream, files, policy, beside).decide_all()
 
 
 class _AdmissionPlanner:
     """Decides on each waiting file of a stream as if the earlier ones had been applied."""
 
-    def __init__(self, stream: str, files: Sequence[StreamFile], policy: AdmissionPolicy) -> None:
+    def __init__(
+        self, stream: str, files: Sequence[StreamFile], policy: AdmissionPolicy, beside: Sequence[StreamFile]
+    ) -> None:
         self._stream = stream
         self._policy = policy
-        self._is_ordered_by_time = stream == FEED_STREAM and not policy.has_one_sequence
+        self._is_ordered_by_time = stream == POSTS_STREAM or (stream == FEED_STREAM and not policy.has_one_sequence)
+        self._beside = beside
         self._waiting = sorted(
             (other for other in files if other.status in WAITING_STATUSES),
             key=lambda other: (other.number, other.sha256),
@@ -195,7 +216,7 @@ class _AdmissionPlanner:
         self._accepted = sorted(
             (other for other in files if other.status in ACCEPTED_STATUSES), key=lambda other: other.number
         )
-        self._busy = any(other.status != "complete" for other in self._accepted)
+        self._busy = any(other.status != "complete" for other in (*self._accepted, *beside))
         # A discarded file's number does not count as a gap.
         self._skipped = [other for other in files if other.status == "discarded"]
 
@@ -213,12 +234,17 @@ class _AdmissionPlanner:
         return decisions
 
     def _decide(self, file: StreamFile) -> AdmissionDecision:
+        if self._stream == POSTS_STREAM and not self._beside:
+            return AdmissionDecision(
+                file, "held", FileCode.F016, "posts are on hold until ESR's first full file arrives"
+            )
         code, reason = self._find_objection(file)
         if code and not (file.released and code in RELEASABLE_CODES):
             return AdmissionDecision(file, "held" if code in RELEASABLE_CODES else "refused", code, reason)
-        if self._is_ordered_by_time and self._accepted and not self._busy:
+        if (self._beside or (self._is_ordered_by_time and self._accepted)) and not self._busy:
             # The services rely on each file having a higher number than the one applied before it.
-            file = replace(file, number=max(file.number, self._accepted[-1].number + 1))
+            following = max(other.number for other in (*self._accepted, *self._beside)) + 1
+            file = replace(file, number=following if self._stream == POSTS_STREAM else max(file.number, following))
         return AdmissionDecision(file, "checked" if self._busy else "ready")
 
     def _find_objection(self, file: StreamFile) -> tuple[str, str]:
@@ -230,7 +256,7 @@ class _AdmissionPlanner:
             return _NO_OBJECTION
         kind = self._policy.get_kind(file.kind)
         related = [other for other in self._accepted if kind.overlaps(self._policy.get_kind(other.kind))]
-        if not related and self._stream == FEED_STREAM and file.mode != "full" and self._awaits_full_file(kind):
+        if not related and self._stream in FEED_STREAMS and file.mode != "full" and self._awaits_full_file(kind):
             return (
                 FileCode.F016,
                 "no full file has been applied for this trust yet. Changes are on hold until one arrives",
@@ -245,7 +271,7 @@ class _AdmissionPlanner:
 
     def _find_later_file(self, file: StreamFile, related: Sequence[StreamFile]) -> StreamFile | None:
         if not self._is_ordered_by_time:
-            return next((last for last in self._accepted[-1:] if file.number <= last.number), None)
+            return next((last for last in self._accepted[-1:] if file.own_order <= last.own_order), None)
         for other in reversed(related):
             is_same_run = (other.kind, other.extracted_at) == (file.kind, file.extracted_at)
             is_ordered_by_number = is_same_run or not file.is_dated
@@ -274,7 +300,7 @@ class _AdmissionPlanner:
         if self._policy.hold_gaps and file.seq != expected and not follows_full_file:
             return FileCode.F006, f"expected number {expected:08d}, received {file.seq:08d}. An earlier file is missing"
         has_window = (
-            self._stream == FEED_STREAM and file.mode == "changes" and self._policy.get_kind(file.kind).has_window
+            self._stream in FEED_STREAMS and file.mode == "changes" and self._policy.get_kind(file.kind).has_window
         )
         # With its own numbers, a changes file may continue from the last one although a full file came in between.
         same_kind = [other for other in related if other.kind == file.kind]
@@ -291,6 +317,10 @@ class _AdmissionPlanner:
 
     def _check_full_file(self, file: StreamFile, related: Sequence[StreamFile]) -> tuple[str, str]:
         """Return the code and message that block a full file. Being a complete snapshot, it may skip a gap."""
+        if file.code == FileCode.F023:  # finding that takes the whole file, so it is done once
+            return file.code, FileCode.F023.meaning
+        if file.kind == STAFF_LIST_KIND:
+            return _NO_OBJECTION
         numbers = self._list_numbers(file, self._accepted)
         if numbers and file.seq <= numbers[-1] and not self._policy.number_may_fall:
             return FileCode.F006, f"expected a number above {numbers[-1]:08d}, received {file.seq:08d}"

@@ -9,6 +9,7 @@ import msgspec
 import structlog
 
 from services.ingest import store
+from services.ingest.domain import POSTS_STREAM, get_published_stream
 from services.ingest.to_esr.store import save_error_codes
 from shared import events
 from shared.accounting import Fate, Range
@@ -105,11 +106,11 @@ async def publish_file_completed(uow: UnitOfWork, row: store.AnyRow, event_count
     """
     event = events.FileCompleted(
         vpd=row.vpd,
-        cause=events.Cause(row.stream, row.name, row.number),
+        cause=events.Cause(get_published_stream(row.stream), row.name, row.number),
         status="complete",
         records=row.records,
         mode=row.mode,
-        shows=row.current_run.isoformat() if row.current_run else "",
+        shows=row.current_run.isoformat() if row.current_run and row.stream != POSTS_STREAM else "",
         told=tuple(event_counts),
         previous=await store.previous_file_number(uow.connection, row),
     )

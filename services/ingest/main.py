@@ -14,13 +14,15 @@ from services.ingest.arrival.calendar_monitor import CalendarMonitor
 from services.ingest.arrival.collector import JOB, FileCollector
 from services.ingest.arrival.inbox_purge import InboxPurger
 from services.ingest.arrival.inbox_scanner import InboxScanner
-from services.ingest.checking.admission import AdmissionController, build_policy
+from services.ingest.checking.admission import AdmissionController, build_policy, build_post_policy
 from services.ingest.esr.files import EsrFileSource
 from services.ingest.fair_share import FileSlots
 from services.ingest.handlers import QUEUE, FileAccountant
 from services.ingest.lms.files import LmsFileSource
 from services.ingest.lms.readers import FeedPoller
 from services.ingest.non_staff.files import NonStaffFileSource
+from services.ingest.posts.admission import PostAdmission
+from services.ingest.posts.sources import build_post_source
 from services.ingest.republish import PUBLISHERS
 from services.ingest.schema import METADATA
 from services.ingest.source import FileSource
@@ -78,6 +80,7 @@ def build(context: Context) -> Component:
             list_neighbours(context.config, trust),
         )
         sources[trust.vpd, "trust"] = NonStaffFileSource(work.clock)
+        sources[trust.vpd, "posts"] = build_post_source(trust, profiles[trust.vpd])
     reads_basis = not context.config.upgrade.find_lacking("0.4.0")
     pollers = [FeedPoller(work, trusts, archive.path, feed, reads_basis=reads_basis) for feed in list_feeds()]
     slots = FileSlots()
@@ -88,8 +91,9 @@ def build(context: Context) -> Component:
     requests = FullFileRequester(work, profiles, context.files)
     policies = {trust.vpd: build_policy(trust.calendar, profiles[trust.vpd]) for trust in readable}
     bundles = not context.every_record
+    posts = PostAdmission(sources, {trust.vpd: build_post_policy(trust) for trust in readable}, archive.path)
     admission = AdmissionController(
-        work, sources, policies, archive.path, requests.on_window_gap, bundles=bundles, slots=slots
+        work, sources, policies, archive.path, requests.on_window_gap, bundles=bundles, slots=slots, posts=posts
     )
     splitter = FileSplitter(work, context.broker, sources, archive.path, context.claim_seconds)
     accountant = FileAccountant(work)

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Protocol, runtime_checkable
 
 import msgspec
+from sqlalchemy.ext.asyncio import AsyncConnection
 
 from shared.accounting import Fate
 from shared.esr.faults import Fault
@@ -82,6 +83,9 @@ class PersonMention:
 
     person_id: str
     deleted: bool
+    employee_number: str = ""
+    is_employed: bool = False
+    """Whether the record shows an employee without a leaving date."""
 
 
 class FileSource(Protocol):
@@ -117,3 +121,18 @@ class ReportSource(Protocol):
     def report_for(self, name: str) -> SnapshotReport | None:
         """Return the snapshot report for this file name, or None if the file contains only changes."""
         ...
+
+
+@runtime_checkable
+class AdjustableSource(Protocol):
+    """A record source that operators adjust through the database."""
+
+    async def refresh(self, connection: AsyncConnection) -> None:
+        """Load what they have stored."""
+        ...
+
+
+async def refresh_source(source: FileSource, connection: AsyncConnection) -> None:
+    """Bring a source up to date before it reads a file."""
+    if isinstance(source, AdjustableSource):
+        await source.refresh(connection)

@@ -11,7 +11,7 @@ from sqlalchemy import Row, func, select, text, update
 from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.ingest.domain import ACCEPTED_STATUSES, AdmissionDecision, StreamFile
+from services.ingest.domain import ACCEPTED_STATUSES, FEED_STREAMS, AdmissionDecision, StreamFile
 from services.ingest.schema import FILES, METADATA
 from services.ingest.source import FileCheckResult
 from shared.accounting import Fate, summary
@@ -72,6 +72,7 @@ async def add_arrival(connection: AsyncConnection, arrival: Arrival, now: dateti
         update(FILES)
         .where(condition, FILES.c.mtime_ns < arrival.mtime_ns)
         .values(repeats=FILES.c.repeats + 1, mtime_ns=arrival.mtime_ns, purged_at=None)
+        .values(received_at=now if arrival.origin == "posts" else FILES.c.received_at)  # an unchanged list is not stale
         .returning(FILES.c.repeats)
     )
     return repeated or KNOWN
@@ -154,12 +155,13 @@ RECENT_FILE_COUNT: Final = 100
 """How many of a stream's newest files can affect ordering. Far more than arrive in a week."""
 
 
-async def load_stream(connection: AsyncConnection, vpd: str, stream: str) -> list[StreamFile]:
+async def load_stream(connection: AsyncConnection, vpd: str, stream: str, recent: int = 0) -> list[StreamFile]:
     """Return a stream's waiting, accepted and discarded files.
 
     Finished files are included only if they are recent or share a name with a waiting file.
     """
-    rows = await connection.execute(_STREAM_FILES, {"vpd": vpd, "stream": stream, "recent": RECENT_FILE_COUNT})
+    params = {"vpd": vpd, "stream": stream, "recent": recent or RECENT_FILE_COUNT}
+    rows = await connection.execute(_STREAM_FILES, params)
     return [
         StreamFile(
             name=row.name,
@@ -226,7 +228,8 @@ def stored_event_counts(row: AnyRow) -> list[Told]:
 
 async def previous_file_number(connection: AsyncConnection, row: AnyRow) -> int:
     """Return the number of the previous complete file in the same stream, or 0 if there is none."""
-    condition = (FILES.c.vpd == row.vpd) & (FILES.c.stream == row.stream) & (FILES.c.number < row.number)
+    streams = FEED_STREAMS if row.stream in FEED_STREAMS else (row.stream,)
+    condition = (FILES.c.vpd == row.vpd) & FILES.c.stream.in_(streams) & (FILES.c.number < row.number)
     return await connection.scalar(select(func.max(FILES.c.number)).where(condition, FILES.c.status == "complete")) or 0
 
 

@@ -9,17 +9,22 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people.duplicates.pairs import IS_IMPLIED
 from services.people.erasure.restored import LISTED
+from services.people.posts.coverage import find_coverage_issues
 from services.people.restriction_store import parse_settings
 from services.people.schema import RESTRICTIONS
+from shared.common.clock import LONDON
 from shared.config import TrustConfig
 from shared.contracts.issues import Issue, IssueKind
 
 
-async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig], _: datetime) -> list[Issue]:
+async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Issue]:
     """Return issues for suspected duplicates, unlinked placements, missing details and unapplied restrictions."""
     configured = {trust.vpd: trust.people for trust in trusts}
     rows = await connection.execute(_ISSUES, {"vpd": list(configured)})
     issues = [Issue(row.vpd, IssueKind(row.what), row.number, row.code) for row in rows]
+    for trust in trusts:
+        if trust.posts.source:
+            issues += await find_coverage_issues(connection, trust.vpd, now.astimezone(LONDON).date())
     applied = await connection.execute(select(RESTRICTIONS.c.vpd, RESTRICTIONS.c.content))
     return issues + [
         Issue(row.vpd, IssueKind.RESTRICTION, 1)

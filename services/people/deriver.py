@@ -24,6 +24,7 @@ from services.people.links.linker import add_links
 from services.people.links.locking import LockedRecords, lock_related
 from services.people.links.store import close_open_pairs
 from services.people.org_units import OrgUnitKey, StoredItem
+from services.people.posts.joining import join_waiting
 from services.people.store import PersonKey, PersonRow
 from shared import events
 from shared.config import BridgeConfig
@@ -31,6 +32,7 @@ from shared.config.people import PeopleSettings
 from shared.config.trust_profiles import load_profiles
 from shared.db.facts import FactStore
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
+from shared.esr.reports.numbers import fold_number
 from shared.events import Cause, Person
 from shared.events.terms import NO_CAUSE
 from shared.facts import Fact, Version
@@ -151,6 +153,29 @@ class PersonDeriver:
         people = {row.key: (stored[row.key].person, row.person) for row in rows}
         await store.record_endings(uow.connection, people, day)
         await audit.record_changes(uow, people, self._work.clock.now())
+        await self.update_people(uow, rules, await self._join_waiting_posts(uow, locked, derived))
+
+    def has_post_source(self, vpd: str) -> bool:
+        """Return whether a trust has a second source of posts."""
+        trust = self._config.last_said_of(vpd)
+        return bool(trust and trust.posts.source)
+
+    async def _join_waiting_posts(
+        self, uow: UnitOfWork, locked: LockedRecords, derived: Mapping[PersonKey, DerivedPerson]
+    ) -> dict[PersonKey, Cause]:
+        """Join the posts that waited for new employee numbers. Return the locked holders, and queue the others."""
+        causes: dict[PersonKey, Cause] = {}
+        for vpd in filter(self.has_post_source, sorted({vpd for vpd, _ in derived})):
+            numbers = {
+                fold_number(result.person.employee_number): result.cause
+                for key, result in derived.items()
+                if key[0] == vpd and result.person.employee_number != locked.stored[key].person.employee_number
+            }
+            if numbers:
+                cause = max(numbers.values(), key=lambda cause: cause.file_no)
+                causes |= {(vpd, holder): cause for holder in await join_waiting(uow, vpd, numbers)}
+        await store.enqueue(uow.connection, {key: cause for key, cause in causes.items() if key not in derived})
+        return {key: cause for key, cause in causes.items() if key in derived}
 
     async def lock_people(
         self, uow: UnitOfWork, rules: Mapping[str, DerivationRules], people: Iterable[PersonKey]

@@ -5,7 +5,7 @@ are the difference between two derivations (``transitions``).
 """
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import date, timedelta
 
 import msgspec
@@ -22,6 +22,7 @@ from services.people.derivation.jobs import (
     staff_group_and_role,
 )
 from services.people.derivation.last_assignment import add_leaving_date, apply_end_date
+from services.people.derivation.posts import combine_posts, select_posts
 from services.people.derivation.result import (
     DEFAULT_RULES,
     FEED_STREAM,
@@ -51,6 +52,7 @@ class _PersonInputs:
     assignments: Sequence[AssignmentSlice]
     places: OrgUnits
     day: date
+    posts: Sequence[AssignmentSlice] = ()
 
 
 def derive_person(
@@ -72,18 +74,18 @@ def derive_person(
     if any(record.leaves_with_last_assignment for record in people):
         assignments = [apply_end_date(assignment) for assignment in assignments]
         people = [add_leaving_date(record, assignments) for record in people]
-    current = _current_slice(people, day)
+    current, posts = _current_slice(people, day), select_posts(facts, day)
     person = events.Person(person_id=person_id, state="unknown")
     needs_details = False
     if current is not None:
         live = current_assignments(assignments, day)
-        person = _build_person(_PersonInputs(current, live, assignments, places, day), rules)
+        person = _build_person(_PersonInputs(current, live, assignments, places, day, posts), rules)
         if rules.requires_details and (current.is_minimised or _lacks_details(people, assignments, day)):
             needs_details = person.state in ("applicant", "employee")
             person = events.Person(person_id, "out_of_scope", termination_date=person.termination_date)
     if person.state == "employee" and any(record.effective_start > day for record in people):
         person = _add_leaving(person, _forecast_leaving(people, assignments, day))
-    cause, due = latest_cause(FEED_STREAM, facts, places), _next_change_day(people, assignments, day)
+    cause, due = latest_cause(FEED_STREAM, facts, places), _next_change_day(people, [*assignments, *posts], day)
     return DerivedPerson(person, cause, due, needs_details)
 
 
@@ -141,6 +143,9 @@ def _build_person(inputs: _PersonInputs, rules: DerivationRules) -> events.Perso
         ni_number=current.ni_number if rules.publish_ni_number else "",
         applying=state == "employee" and _is_applying(inputs),
     )
+    if inputs.posts:
+        combined = combine_posts(current, inputs.assignments, inputs.posts, inputs.day)
+        inputs = replace(inputs, assignments=combined, live=current_assignments(combined, inputs.day))
     return _add_job_details(person, inputs)
 
 

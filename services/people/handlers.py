@@ -10,9 +10,11 @@ from typing import Final
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people import org_units, store
+from services.people.derivation.slices import POST_ENTITY, UNMATCHED_ENTITY
 from services.people.deriver import PersonDeriver
 from services.people.duplicates import references
 from services.people.org_units import OrgUnitKey
+from services.people.posts import joining
 from services.people.record_parsing import parse_deletion, parse_fact
 from services.people.schema import ORG_UNIT_COLUMNS, SCHEMA
 from services.people.store import PersonKey
@@ -58,6 +60,7 @@ class PeopleHandlers:
         await self.deriver.sync_agreements()
         batch = records.sort_out(messages, parse_fact, parse_deletion)
         async with self._work.reading() as connection:
+            erased = await joining.join_batch(connection, batch)
             former = await self._assignment_owners(connection, batch.facts)
         stored = await self._facts.commit(
             self._work.engine, batch, store.enqueue_former_owners, references.normalise_references
@@ -68,8 +71,11 @@ class PeopleHandlers:
             rules = await self.deriver.lock_rules(uow, [vpd for vpd, _ in affected])
             await self.deriver.update_org_units(uow, _affected_org_units(batch, changed_facts))
             await self.deriver.update_people(uow, rules, affected)
-            for (record, _), result in zip(batch.facts, stored, strict=True):
-                uow.set_record_outcome(record.message, result.fate)
+            for (record, fact), result in zip(batch.facts, stored, strict=True):
+                is_waiting = fact.entity == UNMATCHED_ENTITY and result.fate is not Fate.SUPERSEDED
+                uow.set_record_outcome(record.message, Fate.PARKED_PERSON_UNKNOWN if is_waiting else result.fate)
+            for record in erased:
+                uow.set_record_outcome(record.message, Fate.SUPERSEDED)
             for record, _ in batch.deletions:
                 uow.set_record_outcome(record.message, Fate.APPLIED)
             for message, error in batch.faulty:
@@ -109,7 +115,8 @@ class PeopleHandlers:
 
         Called before and after committing the facts, because another replica may commit in between.
         """
-        return await self._facts.find_owners(connection, [fact for _, fact in facts if fact.entity == "assignment"])
+        assignments = [fact for _, fact in facts if fact.entity in ("assignment", POST_ENTITY)]
+        return await self._facts.find_owners(connection, assignments)
 
     async def _find_affected_people(
         self, uow: UnitOfWork, batch: Batch, changed_facts: Sequence[tuple[Record, Fact]], former: Owners

@@ -49,11 +49,13 @@ def build(context: Context) -> Component:
         from services.people.api import make_router
         from services.people.commands import PeopleCommands
         from services.people.erasure.api import add_erasure_routes
+        from services.people.posts.api import add_coverage_route
         from services.people.projection_api import add_projection_routes
         from shared.platform.subject_access_api import add_export_route
 
         router = make_router(context.reader, PeopleCommands(context.work, people.deriver), projector, indexes)
         router = add_projection_routes(router, context.reader, projector, context.clock)
+        add_coverage_route(router, context.reader, context.clock)
         add_erasure_routes(router, context.reader, context.work.engine, context.clock)
         return add_export_route(router, NAME, context.reader, PERSONAL_DATA)
 

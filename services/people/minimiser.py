@@ -13,6 +13,7 @@ from services.people import org_units, restriction_store
 from services.people.derivation.minimisation import ENTITIES, MINIMISED, is_outside, minimise
 from services.people.derivation.result import FEED_STREAM, referenced_org_units
 from services.people.deriver import PersonDeriver
+from services.people.posts.joining import delete_outdated
 from shared import events
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.events.terms import NO_CAUSE
@@ -31,11 +32,14 @@ class Minimiser:
         self._deriver = deriver
 
     async def on_events(self, messages: Sequence[Message]) -> None:
-        """Minimise whatever the completed files and those before them have stored."""
+        """Minimise whatever the completed files and earlier ones have stored, and delete posts that match nobody."""
         received = [events.decode(message.type, message.body) for message in messages if message.type in events.TYPES]
         for event in received:
             if isinstance(event, events.FileCompleted) and event.cause.stream == FEED_STREAM:
                 await self._minimise_trust(event.vpd, event.cause.file_no)
+                if event.mode == "full" and self._deriver.has_post_source(event.vpd):
+                    async with self._work.unit() as uow:
+                        await delete_outdated(uow, event.vpd, event.cause.file_no)
 
     async def _minimise_trust(self, vpd: str, file_no: int) -> None:
         async with self._work.reading() as connection:

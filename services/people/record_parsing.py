@@ -1,12 +1,16 @@
 """Converts records into facts and deletions, rejecting now anything that could not be derived later."""
 
 from collections.abc import Callable
+from datetime import datetime
 from typing import Final
 
 from msgspec.structs import replace
 
+from services.people.derivation.posts import LISTED_ON
 from services.people.derivation.slices import (
     DETAIL_ENTITY,
+    POST_ENTITY,
+    UNMATCHED_ENTITY,
     AssignmentSlice,
     NonStaff,
     Organisation,
@@ -15,16 +19,20 @@ from services.people.derivation.slices import (
 )
 from shared import records
 from shared.codes import MessageCode
+from shared.common.clock import LONDON
 from shared.errors import RecordError
 from shared.esr.faults import RecordCode
-from shared.esr.translation.vocabulary import DETAILS, REPLACES_EARLIER, SINCE_EVER
+from shared.esr.reports.numbers import find_employee_number
+from shared.esr.translation.vocabulary import DETAILS, LISTED_POSTS, REPLACES_EARLIER, SINCE_EVER
 from shared.events import NON_STAFF_PREFIX
 from shared.facts import Deletion, Fact
+from shared.platform.erasure.rules import MANAGER_ID, MANAGER_NUMBER
 from shared.records import Record
 
 _KEYS: Final = {
     "person": "person_id",
     "assignment": "assignment_id",
+    POST_ENTITY: "assignment_id",
     "position": "position_id",
     "organisation": "organisation_id",
     "location": "location_id",
@@ -42,6 +50,8 @@ def parse_fact(record: Record) -> Fact:
     key = _key(record)
     if record.action == "detail":
         return _parse_detail(record, key)
+    if record.entity == POST_ENTITY:
+        return _parse_post(record, key)
     if record.entity in ("person", "non_staff") and "first_name" not in record.fields:
         # Default to an empty string, because the previous release cannot read a fact without a first name.
         record = replace(record, fields=record.fields | {"first_name": ""})
@@ -57,6 +67,25 @@ def _parse_detail(record: Record, person_id: str) -> Fact:
     _parse_person(replace(record, fields=stand_in | record.fields))
     names = record.fields.get(DETAILS, "")
     return Fact(record.message.vpd, DETAIL_ENTITY, person_id, names, person_id, record.version, dict(record.fields))
+
+
+def _parse_post(record: Record, key: str) -> Fact:
+    """Return a post that has yet to be joined, with its people's folded numbers in place of any IDs."""
+    stand_in = {"person_id": ""} | ({"effective_start": SINCE_EVER} if LISTED_POSTS in record.fields else {})
+    _, start = _parse_assignment(replace(record, fields=record.fields | stand_in))
+    data = record.fields | {"employee_number": find_employee_number(record.fields)}
+    if not data["employee_number"]:
+        raise RecordError(RecordCode.R101, "assignment_number is mandatory")
+    data.pop("person_id", None)
+    if manager_number := find_employee_number(data, "supervisor_"):
+        data[MANAGER_NUMBER] = manager_number
+        data.pop(MANAGER_ID, None)
+    if LISTED_POSTS in data:
+        data[LISTED_ON] = datetime.fromtimestamp(record.message.timestamp, LONDON).date().isoformat()
+        start = str(record.message.file_no)
+    elif REPLACES_EARLIER in data:
+        start = ""
+    return Fact(record.message.vpd, UNMATCHED_ENTITY, key, start, "", record.version, data)
 
 
 def _key(record: Record) -> str:

@@ -11,6 +11,7 @@ from shared.esr.profile import Profile, load_profile
 from shared.esr.translation.dialect import Dialect
 from shared.esr.translation.mistakes import find_mistakes
 from shared.esr.translation.needs import Gap
+from shared.esr.translation.posts import find_source_gaps
 
 
 def load_trust_profile(path: str, vpd: str) -> Profile:
@@ -32,6 +33,15 @@ def load_trust_profile(path: str, vpd: str) -> Profile:
 def load_profiles(trusts: Iterable[TrustConfig]) -> dict[str, Profile]:
     """Return the profiles by VPD. It never fails, so that one trust's profile cannot stop another trust."""
     return {trust.vpd: load_trust_profile(trust.profile, trust.vpd) for trust in trusts}
+
+
+def find_post_gaps(trust: TrustConfig) -> tuple[Gap, ...]:
+    """Return the reasons why the source of posts that a trust has set cannot be used."""
+    feed = load_trust_profile(trust.profile, trust.vpd)
+    second = load_trust_profile(trust.posts.profile, trust.vpd) if trust.posts.profile else None
+    if second and not second.is_usable:
+        return tuple(replace(gap, remedy=gap.remedy or "For a spreadsheet, write staff-list.") for gap in second.gaps)
+    return tuple(find_source_gaps(feed.dialect, second.dialect if second else None)) if feed.is_usable else ()
 
 
 def require_usable_profile(trusts: Sequence[TrustConfig]) -> None:

@@ -620,6 +620,33 @@ class IssueKind(StrEnum):
         the employer, and that its restriction includes the person.
         """,
     )
+    POSTS_STALE = Declaration(
+        "posts-stale",
+        since="0.4.0",
+        meaning="no staff list or GO file has been applied lately, so wards and managers may be out of date",
+        advice="Deliver a new one, or deal with the one that is on hold.",
+        section="files",
+        alert=Alert("PostsStale"),
+        topic=Topic.FILES,
+        runbook="""
+        Nothing from the [source of posts](staff-list.md) has been applied for `posts.stale_after_days`. Everyone keeps
+        their last posts, and starters have none. Put a new file in `from-posts`, or restart the job that exports it.
+        """,
+    )
+    POSTS_UNMATCHED = Declaration(
+        "posts-unmatched",
+        since="0.4.0",
+        meaning="the staff list or GO feed does not fit the people in ESR's feed, so wards or managers are missing",
+        advice="Check the rows and people concerned, and correct the report.",
+        alert=Alert("PostsUnmatched", by_code=True),
+        topic=Topic.PEOPLE,
+        runbook="""
+        `esrbridge staff-list status TARGET` lists them. With `unknown-number` or `unknown-manager`, a row has a number
+        that nobody has in ESR's feed; it is joined if that person arrives. With `no-row`, an employee is not in the
+        [list](staff-list.md), and keeps any earlier posts. With `unreadable-row`, a row was left out for the reason
+        given. Correct the report's filters or the record in ESR, or acknowledge a difference that you expect.
+        """,
+    )
     RESTRICTION = Declaration(
         "restriction",
         meaning="a restriction was changed in bridge.yaml but has not been applied yet",

@@ -34,6 +34,8 @@ class PostCoverage(ResponseModel):
     """Rows that were applied without their manager, with the manager's number."""
     unlisted_count: int
     unlisted: list[UnlistedPerson]
+    overdue_count: int = 0
+    """How many of the unlisted were hired before the newest file, which should therefore have had them."""
 
 
 GET_POST_COVERAGE: Final = Operation(

@@ -230,7 +230,7 @@ class RecordCode(Code):
     R115 = (
         "R115",
         "Two rows of a staff list describe the same assignment differently",
-        "Correct the list and send it again, or replay the right row and discard the other.",
+        "Correct the list and send it again. Until then, the assignment stays as it was.",
     )
     B201 = (
         "B201",

@@ -93,6 +93,7 @@ QUEUES: Final = (
     Queue(
         "people.records",
         _bind(RECORDS, "person.*", "person.detail", "assignment.*", "position.*", "organisation.*", "location.*")
+        + _bind(RECORDS, "post.*")
         + _bind(LMS, "non_staff.*"),
     ),
     Queue("people.bundles", _bind(BUNDLES, "people.bundles")),

@@ -11,7 +11,7 @@ from shared.common.upgrade import NO_UPGRADE, Upgrade
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.console import ConsoleSettings
 from shared.config.loading import LoadedSettings, TrustSection
-from shared.config.trust_profiles import load_trust_profile
+from shared.config.trust_profiles import find_post_gaps, load_trust_profile
 from shared.config.validation_errors import SettingsError
 from shared.errors import ConfigurationError
 from shared.esr.translation.needs import Gap
@@ -145,6 +145,8 @@ def _list_profiles(trust: TrustConfig, resolved: TrustConfig) -> Iterator[tuple[
         return ()
 
     yield "profile", trust.profile, resolved.profile, check_esr_profile
+    if trust.posts.source:
+        yield "posts", trust.posts.source, resolved.posts.source, lambda _: find_post_gaps(resolved)
     yield "lms", trust.lms.completions_profile, resolved.lms.completions_profile, check_lms_profile
     for pattern, value in trust.lms.file_profiles.items():
         yield "lms", value, resolved.lms.file_profiles[pattern], check_lms_profile
@@ -167,4 +169,6 @@ def _restore_trust(value: Json, folder: Path) -> TrustConfig:
             },
         }
     )
-    return resolved.model_copy(update={"lms": lms, "profile": restore_profile(trust.profile, resolved.profile)})
+    posts = resolved.posts.model_copy(update={"source": restore_profile(trust.posts.source, resolved.posts.source)})
+    profile = restore_profile(trust.profile, resolved.profile)
+    return resolved.model_copy(update={"lms": lms, "posts": posts, "profile": profile})

@@ -79,6 +79,7 @@ def _list_secret_checks(trust: TrustConfig) -> Iterator[SecretCheck]:
 
 def _connections(trust: TrustConfig) -> Iterator[tuple[str, Connection]]:
     yield "esr", trust.esr
+    yield "posts.connection", trust.posts.connection
     for key, connection in trust.lms.list_connections().items():
         yield f"lms.{key}", connection
 

@@ -96,6 +96,8 @@ STOP_STATES = {
     "completion: confirmed, and missing from ESR's next full file": "missing-in-esr",
     "trust: errors in its settings": "settings",  # it keeps its former settings
     "trust: its profile is invalid or lacks a fact": "profile-incomplete",
+    "trust: its staff list is out of date": "posts-stale",
+    "post: unreadable, missing, or without its holder or manager": "posts-unmatched",
     "trust: removed from the settings": "trust-removed",
     "service: an earlier release has run beside this one for long": "upgrade-unfinished",
     "trust: a notification is refused": "notifications-failing",

@@ -22,6 +22,7 @@ from shared.esr.faults import RecordCode
 from shared.esr.profile import Profile
 from shared.esr.specification.layout import ANSWER_STREAM, FEED_STREAM
 from shared.esr.translation.failed_lines import find_layout_name, list_date_fields, translate_again
+from shared.esr.translation.posts import divide_facts
 from shared.esr.translation.vocabulary import FROM_ESR, UNTRANSLATED
 from shared.formats.parsing.cell_errors import CELL_ERROR
 from shared.formats.parsing.dates import parse_typed_datetime
@@ -66,10 +67,11 @@ class RecordValidator:
 
     def __init__(self, config: BridgeConfig | None = None) -> None:
         self._profiles = {trust.vpd: trust.profile for trust in config.trusts} if config else {}
+        self._with_posts = {trust.vpd for trust in config.trusts if trust.posts.source} if config else set()
 
     def get_key_columns(self, message: Message) -> tuple[str, ...]:
         """Return the key columns of an ESR record, or an empty tuple for other messages."""
-        profile = self._get_profile(message.vpd)
+        profile = self._get_profile(message)
         if profile is None:
             return ()
         if name := find_layout_name(profile, message.type, {}):
@@ -79,7 +81,7 @@ class RecordValidator:
 
     def translate(self, message: Message) -> Message:
         """Return the message to replay. A line that kept ESR's columns is translated by the current profile."""
-        profile = self._get_profile(message.vpd)
+        profile = self._get_profile(message)
         if profile is None or f'"{UNTRANSLATED}"'.encode() not in message.body:
             return message
         result = translate_again(profile, message.type, read_fields(message))
@@ -100,7 +102,7 @@ class RecordValidator:
         entity = message.type.partition(".")[0]
         if entity in _SUBJECTS and message.stream not in (FEED_STREAM, ANSWER_STREAM):
             return {name: name == "completed_at" for name in _SUBJECTS[entity].times}
-        profile = self._get_profile(message.vpd)
+        profile = self._get_profile(message)
         return list_date_fields(profile, message.type, read_fields(message)) if profile else {}
 
     def check(self, message: Message) -> tuple[RecordFinding, ...]:
@@ -122,7 +124,7 @@ class RecordValidator:
         return self._check_esr_record(message, fields)
 
     def _check_esr_record(self, message: Message, fields: Mapping[str, str]) -> tuple[RecordFinding, ...]:
-        profile = self._get_profile(message.vpd)
+        profile = self._get_profile(message)
         if profile is None:
             return ()
         result = translate_again(profile, message.type, fields)
@@ -136,8 +138,13 @@ class RecordValidator:
             if not fault.warning
         )
 
-    def _get_profile(self, vpd: str) -> Profile | None:
-        return _load_cached_profile(self._profiles[vpd], vpd) if vpd in self._profiles else None
+    def _get_profile(self, message: Message) -> Profile | None:
+        """Return the profile of a record. One from a second source of posts has none, and is checked by its service."""
+        if message.vpd not in self._profiles:
+            return None
+        profile = _load_cached_profile(self._profiles[message.vpd], message.vpd)
+        second = {"post", *divide_facts(profile.dialect).org_units} if message.vpd in self._with_posts else set()
+        return None if message.type.partition(".")[0] in second else profile
 
 
 def list_new_findings(before: tuple[RecordFinding, ...], after: tuple[RecordFinding, ...]) -> tuple[RecordFinding, ...]:

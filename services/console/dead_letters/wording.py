@@ -11,6 +11,7 @@ _ESR, _LMS, _LIST = "ESR", "the LMS", "the non-staff list"
 _ENTITIES: Final = {
     "person": ("personal details", _ESR),
     "assignment": ("assignment", _ESR),
+    "post": ("assignment", _ESR),
     "competency_element": ("training", _ESR),
     "competence": ("competence definition", _ESR),
     "organisation": ("organisation", _ESR),

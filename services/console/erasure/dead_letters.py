@@ -78,7 +78,7 @@ async def delete_letters(connection: AsyncConnection, vpd: str, letter_ids: Coll
 
 async def remove_mentions(connection: AsyncConnection, subject: DataSubject) -> None:
     """Remove these people from other people's dead letters: as their manager, or as part of a bundle."""
-    may_mention = (LETTERS.c.type == "assignment.upsert") | LETTERS.c.type.endswith(BUNDLE_SUFFIX)
+    may_mention = LETTERS.c.type.in_(("assignment.upsert", "post.upsert")) | LETTERS.c.type.endswith(BUNDLE_SUFFIX)
     query = select(LETTERS).where(LETTERS.c.vpd == subject.vpd, may_mention).order_by(LETTERS.c.id)
     await connection.execute(ALLOW_ERASING)
     for row in (await connection.execute(query)).all():

@@ -15,12 +15,11 @@ import structlog
 from services.ingest.arrival import collector_store
 from services.ingest.esr.feed import list_name_patterns
 from shared.common.config_types.connections import Connection
-from shared.config import BridgeConfig
+from shared.config import BridgeConfig, TrustConfig
 from shared.config.remote_connections import list_remote_connections
-from shared.config.trust_profiles import load_profiles
+from shared.config.trust_profiles import load_trust_profile
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import TransportFolderError, TransportUnavailableError
-from shared.esr.profile import Profile
 from shared.network.transport.local import AtomicDownload, clear_unfinished
 from shared.network.transport.names import create_name_filter
 from shared.network.transport.poller import ConnectionPoller, PollResult, PollSettings, PollTarget
@@ -54,9 +53,9 @@ class FileCollector:
         self._would_overwrite = would_overwrite
         self._pace = pace or PollSettings()
         self._settle_seconds = settle_seconds
-        profiles = load_profiles(config.trusts)
+        trusts = {trust.vpd: trust for trust in config.trusts}
         folders = {
-            line: _RemoteFolder(line, connection, files / line.vpd / f"from-{line.folder}", profiles[line.vpd])
+            line: _RemoteFolder(line, connection, files / line.vpd / f"from-{line.folder}", trusts[line.vpd])
             for line, connection in list_remote_connections(config).items()
             if connection.collect_from
         }
@@ -156,17 +155,24 @@ class FileCollector:
         return 0
 
 
+def _list_patterns(trust: TrustConfig, folder: str) -> set[str]:
+    if folder == "lms":
+        return {LMS_PATTERN}
+    profile = trust.profile if folder == "esr" else trust.posts.profile
+    return list_name_patterns(load_trust_profile(profile, trust.vpd)) if profile else {"*.csv", "*.xlsx"}
+
+
 class _RemoteFolder:
     """One connection, its local folder, and the remote files that may still be growing."""
 
-    def __init__(self, line: PollTarget, connection: Connection, local: Path, profile: Profile) -> None:
+    def __init__(self, line: PollTarget, connection: Connection, local: Path, trust: TrustConfig) -> None:
         self.line = line
         self.connection = connection
         self.local = local
         self.folder = connection.collect_from
         self.key = f"{line.folder}:{self.folder}"
         self.remote = LazyRemote(connection)
-        patterns = list_name_patterns(profile) if line.folder == "esr" else {LMS_PATTERN}
+        patterns = _list_patterns(trust, line.folder)
         self.name_filter = create_name_filter(*([connection.pattern] if connection.pattern else patterns))
         self._seen: dict[Entry, float] = {}
         self.may_have_files = True

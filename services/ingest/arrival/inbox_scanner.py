@@ -28,7 +28,7 @@ from shared.network.transport.port import Entry
 
 JOB: Final = "door"
 
-INBOX_FOLDERS: Final = {"esr": "from-esr", "lms": "from-lms", "trust": "from-trust"}
+INBOX_FOLDERS: Final = {"esr": "from-esr", "lms": "from-lms", "trust": "from-trust", "posts": "from-posts"}
 
 COPY_SPEED_FACTOR: Final = 4
 """Roughly how much faster a file is copied and hashed than checked."""

@@ -14,6 +14,9 @@ from services.ingest import store
 from services.ingest.checking import roster
 from services.ingest.domain import (
     FEED_STREAM,
+    FEED_STREAMS,
+    POSTS_STREAM,
+    STAFF_LIST_KIND,
     WAITING_STATUSES,
     AdmissionDecision,
     AdmissionPolicy,
@@ -24,10 +27,13 @@ from services.ingest.domain import (
 )
 from services.ingest.esr.feed import describe_feed_kinds
 from services.ingest.fair_share import FileSlots, TrustJob, run_per_trust
-from services.ingest.source import FileCheckResult, FileSource
+from services.ingest.posts.admission import PostAdmission, load_accepted
+from services.ingest.posts.store import date_list
+from services.ingest.source import FileCheckResult, FileSource, refresh_source
 from shared import events
 from shared.common.transient_errors import is_transient
-from shared.config import FileCalendar
+from shared.config import FileCalendar, TrustConfig
+from shared.config.trust_profiles import load_trust_profile
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import StorageUnavailableError
 from shared.esr.faults import Fault, FileCode
@@ -53,6 +59,7 @@ class AdmissionController:
         *,
         bundles: bool = True,
         slots: FileSlots | None = None,
+        posts: PostAdmission | None = None,
     ) -> None:
         """``on_window_gap`` is called for a trust whose windows do not meet.
 
@@ -64,6 +71,7 @@ class AdmissionController:
         self._archive_path = archive_path
         self._on_window_gap = on_window_gap
         self._bundles = bundles
+        self._posts = posts or PostAdmission(sources, policies, archive_path)
         self._slots = slots or FileSlots()
         self._admission_slots = asyncio.Semaphore(MAX_CONCURRENT_ADMISSIONS)
 
@@ -117,6 +125,8 @@ class AdmissionController:
     async def _validate_file(self, row: store.AnyRow) -> FileCheckResult:
         source = self._sources[row.vpd, row.origin]
         path = self._archive_path(row.vpd, row.sha256)
+        async with self._work.reading() as connection:
+            await refresh_source(source, connection)
         try:
             checked = await asyncio.to_thread(source.check, path, row.name, row.vpd)
             await self._store_result(row, checked)
@@ -132,7 +142,9 @@ class AdmissionController:
     async def _store_result(self, row: store.AnyRow, checked: FileCheckResult) -> None:
         async with self._work.unit() as uow:
             await store.lock_trust(uow.connection, row.vpd)
-            if checked.stream == FEED_STREAM and not checked.number:
+            if checked.kind == STAFF_LIST_KIND:
+                checked = await date_list(uow.connection, row, checked)
+            elif checked.stream in FEED_STREAMS and not checked.number:
                 checked = await self._add_number(uow, row.vpd, checked)
             if await store.set_checked(uow.connection, row.vpd, row.name, row.sha256, checked):
                 if checked.faults:
@@ -144,7 +156,7 @@ class AdmissionController:
                     await roster.record_mentions(uow.connection, row.vpd, row.sha256, people)
 
     async def _add_number(self, uow: UnitOfWork, vpd: str, checked: FileCheckResult) -> FileCheckResult:
-        files = await store.load_stream(uow.connection, vpd, FEED_STREAM)
+        files = await store.load_stream(uow.connection, vpd, checked.stream)
         number = number_undated_file(checked.kind, checked.seq, self._work.clock.today(), files, self._policies[vpd])
         return replace(checked, number=number)
 
@@ -152,14 +164,18 @@ class AdmissionController:
         async with self._work.unit() as uow:
             await store.lock_trust(uow.connection, vpd)
             files = await self._load_stream(uow, vpd, stream)
-            decisions = decide_admissions(stream, files, self._policies[vpd])
+            if stream == POSTS_STREAM:
+                decisions = await self._posts.decide(uow.connection, vpd, files)
+            else:
+                beside = await load_accepted(uow.connection, vpd, POSTS_STREAM) if stream == FEED_STREAM else []
+                decisions = decide_admissions(stream, files, self._policies[vpd], beside)
             for decision in decisions:
                 bundled = self._bundles and stream == FEED_STREAM and is_repeat_full_file(decision.file, files)
                 await store.save_admission(uow.connection, vpd, decision, bundled=bundled)
                 if stream == FEED_STREAM and self._carries_people(vpd, decision.file):
                     await _update_roster(uow, vpd, decision, self._policies[vpd])
                 _publish_decision(uow, vpd, stream, decision)
-        if any(decision.code == FileCode.F008 for decision in decisions):
+        if stream != POSTS_STREAM and any(decision.code == FileCode.F008 for decision in decisions):
             await self._on_window_gap(vpd)
         return len(decisions)
 
@@ -195,6 +211,14 @@ def build_policy(calendar: FileCalendar, profile: Profile) -> AdmissionPolicy:
         absent_percent=calendar.absent_percent,
         kinds=describe_feed_kinds(profile),
     )
+
+
+def build_post_policy(trust: TrustConfig) -> AdmissionPolicy:
+    """Return the admission policy for a trust's source of posts. No number of full files is agreed for it."""
+    if not trust.posts.profile:
+        return AdmissionPolicy(absent_percent=trust.calendar.absent_percent)
+    policy = build_policy(trust.calendar, load_trust_profile(trust.posts.profile, trust.vpd))
+    return replace(policy, full_files_a_week=0)
 
 
 def _publish_quarantined(uow: UnitOfWork, row: store.AnyRow, checked: FileCheckResult) -> None:

@@ -64,7 +64,11 @@ class EsrFileSource:
         for record in read_records(path, self._profile, name=name, layouts=layouts):
             person_id = record.fields.get("person_id", "")
             if person_id.strip() and record.routing in (PERSON, _PERSON_DELETION):
-                yield PersonMention(person_id, record.routing == _PERSON_DELETION)
+                fields = record.fields
+                is_leaving = fields.get("actual_termination_date", "") > fields.get("hire_date", "")
+                is_employed = fields.get("system_person_type") in ("EMP", "EMP_APL") and not is_leaving
+                number = fields.get("employee_number", "")
+                yield PersonMention(person_id, record.routing == _PERSON_DELETION, number, is_employed)
 
     def read_records(self, path: Path, name: str, start: FileOffset) -> Iterator[SourceLine]:
         """Yield the data records, without treating warnings as errors."""

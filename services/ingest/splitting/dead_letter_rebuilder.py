@@ -12,8 +12,9 @@ from typing import Final
 import structlog
 from sqlalchemy import select
 
+from services.ingest.domain import get_published_stream
 from services.ingest.schema import FILES
-from services.ingest.source import FileOffset, FileSource, SourceLine
+from services.ingest.source import FileOffset, FileSource, SourceLine, refresh_source
 from services.ingest.splitting.chunks import build_message
 from services.ingest.store import AnyRow
 from services.ingest.to_esr.store import load_error_codes
@@ -71,6 +72,7 @@ class DeadLetterRebuilder:
     async def _publish_page(self, uow: UnitOfWork, file: AnyRow, start: FileOffset, limit: int) -> FileOffset:
         """Publish one page and return the next page's offset, or the start offset if the file is finished."""
         source = self._sources[file.vpd, file.origin]
+        await refresh_source(source, uow.connection)
         blocks = await self._ledger.list_blocks(uow.connection, (file.vpd, file.name))
         failed = {fate.line for block in blocks for fate in block.lines() if fate.fate is Fate.DEAD_LETTERED}
         try:
@@ -81,7 +83,7 @@ class DeadLetterRebuilder:
         stored_codes = await load_error_codes(uow.connection, file.vpd, file.name)
         origin = Origin(file.vpd, file.name, file.number)
         for line in lines:
-            message = build_message(line, source.exchange, file.stream, origin, uow.timestamp)
+            message = build_message(line, source.exchange, get_published_stream(file.stream), origin, uow.timestamp)
             if queues := self._topology.routes(message.exchange, message.type):
                 uow.publish_dead_letter(message, queues[0], _rebuild_error(line, stored_codes.get(line.line)))
         return end

@@ -8,6 +8,7 @@ from typing import Final
 from sqlalchemy import func, select, text, true, update
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.ingest.domain import get_published_stream
 from services.ingest.schema import FILES
 from services.ingest.source import FileOffset
 from services.ingest.store import is_arrival
@@ -75,7 +76,7 @@ async def claim(
         name=row.name,
         sha256=row.sha256,
         origin=row.origin,
-        stream=row.stream,
+        stream=get_published_stream(row.stream),
         number=row.number,
         records=row.records,
         resume_at=FileOffset(row.offset, row.line, row.position),

@@ -16,7 +16,7 @@ import structlog
 from services.ingest import store
 from services.ingest.erasure import screen_lines
 from services.ingest.handlers import record_outcomes
-from services.ingest.source import FileSource, ReportSource, SnapshotReport
+from services.ingest.source import FileSource, ReportSource, SnapshotReport, refresh_source
 from services.ingest.splitting import leases, report_diff
 from services.ingest.splitting.chunks import ChunkReader, RecordChunk
 from services.ingest.splitting.leases import Contention, InFlightLimits, SplitLease
@@ -151,11 +151,12 @@ class FileSplitter:
 
     async def _create_feeder(self, lease: SplitLease) -> "_RecordFeeder":
         source, path = self._sources[lease.vpd, lease.origin], self._archive_path(lease.vpd, lease.sha256)
-        reader = ChunkReader(lease, source, path, int(self._work.clock.now().timestamp()))
         report = self._report_for(lease)
         row_filter = UnchangedRowFilter(self._work.engine, lease, report) if report else None
         async with self._work.reading() as connection:
             has_erasures = await register.has_erasures(connection, [lease.vpd])
+            await refresh_source(source, connection)
+        reader = ChunkReader(lease, source, path, int(self._work.clock.now().timestamp()))
 
         async def read(limit: int) -> RecordChunk:
             if not has_erasures:

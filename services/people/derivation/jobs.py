@@ -5,7 +5,7 @@ from datetime import date
 
 from services.people.derivation.hierarchy import OrgUnitDetails, OrgUnits
 from services.people.derivation.restriction import Post
-from services.people.derivation.slices import END_OF_TIME, AssignmentSlice
+from services.people.derivation.slices import END_OF_TIME, UNKNOWN_START, AssignmentSlice
 from shared.events import Job, OtherPost
 
 EMPTY_DETAILS = OrgUnitDetails()
@@ -102,7 +102,7 @@ def _build_job(
         position_id=assignment.position_id,
         position_name=position_name(assignment, places),
         organisation_id=assignment.organisation_id,
-        start=start.isoformat(),
+        start=start.isoformat() if start > UNKNOWN_START else "",
         end=end.isoformat() if end < END_OF_TIME else "",
         manager_person_id=assignment.supervisor_person_id,
         manager_assignment_id=assignment.supervisor_assignment_id,

@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from services.people.derivation.hierarchy import OrgUnits
 from services.people.derivation.partners import NO_PARTNERS, Partners
 from services.people.derivation.restriction import EVERYONE, Restriction
+from services.people.derivation.slices import POST_ENTITY
 from shared import events
 from shared.facts import Fact, newest
 
@@ -55,7 +56,7 @@ def latest_cause(stream: str, facts: Sequence[Fact], places: OrgUnits) -> events
 def referenced_org_units(facts: Iterable[Fact]) -> Iterator[tuple[str, str]]:
     """Yield the kind and key of every position and organisation in a person's facts."""
     for fact in facts:
-        if fact.entity in ("assignment", "non_staff"):
+        if fact.entity in ("assignment", POST_ENTITY, "non_staff"):
             for kind, column in (("position", "position_id"), ("organisation", "organisation_id")):
                 if key := fact.data.get(column, ""):
                     yield kind, key

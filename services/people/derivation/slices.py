@@ -13,6 +13,9 @@ from shared.esr.translation.vocabulary import OFFERED, REPLACES_EARLIER
 from shared.facts import Fact
 
 DETAIL_ENTITY: Final = "person_detail"
+POST_ENTITY: Final = "post"
+UNMATCHED_ENTITY: Final = "unmatched_post"
+"""A post from a second source, until its holder is found."""
 
 APPLICANT_STATUSES: Final = frozenset(
     {"offered post conditional", "offered post unconditional", "offer accepted", OFFERED.lower()}
@@ -41,6 +44,8 @@ NO_APPLICATION_TYPES: Final = frozenset({"EMP", "EX_EMP", "EX_APL", "CWK"})
 
 END_OF_TIME: Final = date(4712, 12, 31)
 """Oracle's sentinel for an open-ended date range. A blank end date is equivalent."""
+
+UNKNOWN_START: Final = date.min
 
 
 class PersonSlice(msgspec.Struct, frozen=True, kw_only=True, gc=False):
@@ -128,6 +133,7 @@ class AssignmentSlice(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     supervisor_person_id: str = ""
     supervisor_assignment_id: str = ""
     projected_hire_date: date | None = None
+    added_facts: str | None = None
     is_minimised: bool = False
 
     @property

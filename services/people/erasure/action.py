@@ -7,6 +7,7 @@ from sqlalchemy import ColumnElement, Text, and_, delete, literal, update
 from services.people.deriver import PersonDeriver
 from services.people.erasure import records
 from services.people.erasure.status import StoredRecord
+from services.people.posts.erasure import block_numbers, forget_manager_posts
 from services.people.schema import FACTS, LINKS
 from services.people.store import PersonKey
 from shared.common.clock import Clock
@@ -33,8 +34,11 @@ async def erase_people(
     vpd, connection = subject.vpd, uow.connection
     rules = await deriver.lock_rules(uow, [vpd])
     subject = await _cancel_for_active(uow, subject, clock)
-    linked = _list_linked(subject, (await records.load_records(connection, vpd, subject.person_ids)).values())
+    erased = (await records.load_records(connection, vpd, subject.person_ids)).values()
+    if deriver.has_post_source(vpd):
+        await block_numbers(connection, subject)
     await delete_rows(subject)
+    linked = _list_linked(subject, erased) | await forget_manager_posts(connection, subject)
     await connection.execute(
         delete(LINKS).where(LINKS.c.other_vpd == vpd, one_of(LINKS.c.other_person_id, subject.person_ids))
     )

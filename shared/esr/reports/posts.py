@@ -155,7 +155,7 @@ def _reject_contradictions(posts: Sequence[ListedPost]) -> None:
         if other := next((post for post in others if not _is_same(first, post)), None):
             text = f"rows {first.line} and {other.line} describe the same assignment differently"
             for post in (first, *others):
-                post.faults += (Fault(RecordCode.R115, post.line, "assignment_number", text),)
+                post.faults += (Fault(RecordCode.R115, post.line, None, text),)
 
 
 def _is_same(post: ListedPost, other: ListedPost) -> bool:

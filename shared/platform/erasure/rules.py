@@ -23,7 +23,7 @@ Verdict = Literal["erased", "announced", "returned", "contested"]
 
 MANAGER_ID: Final = "supervisor_person_id"
 MANAGER_NUMBER: Final = "supervisor_assignment_number"
-"""It begins with the manager's employee number. The bridge does not use it."""
+"""It begins with the manager's employee number. Only a second source of posts needs it."""
 
 _EMPLOYED_TYPES: Final = frozenset({"EMP", "EMP_APL", "CWK"})
 _ENDED_TYPES: Final = frozenset({"EX_EMP", "EX_APL"})

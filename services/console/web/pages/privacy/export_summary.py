@@ -54,7 +54,9 @@ def summarise_for_person(export: Row) -> ExportSummary:
     return ExportSummary(
         identity=_describe_identity(export["person_id"], details),
         employment=_describe_employment(details),
-        posts=[_describe_post(fact["data"]) for fact in _list_latest(facts, "assignment")],
+        posts=[
+            _describe_post(fact["data"]) for fact in _list_latest(facts, "assignment") or _list_latest(facts, "post")
+        ],
         account=_describe_account(
             _get_first(sections.get("outbound.accounts", ()), "seen"),
             _get_first(sections.get("outbound.observed_accounts", ()), "account"),
