@@ -91,7 +91,9 @@ async def list_arrivals(connection: AsyncConnection, vpd: str, name: str) -> lis
     query = select(FILES).where(FILES.c.vpd == vpd, FILES.c.name == name)
     rows = await connection.execute(query.order_by(FILES.c.received_at, FILES.c.number, FILES.c.sha256))
     return [
-        FileDetail(**describe(row), confirmations=confirmations, offers=available_actions(row.status, row.code, row.origin))
+        FileDetail(
+            **describe(row), confirmations=confirmations, offers=available_actions(row.status, row.code, row.origin)
+        )
         for row in rows
     ]
 

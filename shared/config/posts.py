@@ -3,7 +3,7 @@
 from pathlib import Path
 from typing import Final, Self
 
-from pydantic import BaseModel, ConfigDict, Field, model_validator
+from pydantic import BaseModel, ConfigDict, Field, field_validator
 
 from shared.common.config_types.connections import Connection
 
@@ -37,8 +37,9 @@ class PostSettings(BaseModel):
         source = str(folder / self.source) if self.source.endswith((".yaml", ".yml")) else self.source
         return self.model_copy(update={"source": source, "connection": self.connection.resolve_paths(folder)})
 
-    @model_validator(mode="after")
-    def _refuse_delivery(self) -> Self:
-        if self.connection.deliver_to:
-            raise ValueError("'connection.deliver_to': nothing is sent to the source of posts. Remove it")
-        return self
+    @field_validator("connection")
+    @classmethod
+    def _collect_only(cls, connection: Connection) -> Connection:
+        if not connection.collect_from:
+            raise ValueError("set 'collect_from'. Nothing is delivered to the source of posts")
+        return connection.model_copy(update={"deliver_to": ""}) if connection.remote else connection

@@ -7,7 +7,6 @@ from pathlib import Path
 from typing import Final
 
 import msgspec
-from shared.esr.reports.reading import read_report
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.ingest.domain import POSTS_STREAM, STAFF_LIST_KIND
@@ -19,6 +18,7 @@ from shared.errors import FileRefusedError
 from shared.esr.faults import Fault, FileCode
 from shared.esr.reports.columns import STAFF_LIST, ColumnChoice
 from shared.esr.reports.posts import ListedPost, translate_rows
+from shared.esr.reports.reading import read_report
 from shared.esr.translation.posts import PostShare
 from shared.esr.translation.vocabulary import ADDED_FACTS, LISTED_POSTS, POST, SINCE_EVER
 from shared.formats.parsing.rows import UnreadableFileError

@@ -1,6 +1,5 @@
 """Removes the employee numbers of erased people from other posts."""
 
-
 from sqlalchemy import Text, delete, literal, select, update
 from sqlalchemy.ext.asyncio import AsyncConnection
 
