@@ -17,7 +17,7 @@ __all__ = ["ADVANCE_KINDS", "URGENT_KINDS", "Issue", "IssueCause", "IssueKind", 
 URGENT_KINDS: Final = tuple(kind for kind in IssueKind if kind.is_urgent)
 ADVANCE_KINDS: Final = tuple(kind for kind in IssueKind if kind.declaration.severity is Severity.ADVANCE)
 
-OPERATOR_DECISION_CODES: Final = frozenset({FileCode.F017.value, FileCode.F018.value})
+OPERATOR_DECISION_CODES: Final = frozenset({FileCode.F017.value, FileCode.F018.value, FileCode.F023.value})
 """Codes of held files that need an operator's decision. Other held files are waiting for another file."""
 
 GRACE_PERIOD: Final = timedelta(hours=1)
