@@ -32,7 +32,10 @@ class LmsCode(Code):
     L002 = (
         "L002",
         "the header row does not match the columns in the profile",
-        "Compare the export's columns with the profile (docs/lms-files.md). Change one of them so that they match.",
+        (
+            "Compare the export's columns with the profile (docs/lms-files.md). Change one of them so that they match. "
+            "A staff list belongs in from-posts, and its columns are chosen with `esrbridge staff-list columns`."
+        ),
     )
     L003 = (
         "L003",

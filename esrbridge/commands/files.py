@@ -88,8 +88,8 @@ def release(
     """Release a held file so that it is applied anyway.
 
     Overrides a missing sequence number (F006), a gap or overlap between windows (F008), the lack of a full file (F016),
-    too many full files (F017) or too many absent people (F018). A refused file cannot be released. A file that waits
-    for a missing one continues by itself when that arrives.
+    too many full files (F017) or too many absent people (F018, F023). A refused file cannot be released. A file that
+    waits for a missing one continues by itself when that arrives.
     """
     _decide(target, trust, now, "release", name, why, sha256, as_json=json_)
 

@@ -35,7 +35,11 @@ _FEATURES: Final = (
     _Feature(_PEOPLE, ("date_of_birth",), "Duplicate records and existing accounts cannot be matched by birth date."),
     _Feature(_PEOPLE, ("hire_date",), "The report on starters has no hire dates."),
     _Feature((ASSIGNMENT,), ("assignment_id",), "There are no jobs, and no rules or restrictions by post."),
-    _Feature((ASSIGNMENT,), ("organisation_id",), "There are no wards, so no pilot wards and no figures by ward."),
+    _Feature(
+        (ASSIGNMENT,),
+        ("organisation_id",),
+        "There are no wards, so no pilot wards and no figures by ward. A staff list can supply them.",
+    ),
     _Feature((ASSIGNMENT,), ("supervisor_person_id",), "There are no managers."),
     _Feature((ELEMENT,), ("competency_type",), "ESR sends no requirements, so compliance needs the trust's own rules."),
     _Feature(
@@ -55,10 +59,12 @@ _CORRECTIONS: Final = {
 }
 
 
-def list_limits(profile: Profile) -> Iterator[str]:
-    """Yield a sentence for each feature that a profile cannot offer."""
+def list_limits(profile: Profile, *, has_post_source: bool = False) -> Iterator[str]:
+    """Yield a sentence for each feature that neither a profile nor a second source of posts can offer."""
     dialect = profile.dialect
     for feature in _FEATURES:
+        if has_post_source and ASSIGNMENT in feature.records:
+            continue
         if dialect.list_received_facts(*feature.records).isdisjoint(feature.facts):
             yield feature.without
     yield from _list_feed_limits(profile)

@@ -78,7 +78,8 @@ def write_samples(reports: list[ProfileReport], folder: Path) -> int:
 
 
 def _check_profile(section: TrustSection, trust: TrustConfig, profile: Profile) -> ProfileReport:
-    report = ProfileReport(trust.vpd, trust.profile, limits=list(dict.fromkeys(list_limits(profile))))
+    limits = list_limits(profile, has_post_source=bool(trust.posts.source))
+    report = ProfileReport(trust.vpd, trust.profile, limits=list(dict.fromkeys(limits)))
     errors = [*profile.gaps, *_check_restriction(trust, profile)]
     warnings = list(find_unused_columns(profile, routed=True))
     if not profile.gaps:

@@ -185,6 +185,8 @@ class IssueKind(StrEnum):
           there never was an earlier one, because the missing changes are lost.
         * **F016:** changes came before the first full file. Wait for one, or request it.
         * **F017:** more full files came than agreed. Release the newest and discard the others.
+        * **F023:** a [staff list](staff-list.md#what-needs-attention) seems cut off or filtered. Send a whole one, or
+          release it.
         * **F018:** a full file leaves out too many people. Ask ESR or HR whether it is complete. If so, release it:
           nobody loses an account merely by being absent. If not, discard it and request another.
 

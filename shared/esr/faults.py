@@ -22,7 +22,10 @@ class FileCode(Code):
     F001 = (
         "F001",
         "File name does not follow the profile",
-        "Ask the sender for the file under its original name, or remove it if it is not an ESR file.",
+        (
+            "Ask the sender for the file under its original name, or remove it if it is not an ESR file. A staff list "
+            "belongs in from-posts, and a competence report is for `esrbridge readiness`."
+        ),
     )
     F002 = (
         "F002",

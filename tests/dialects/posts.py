@@ -19,7 +19,10 @@ from tests.e2e import feed
 from tests.e2e.trusts import open_lms
 
 EXAMPLE = str(Path(__file__).parents[2] / "docs/examples/example-esr.yaml")
-WITH_JOBS = {"accounts": {"jobs": True, "hierarchies": True, "max_suspensions_always": 10}, "calendar": {"days": [], "silent_after_days": 99}}
+WITH_JOBS = {
+    "accounts": {"jobs": True, "hierarchies": True, "max_suspensions_always": 10},
+    "calendar": {"days": [], "silent_after_days": 99},
+}
 WITH_LIST = WITH_JOBS | {"profile": EXAMPLE, "posts": {"source": "staff-list"}}
 WITH_GO = WITH_JOBS | {"profile": EXAMPLE, "posts": {"source": "esr-go-gdw"}}
 FIRST_DAY = date(2026, 3, 2)

@@ -2,7 +2,7 @@
 
 import hashlib
 import re
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping
 from functools import lru_cache
 from itertools import groupby
@@ -17,6 +17,9 @@ Names = tuple[str, ...]
 MAX_ID_LENGTH: Final = 30
 """As for ESR's own IDs."""
 
+MAIN_SHARE: Final = 0.75
+"""A namesake with this share of the rows keeps the plain ID, so that one misplaced row does not move a whole ward."""
+
 _DIGEST_LENGTH: Final = 8
 _WORDS: Final = re.compile(r"[a-z0-9]+")
 
@@ -25,14 +28,15 @@ class OrganisationTree:
     """An organisation is known by its name, so it keeps its ID when it moves. Namesakes are told apart by parent."""
 
     def __init__(self, rows: Iterable[Values]) -> None:
-        self._parents: dict[str, set[Names]] = defaultdict(set)
+        self._parents: dict[str, Counter[Names]] = defaultdict(Counter)
         self._given_ids: dict[Names, str] = {}
         self._organisations: dict[str, dict[str, str]] = {}
-        wards = sorted({(_list_names(values), _get_ward_id(values)) for values in rows})
+        sizes = Counter((_list_names(values), _get_ward_id(values)) for values in rows)
+        wards = sorted(sizes)
         for names, given_id in wards:
             path = tuple(map(_make_slug, names))
             for depth in range(1, len(path)):
-                self._parents[path[depth]].add(path[:depth])
+                self._parents[path[depth]][path[:depth]] += sizes[names, given_id]
             if given_id:
                 self._given_ids.setdefault(path, given_id)
         # The longest first, so that a row with blank levels takes no parent away.
@@ -55,10 +59,11 @@ class OrganisationTree:
     def _choose_id(self, path: Names) -> str:
         if path in self._given_ids:
             return self._given_ids[path]
-        slug = path[-1]
-        longest = max(self._parents[slug], key=len, default=())
-        has_namesake = slug in path[:-1] or any(not set(parents) <= set(longest) for parents in self._parents[slug])
-        return _add_digest(slug, *path[:-1]) if has_namesake else slug
+        slug, above = path[-1], set(path[:-1])
+        places = self._parents[slug]
+        own_rows = sum(size for parents, size in places.items() if above.issubset(parents) or above.issuperset(parents))
+        is_main = slug not in above and own_rows >= MAIN_SHARE * places.total()
+        return slug if is_main else _add_digest(slug, *path[:-1])
 
 
 def build_position(values: Values, ward_id: str) -> dict[str, str]:
