@@ -13,7 +13,7 @@ from shared.formats.parsing.dates import parse_datetime
 from shared.formats.parsing.email_addresses import is_email_address
 from shared.formats.parsing.unicode import normalise_typography
 
-_CONTROLS: Final = re.compile(r"[\x00-\x1f\x7f-\x9f]")
+_CONTROLS: Final = re.compile(r"\x1b\[[0-9;]*m|[\x00-\x1f\x7f-\x9f]")
 _INVISIBLE: Final = re.compile("[\u00ad\u200e\u200f\u202a-\u202e\u2060-\u2069\ufffe\uffff]")
 _PLACEHOLDER: Final = re.compile(r"[-–—._ ]*|n/a|n\.a\.?|\((?:blank|null|none|empty)\)|not applicable", re.IGNORECASE)
 _NOTHING: Final = frozenset({"na", "none", "null", "nil", "nan"})
@@ -29,7 +29,8 @@ _NO_DATE: Final = re.compile(r"never|not (?:yet )?(?:achieved|awarded|completed|
 _ESR_LAST_YEAR: Final = 4712
 _PLAUSIBLE_YEARS: Final = range(1901, _ESR_LAST_YEAR)
 _FORCED_TEXT: Final = re.compile(r"^(?:'|=\"(.*)\"$)")
-_THOUSANDS: Final = re.compile(r"[0-9]{1,3}(?:[, '][0-9]{3})+|[0-9]{1,3}(?:\.[0-9]{3}){2,}")
+_THOUSANDS: Final = re.compile(r"[0-9]{1,3}(?:[,. '][0-9]{3})+")
+_ZERO_DECIMALS: Final = re.compile(r"[.,]00?$")
 _SCIENTIFIC: Final = re.compile(r"([0-9])(?:[.,]([0-9]+))?E\+([0-9]{1,3})", re.IGNORECASE)
 _MONTH: Final = "(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)"
 _SHORT_DATE: Final = re.compile(rf"{_MONTH}-[0-9]+|[0-9]+-{_MONTH}", re.IGNORECASE)
@@ -71,7 +72,7 @@ def read_cell(fact: ReportFact, cell: str) -> str:
     if is_placeholder(text) and not is_name:
         return ""
     if fact.form == "email":
-        return _read_email(text)
+        return _read_email(fact, text)
     if len(text) > fact.max_characters:
         raise CellError(RecordCode.R102, f"is longer than {fact.max_characters} characters")
     if text == MERGED:
@@ -82,6 +83,8 @@ def read_cell(fact: ReportFact, cell: str) -> str:
         return _read_number(text)
     if fact.form == "yes_no":
         return _read_yes_no(text)
+    if fact.name == "competence" and text.startswith("NHS|"):
+        return text.replace("–", "-")  # national names have hyphens, which Office corrects to dashes
     return text if fact.form == "text" else _read_date(fact, text)
 
 
@@ -105,9 +108,10 @@ def split_full_name(name: str) -> dict[str, str]:
 
 
 def _read_number(text: str) -> str:
-    text = restore_whole_number(_FORCED_TEXT.sub(r"\1", text))
-    if _THOUSANDS.fullmatch(whole := text.removesuffix(".00")):
+    text = _FORCED_TEXT.sub(r"\1", text)
+    if _THOUSANDS.fullmatch(whole := _ZERO_DECIMALS.sub("", text)):
         text = "".join(filter(str.isdecimal, whole))
+    text = restore_whole_number(text)
     if match := _SCIENTIFIC.fullmatch(text):
         first, decimals, exponent = match.groups("")
         if len(decimals) != int(exponent):
@@ -131,8 +135,8 @@ def _read_yes_no(text: str) -> str:
     raise CellError(RecordCode.R104, "is neither yes nor no")
 
 
-def _read_email(text: str) -> str:
-    if len(text) > 240 or not is_email_address(text):
+def _read_email(fact: ReportFact, text: str) -> str:
+    if len(text) > fact.max_characters or not is_email_address(text):
         raise CellError(RecordCode.R112, "is not valid and was left out")
     return text.removeprefix("mailto:")
 

@@ -45,7 +45,8 @@ class PageFurniture:
             return False
         words = [text for text in filled if not _FIGURE.fullmatch(text)]
         if has_number:
-            return bool(_TOTAL.fullmatch(words[-1])) and not _FIGURE.fullmatch(filled[0])
+            is_labelled = bool(_TOTAL.fullmatch(words[-1])) and not _FIGURE.fullmatch(filled[0])
+            return is_labelled or is_footnote(words[:1])
         if any(_TOTAL.fullmatch(text) or _PAGE.fullmatch(text) for text in words):
             return True
         return bool(words) and all(map(_SUMMARY.fullmatch, words))
@@ -58,6 +59,11 @@ def find_row_count(row: Row) -> int:
         if match := _ROW_COUNT.fullmatch(text):
             return int("".join(match.groups("")).replace(",", ""))
     return 0
+
+
+def has_only_figures(cells: list[str]) -> bool:
+    """Return whether the cells are all figures or empty."""
+    return all(map(_FIGURE.fullmatch, cells))
 
 
 def is_remark(row: Row) -> bool:

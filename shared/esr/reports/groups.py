@@ -24,17 +24,24 @@ def count_grouped_columns(table: ReportTable) -> int:
     page_starts = {row.line for above, row in itertools.pairwise(table.top) if table.furniture.is_repeated(above)}
     continuing = set(range(1, len(table.sample)))
     for count, column in enumerate(table.columns):
-        seen: set[str] = set()
-        for index, text in enumerate(column.texts):
+        seen: set[tuple[str, ...]] = set()
+        for index, key in enumerate(_list_group_keys(table.columns[count:])):
             if index not in continuing:
                 seen.clear()
-            if text and text in seen and table.sample[index].line not in page_starts:
+            if key[0] and key in seen and table.sample[index].line not in page_starts:
                 return count
-            seen.add(text)
+            seen.add(key)
         continuing = {index for index in continuing if not column.texts[index]}
         if len(continuing) < max(_MIN_BLANKS, _MIN_BLANK_SHARE * len(table.sample)):
             return count
     return 0
+
+
+def _list_group_keys(columns: Sequence[SampledColumn]) -> list[tuple[str, ...]]:
+    """Return each row's text in the first column and in those that are blank with it, which tell namesakes apart."""
+    pattern = list(map(bool, columns[0].texts))
+    together = itertools.takewhile(lambda column: list(map(bool, column.texts)) == pattern, columns)
+    return list(zip(*(column.texts for column in together), strict=True))
 
 
 def fill_sample(grouped: Sequence[SampledColumn]) -> list[list[str]]:
@@ -59,6 +66,7 @@ class GroupFiller:
         never_filled = [chosen[name] for name in ("achieved", "expires") if name in chosen]
         if "competence" not in chosen or len(set(chosen["competence"].values)) == 1:
             never_filled += numbers  # each row is another assignment, or another person
+        never_filled += [column for column in numbers if _repeats_on_next_row(table, column)]
         grouped = table.columns[: count_grouped_columns(table)]
         self.columns = list(itertools.takewhile(lambda column: column not in never_filled, grouped))
         self._indexes = [column.index for column in self.columns]
@@ -97,6 +105,11 @@ class GroupFiller:
         if cells[self._numbers[-1]].strip():
             return self._find_person(cells) != self._find_person(above)
         return any(cells[index].strip() not in ("", above[index].strip()) for index in self._personal)
+
+
+def _repeats_on_next_row(table: ReportTable, column: SampledColumn) -> bool:
+    numbers = {row.line: text for row, text in zip(table.sample, column.texts, strict=True) if text}
+    return any(numbers.get(line + 1) == text for line, text in numbers.items())
 
 
 def _fill_from_left(cells: list[str], above: list[str], indexes: Sequence[int]) -> None:

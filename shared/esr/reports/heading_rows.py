@@ -20,6 +20,7 @@ from shared.formats.parsing.tables import MAX_HEADING_SEARCH_ROWS
 
 _MAX_HEADING_CHARACTERS: Final = 80
 _COMPARED_ROWS: Final = 20
+_DIGITS: Final = re.compile(r"[0-9]+")
 _VALUE: Final = re.compile(r"[£'=\"]*[0-9][0-9,. E+\"-]*|[A-Za-z-]{1,4}[0-9]{3,}\S*|\S+@\S+|.+, (Mrs?|Ms|Miss|Dr)\b.*")
 _HEADING_WORD: Final = re.compile(r"\b(number|name|surname|date|id|title|status|scale)\b|\bno\.|. no$", re.IGNORECASE)
 
@@ -107,7 +108,7 @@ def _differs_from_rows_below(texts: list[str], below: Sequence[Row]) -> bool:
     for text, column in zip(texts, itertools.zip_longest(*others, fillvalue=""), strict=False):
         if is_placeholder(text) or text.casefold() in ("tbc", "vacant", "unknown", "pending"):
             continue
-        if text in column:
+        if _DIGITS.sub("0", text) in {_DIGITS.sub("0", cell) for cell in column}:
             return False
         numbers = [cell for cell in column if read_number_or_nothing(cell)]
         heads_numbers |= 2 * len(numbers) >= max(len(list_filled(list(column))), 1)
@@ -117,9 +118,21 @@ def _differs_from_rows_below(texts: list[str], below: Sequence[Row]) -> bool:
 def _may_be_joined(upper: Row, lower: Row) -> bool:
     above, below = list_filled(_read_texts(upper)), list_filled(_read_texts(lower))
     is_title = len(above) == 1 and bool(upper.cells[0].strip())
-    if lower.line != upper.last_line + 1 or is_title or any(":" in text for text in above):
+    if lower.line != upper.last_line + 1 or is_title or _is_filter(upper, lower):
         return False
     return any(map(_HEADING_WORD.search, below)) and not any(map(_is_value, above + below))
+
+
+def _is_filter(upper: Row, lower: Row) -> bool:
+    """Return whether the upper row is a label and its value, such as a supervisor's name."""
+    filled = {index: text for index, text in enumerate(_read_texts(upper)) if text}
+    if any(":" in text or text.casefold() == "all" for text in filled.values()):
+        return True
+    if len(filled) != 2 or max(filled) != min(filled) + 1:
+        return False
+    index = max(filled)
+    joined = " ".join([filled[index], *lower.cells[index : index + 1]])
+    return not (is_known_heading(filled[index]) or is_known_heading(joined))
 
 
 def _join_headings(upper: list[str], lower: list[str]) -> list[str]:
@@ -133,7 +146,8 @@ def _join_headings(upper: list[str], lower: list[str]) -> list[str]:
             continue
         group = above or group
         joined = f"{group} {below}".strip()
-        needs_group = lower.count(below) > 1 or names_other_person(group) or is_known_heading(joined)
+        adds_meaning = is_known_heading(joined) and (above or rank_facts(joined) != rank_facts(below))
+        needs_group = lower.count(below) > 1 or names_other_person(group) or adds_meaning
         is_wrapped = above and not is_known_heading(below)
         texts.append(joined if needs_group or is_wrapped else below)
     return texts

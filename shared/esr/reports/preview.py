@@ -103,6 +103,8 @@ def _add_rows(preview: ReportPreview, table: ReportTable, report: ReportType) ->
         if column and (misfit := explain_misfit(report.facts_by_name[name], column)):
             preview.problems.append(misfit)
             del fitting[name]
+        elif column and table.sample and not column.values:
+            preview.notes.append(f"the column {heading!r} is empty in the first rows")
     preview.notes += _explain_passed_over(table, report, preview.choice)
     if not fitting.keys() & report.identifiers:
         return

@@ -11,7 +11,7 @@ from shared.esr.reports.cells import clean_text, read_number_or_nothing
 from shared.esr.reports.choices import list_choice_problems, select_table
 from shared.esr.reports.columns import ColumnChoice, ReportRow, ReportType
 from shared.esr.reports.fit import explain_misfit
-from shared.esr.reports.furniture import find_row_count, is_remark
+from shared.esr.reports.furniture import find_row_count, has_only_figures, is_remark
 from shared.esr.reports.groups import GroupFiller, looks_grouped
 from shared.esr.reports.row_values import RowConverter
 from shared.esr.reports.tables import ReportTable, find_tables, trim_row
@@ -66,7 +66,10 @@ class ReportReader:
         """After the last row, raise UnreadableFileError if rows are missing."""
         last = self._last_row
         if last and self._is_cut(last):
-            message = f"the file ends in the middle of row {last.line}, so it was probably cut off. Save it again"
+            message = (
+                f"the file seems to be cut off in the middle of row {last.line}. Export it again, or if that row is "
+                "complete, open the file in Excel and save it"
+            )
             raise UnreadableFileError(LmsCode.L003, last.line, message)
         if not last or not self._row_count:
             message = f"the {self._report.label} has headings but no rows. Check its filters and export it again"
@@ -83,7 +86,7 @@ class ReportReader:
             misfit = explain_misfit(self._report.facts_by_name[name], column)
             if misfit and (len(column.values) >= _MIN_VALUES_TO_REFUSE or name in ("status", "pay_scale")):
                 raise UnreadableFileError(LmsCode.L002, self._table.line, misfit)
-            is_always_known = name in ("organisation", "level_1", "staff_group")
+            is_always_known = name in ("organisation", "level_1", "staff_group") or self._numbers == [column.index]
             if is_always_known and column not in self.groups.columns and looks_grouped(column):
                 message = (
                     f"the column {column.heading!r} seems to be filled only on the first row of each group. "
@@ -122,20 +125,26 @@ class ReportReader:
             self.groups.end_group()
             text = f"The row has {len(row.cells)} columns, not {width}. Look for a comma or line break outside quotes"
             return ReportRow(row.line, {}, (Fault(LmsCode.L003, row.line, None, text),))
+        if not cells[self._numbers[0]] and self._is_unlabelled_total(cells):
+            return None
         self.groups.fill(cells)
         return None if is_title else self._converter.convert(row.line, cells)
+
+    def _is_unlabelled_total(self, cells: list[str]) -> bool:
+        return has_only_figures(cells) and not any(cells[column.index] for column in self._chosen.values())
 
     def _is_cut(self, row: Row) -> bool:
         if self._table.grid.has_line_ending(row):
             return len(row.cells) < self._min_width and not is_remark(row)
         last_column = self._table.columns[-1]
         if len(row.cells) <= last_column.index:
-            return True
+            return not (is_remark(row) and 0 in self._numbers)
         if last_column not in self._chosen.values():
             return False
         # Many programs end a file without a line break, so the last value must also look unfinished.
         sampled = zip(self._table.sample, last_column.texts, strict=True)
         shapes = {_DIGIT.sub("0", text) for other, text in sampled if other is not row}
         shape = _DIGIT.sub("0", clean_text(row.cells[last_column.index]))
-        is_unfinished = shape not in shapes and any(other.startswith(shape) for other in shapes)
+        continuations = [other.removeprefix(shape) for other in shapes if other.startswith(shape)]
+        is_unfinished = bool(continuations) and all(rest[:1].strip() for rest in continuations)
         return is_unfinished and (bool(shape) or self._table.has_more)

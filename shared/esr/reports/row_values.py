@@ -1,5 +1,6 @@
 """Turns a row's chosen cells into values and faults."""
 
+from collections import Counter
 from collections.abc import Mapping
 from typing import Final
 
@@ -8,12 +9,14 @@ from shared.esr.faults import Fault, RecordCode
 from shared.esr.reports.cells import CellError, read_cell, split_full_name
 from shared.esr.reports.columns import OWN_NUMBERS, ReportFact, ReportRow, ReportType
 from shared.esr.reports.tables import SampledColumn
-from shared.formats.parsing.dates import MonthFirstDetector, is_serial
+from shared.formats.parsing.dates import detect_date_order, is_serial
 from shared.formats.parsing.rows import UnreadableFileError
 
 _MAX_CACHED_CELLS: Final = 20_000
 """For each column: more than fifty years of dates."""
 _MAX_CACHED_CHARACTERS: Final = 200
+_MAX_MISTYPED_DATES: Final = 2
+"""More month-first dates among day-first ones mean that two reports were pasted together."""
 _SHORTENED_OPEN_END: Final = "2012-12-31"
 """ESR's open end, 31 December 4712, after it was written with two digits for the year."""
 _STARTS: Final = {"expires": "achieved", "end": "start", "leaving_date": "hire_date"}
@@ -25,12 +28,16 @@ class _ColumnReader:
         self.index = column.index
         self.heading = column.heading
         self.cache: dict[str, str] = {}
-        self.date_order = MonthFirstDetector[int]()
+        self.date_orders = Counter[str | None]()
+        self.month_first_line = 0
         self._counts_from_1904 = counts_from_1904
 
     def read(self, cell: str, line: int) -> str:
         if self.fact.form.endswith("date"):
-            self.date_order.add(cell, line)
+            order = detect_date_order(cell)
+            self.date_orders[order] += 1
+            if order == "month":
+                self.month_first_line = self.month_first_line or line
             if self._counts_from_1904 and is_serial(cell):
                 raise CellError(RecordCode.R103, "is a number in a workbook that counts from 1904. Format it as a date")
         value = read_cell(self.fact, cell)
@@ -75,9 +82,11 @@ class RowConverter:
     def check_date_order(self) -> None:
         """Raise UnreadableFileError if a column has had the month first, so that other dates were misread."""
         for reader in self._readers.values():
-            if line := reader.date_order.location:
+            typing_errors = _MAX_MISTYPED_DATES if reader.date_orders["day"] else 0
+            if reader.date_orders["month"] > typing_errors:
+                line = reader.month_first_line
                 message = (
-                    f"the dates in {reader.heading!r} have the month before the day, as in row {line}. "
+                    f"dates in {reader.heading!r} have the month before the day, as in row {line}. "
                     "Save them like 31/01/2026 or 2026-01-31"
                 )
                 raise UnreadableFileError(LmsCode.L009, line, message)

@@ -13,6 +13,7 @@ from shared.formats.parsing.xlsx.package import Attributes, Contents, Package, P
 
 _MAX_EXACT_NUMBER: Final = 10**15
 """Spreadsheets store 15 significant digits."""
+_MAX_CACHED_DATES: Final = 20_000
 _EPOCH_1904: Final = datetime(1904, 1, 1)  # noqa: DTZ001 - the caller applies the time zone
 _FIRST_MARCH_1900: Final = 61
 """Excel treats 1900 as a leap year, so serials before this one are off by a day."""
@@ -96,6 +97,7 @@ class ValueConverter:
             package.parse(contents.strings, self._strings)
         self._date_styles, self._padded_styles = _read_styles(package, contents.styles)
         self._counts_from_1904 = contents.counts_from_1904
+        self._dates: dict[float, str] = {}
 
     def convert(self, value: str, cell_type: str, style: str) -> str:
         """Convert a non-empty value to text. Raises ValueError or IndexError if it is malformed."""
@@ -112,7 +114,7 @@ class ValueConverter:
             number = float(value)
         except ValueError:  # some applications store text without setting the cell type
             return value
-        if style in self._date_styles and (timestamp := self._convert_date(number)):
+        if style in self._date_styles and (timestamp := self._look_up_date(number)):
             return timestamp
         if not number.is_integer() or abs(number) >= _MAX_EXACT_NUMBER:
             return str(number)
@@ -122,6 +124,13 @@ class ValueConverter:
             extra = len(digits) - places + 1  # the first placeholder takes the digits that have no place
             return template.format(digits[:extra], *digits[extra:])
         return str(int(number))
+
+    def _look_up_date(self, serial: float) -> str:
+        if serial not in self._dates:
+            if len(self._dates) >= _MAX_CACHED_DATES:
+                self._dates.clear()
+            self._dates[serial] = self._convert_date(serial)
+        return self._dates[serial]
 
     def _convert_date(self, serial: float) -> str:
         """Convert a serial to an ISO 8601 date, time or datetime. Return an empty string if it is out of range."""
