@@ -311,6 +311,28 @@ groups:
           summary: "Trust {{ $labels.vpd }}: a placement is not linked to the employer's record, so no training crosses ({{ $value }} in total)"
           description: "List the unlinked placements and follow the advice for each one."
           runbook_url: docs/runbook.md#placementsnotlinked
+      - alert: PostsStale
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="posts-stale"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: no staff list or GO file has been applied lately, so wards and managers may be out of date ({{ $value }} in total)"
+          description: "Deliver a new one, or deal with the one that is on hold."
+          runbook_url: docs/runbook.md#postsstale
+      - alert: PostsUnmatched
+        expr: >-
+          max by (vpd, code) (esrbridge_attention{what="posts-unmatched"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: the staff list or GO feed does not fit the people in ESR's feed, so wards or managers are missing ({{ $value }} in total; {{ $labels.code }})"
+          description: "Check the rows and people concerned, and correct the report."
+          runbook_url: docs/runbook.md#postsunmatched
       - alert: RestrictionNotApplied
         expr: >-
           max by (vpd) (esrbridge_attention{what="restriction"}

@@ -31,6 +31,9 @@ def format_file_steps(
     file: Mapping[str, Any], files: Sequence[Mapping[str, Any]], target: str, vpd: str
 ) -> Iterator[str]:
     """Yield a line for each command that deals with one of ``files``. A file is never checked again by itself."""
+    if file["status"] == "quarantined" and file.get("kind") == "staff_list":
+        yield f"    next: {shlex.join(['esrbridge', 'staff-list', 'columns', target, '--trust', vpd])}"
+        return
     for index, (action, when) in enumerate(_FILE_ACTIONS.get(file["status"], ())):
         words = ["esrbridge", "files", action, target, file["name"], "--trust", vpd]
         if sum(other["name"] == file["name"] for other in files) > 1:

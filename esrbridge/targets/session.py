@@ -97,6 +97,15 @@ class Session(ABC):
         except ServiceError as error:
             raise self.convert_error(error) from None
 
+    async def upload(
+        self, operation: Operation[Fields, Result], content: bytes, /, *args: Fields.args, **fields: Fields.kwargs
+    ) -> Result:
+        """Send a file to the session's trust. Raises BridgeError."""
+        try:
+            return await self.client.upload(operation.at(self.vpd), content, *args, **fields)
+        except ServiceError as error:
+            raise self.convert_error(error) from None
+
     async def fetch_json(
         self, operation: Operation[Fields, Any], /, *args: Fields.args, **fields: Fields.kwargs
     ) -> Any:  # noqa: ANN401 - JSON

@@ -188,6 +188,7 @@ def _build_router(
     from services.ingest.connection_checks import check_connections
     from services.ingest.lms.api import add_completion_routes
     from services.ingest.non_staff.api import add_non_staff_route
+    from services.ingest.posts.api import add_staff_list_routes
     from shared.platform.connection_checks import make_connections_router
     from shared.platform.erasure.api import add_erasure_route
     from shared.platform.service.routing import join_routers
@@ -196,6 +197,7 @@ def _build_router(
     router = make_router(context.reader, context.work, requests, archive.path)
     add_completion_routes(router, context, archive.path)
     add_non_staff_route(router, context, archive.path)
+    add_staff_list_routes(router, context, archive.path)
     add_upload_route(router, sources, context.work, archive.path)
     add_erasure_route(router, context.reader, PERSONAL_DATA, partial(erasure.inspect, context.config))
     return join_routers(

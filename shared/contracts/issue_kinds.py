@@ -629,6 +629,8 @@ class IssueKind(StrEnum):
         advice="Deliver a new one, or deal with the one that is on hold.",
         section="files",
         alert=Alert("PostsStale"),
+        page="staff-list",
+        command=Command("staff-list status"),
         topic=Topic.FILES,
         runbook="""
         Nothing from the [source of posts](staff-list.md) has been applied for `posts.stale_after_days`. Everyone keeps
@@ -641,6 +643,8 @@ class IssueKind(StrEnum):
         meaning="the staff list or GO feed does not fit the people in ESR's feed, so wards or managers are missing",
         advice="Check the rows and people concerned, and correct the report.",
         alert=Alert("PostsUnmatched", by_code=True),
+        page="staff-list",
+        command=Command("staff-list status"),
         topic=Topic.PEOPLE,
         runbook="""
         `esrbridge staff-list status TARGET` lists them. With `unknown-number` or `unknown-manager`, a row has a number

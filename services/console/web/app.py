@@ -30,6 +30,7 @@ from services.console.web.pages.people import duplicates, training
 from services.console.web.pages.privacy import erasure, subject_access
 from services.console.web.pages.recalls import recalls
 from services.console.web.pages.requirements import versions as requirements
+from services.console.web.pages.staff_list import overview as staff_list
 from services.console.web.pages.starters import report as starters
 from services.console.web.pages.worklist import entries as worklist
 from services.console.web.templates import WEB_DIR
@@ -43,7 +44,7 @@ PAGES: Final[Mapping[tuple[str, str], Page]] = {
     route: page
     for module in (
         *(sign_in, tonight, acknowledge, resync, audit, settings),
-        *(arrivals, full_file, upload, letters, runs, completions, worklist, recalls),
+        *(arrivals, full_file, upload, staff_list, letters, runs, completions, worklist, recalls),
         *(training, duplicates, subject_access, erasure),
         *(inbox, upcoming, task_list, plan, matches, reconciliation, lms),
         *(compliance, starters, mappings, requirements),

@@ -62,6 +62,7 @@ MENU: Final = (
     ),
     MenuEntry("matches", "Accounts", "People whose LMS account needs a decision.", ("operator", "learning manager")),
     MenuEntry("files", "Files", "Every file received from ESR and the LMS.", ("viewer",)),
+    MenuEntry("staff-list", "Staff list", "Wards and managers, if ESR's feed lacks them."),
     MenuEntry("reconciliation", "Reconciliation", "Differences between the bridge and the LMS."),
     MenuEntry("worklist", "ESR worklist", "Changes that only ESR's administrator can make."),
     MenuEntry("recalls", "Recalls", "Take false training back from ESR and the LMS."),

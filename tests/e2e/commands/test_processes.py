@@ -31,6 +31,7 @@ CASES = [
     ("tell-again FOLDER --why test", 0, "people"),
     ("resync FOLDER --why test", 0, "people"),
     ("dead list FOLDER --json", 0, "[]"),
+    ("staff-list status FOLDER", 0, "This trust has no staff list"),
     ("files list FOLDER", 0, "complete  19 records"),
     ("people erase FOLDER 9000001", 1, "Cannot be erased: this person works for the trust"),
     ("people retention FOLDER --leavers-days 30", 0, "Audit entries: no period set"),

@@ -134,6 +134,7 @@ FORMS = {
     "accounts.RETRY_LMS": ("lms", {}),
     "approvals.APPROVE_HOLD": ("guards/holds/repairs", {"decision": "approve", "checksum": "1"}),
     "approvals.REJECT_HOLD": ("guards/holds/repairs", {"decision": "reject", "checksum": "1"}),
+    "staff_list.SAVE_COLUMNS": ("staff-list/columns/save", {}),
     "board.IMPORT_FIGURES": ("compliance/imports/spreadsheet", {}),
     "console.ACKNOWLEDGE_ISSUE": ("acknowledge/file-late", {}),
     "console.UNACKNOWLEDGE_ISSUE": ("acknowledge/file-late", {"undo": "yes"}),
@@ -191,6 +192,7 @@ FORMS_ABOUT_A_PERSON = {
     "erasure.ERASE_PERSON": ("erasure/confirm", {}),
     "erasure.READMIT_PERSON": ("erasure/1/readmit", {}),
     "people.DECIDE_DUPLICATE": ("duplicates/decide", {}),
+    "staff_list.PREVIEW_COLUMNS": ("staff-list/columns", {}),
 }
 """These pages stop before the action if there is no such person. Their own tests check the audit entry."""
 WITHOUT_A_PAGE = {
@@ -226,6 +228,7 @@ async def test_a_page_needs_the_same_right_and_leaves_the_same_entry(site):
 
 
 EXTRA_ARGUMENTS = {
+    "staff-list columns": ["--save"],
     "mappings add": ["--competence-id", "1"],
     **{f"completions {verb}": ["--reference", "1"] for verb in ("resend", "settle", "withdraw")},
     **{f"dead {verb}": ["letter-1"] for verb in ("assign", "hold", "link", "note", "plan", "replay", "undo")},

@@ -51,6 +51,9 @@ HEALTHY_RESPONSES: dict[str, Any] = {
         }
     ],
     "ingest/alarms": [],
+    "ingest/staff-list": {"source": "none"},
+    "POST ingest/staff-list/preview": {},
+    "people/post-coverage": {},
     "ingest/feed-days": [],
     "confirmations/completions": [],
     "confirmations/completions/nights": [],

@@ -21,6 +21,7 @@ ORIGINS: Final = (
     ("lms", "From the LMS: completions or certifications"),
     ("trust", "People who are not in ESR"),
 )
+POSTS_ORIGIN: Final = ("posts", "A staff list, or a file of the feed that supplies wards and managers")
 FORM: Final = "multipart/form-data"
 
 
@@ -36,7 +37,7 @@ async def upload_file(context: PageRequest) -> Response:
     origin, why = form_field(context, "origin"), form_reason(context)
     if not content:
         return _render(context, 422, ("file", "Select a file that is not empty"))
-    if origin not in dict(ORIGINS):
+    if origin not in dict(_list_origins(context)):
         return _render(context, 422, ("origin", "Select where the file is from"))
     if not why:
         return _render(context, 422, ("why", REASON_REQUIRED_MESSAGE))
@@ -52,11 +53,19 @@ async def upload_file(context: PageRequest) -> Response:
         await record_action(context, operation, entry, "no answer")
         raise PageError(503, "The ingest service did not respond. Try again in a moment.") from None
     await record_action(context, operation, entry, "done")
+    if origin == "posts":
+        return RedirectResponse(context.path("staff-list", done="hand-in"), 303)
     return RedirectResponse(context.path("files", name, done="hand-in"), 303)
 
 
+def _list_origins(context: PageRequest) -> tuple[tuple[str, str], ...]:
+    return (*ORIGINS, POSTS_ORIGIN) if context.trust.posts.source else ORIGINS
+
+
 def _render(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
-    return context.page("files/upload.html", status, trust=context.trust, origins=ORIGINS, problem=problem)
+    return context.page(
+        "files/upload.html", status, trust=context.trust, origins=_list_origins(context), problem=problem
+    )
 
 
 _BASE_PATH: Final = "/trusts/{vpd}/hand-in"

@@ -1,0 +1,43 @@
+"""The page on which a trust says which column of its staff list is which."""
+
+from starlette.responses import Response
+
+from services.console.web.context import PageRequest
+from services.console.web.page_helpers import call_action, submit_action
+from shared.contracts import staff_list
+from shared.esr.reports.columns import LEVELS, STAFF_LIST
+from shared.network.service_client import RefusedError
+
+
+async def show(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
+    """Show the remembered or suggested columns, or else the form's, with a few rows as they would be read."""
+    preview = None
+    refusal = ""
+    try:
+        preview = await call_action(context, staff_list.PREVIEW_COLUMNS.at(context.vpd), columns=_read_columns(context))
+    except RefusedError as error:
+        refusal = error.sentence
+    spare_levels = [level for level in LEVELS if preview and level not in preview.choice][1:]
+    return context.page(
+        "staff_list/columns.html",
+        status,
+        trust=context.trust,
+        preview=preview,
+        refusal=refusal,
+        facts=[fact for fact in STAFF_LIST.facts if fact.name not in spare_levels],
+        spare_levels=spare_levels,
+        problem=problem if preview else None,
+    )
+
+
+async def save(context: PageRequest) -> Response:
+    """Save the form's columns, but only once the user has seen what they read."""
+    columns = _read_columns(context)
+    if columns != _read_columns(context, prefix="shown."):
+        return await show(context, 409, ("examples", "You changed a column. Check the new examples, then save again"))
+    done_url = context.path("staff-list", done="columns")
+    return await submit_action(context, staff_list.SAVE_COLUMNS, "why", show, done_url, columns=columns)
+
+
+def _read_columns(context: PageRequest, prefix: str = "") -> dict[str, str]:
+    return {fact: context.form[prefix + fact] for fact in STAFF_LIST.facts_by_name if prefix + fact in context.form}
