@@ -66,7 +66,6 @@ class GroupFiller:
         never_filled = [chosen[name] for name in ("achieved", "expires") if name in chosen]
         if "competence" not in chosen or len(set(chosen["competence"].values)) == 1:
             never_filled += numbers  # each row is another assignment, or another person
-        never_filled += [column for column in numbers if _repeats_on_next_row(table, column)]
         grouped = table.columns[: count_grouped_columns(table)]
         self.columns = list(itertools.takewhile(lambda column: column not in never_filled, grouped))
         self._indexes = [column.index for column in self.columns]
@@ -105,11 +104,6 @@ class GroupFiller:
         if cells[self._numbers[-1]].strip():
             return self._find_person(cells) != self._find_person(above)
         return any(cells[index].strip() not in ("", above[index].strip()) for index in self._personal)
-
-
-def _repeats_on_next_row(table: ReportTable, column: SampledColumn) -> bool:
-    numbers = {row.line: text for row, text in zip(table.sample, column.texts, strict=True) if text}
-    return any(numbers.get(line + 1) == text for line, text in numbers.items())
 
 
 def _fill_from_left(cells: list[str], above: list[str], indexes: Sequence[int]) -> None:

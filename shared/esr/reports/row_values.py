@@ -92,7 +92,7 @@ class RowConverter:
                 raise UnreadableFileError(LmsCode.L009, line, message)
 
     def _list_missing(self, line: int, values: dict[str, str], faults: list[Fault]) -> list[Fault]:
-        present = values.keys() | {fault.column for fault in faults} if faults else values.keys()
+        present = {fault.column for fault in faults}.union(values)
         if present.isdisjoint(self._numbers):
             missing = "employee or assignment number" if self._numbers[0] in OWN_NUMBERS else "user"
             return [Fault(RecordCode.R101, line, self._numbers[0], f"The row has no {missing}")]

@@ -140,6 +140,7 @@ class _ColumnMatcher:
         if len(set(column.values)) >= _MOST * len(people):
             return False
         managers = [other for other in self._columns[: column.index] if names_manager(other.heading)]
+        managers = [other for other in managers if len(other.values) >= _MOST * len(column.values)]
         return is_neutral_heading(column.heading) or any(is_nested(manager, column) for manager in managers)
 
 

@@ -129,3 +129,8 @@ def test_options_name_a_fact_and_a_heading():
     for options in (["status"], ["status=A", "status=B"]):
         with pytest.raises(typer.BadParameter):
             parse_column_options(options)
+
+
+def test_a_common_name_is_suggested_beside_a_column_with_few_managers():
+    result = preview(OWN, "Supervisor;Mock;;;", "First Name;Al;Al;Jo;Jo", report=STAFF_LIST_WITH_PEOPLE)
+    assert "first_name" in result.choice
