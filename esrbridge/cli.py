@@ -23,6 +23,7 @@ ALLOCATIONS_BEFORE_FIRST_COLLECTION: Final = 500_000
 MENU: Final = {
     "Set up a trust": {
         "demo": "Try three nights of a fictional trust.",
+        "readiness": "Compare ESR's spreadsheets with the LMS, before the interface exists.",
         "init": "Create a folder with the settings for a trust.",
         "check": "Check the settings.",
         "doctor": "Test the connections to ESR and the LMS.",
@@ -75,6 +76,7 @@ GROUPS: Final = {
 
 COMMANDS: Final = {
     "demo": "folders.demo",
+    "readiness": "readiness.readiness",
     "init": "setup.init",
     "check": "checking.check",
     "doctor": "setup.doctor",
@@ -97,6 +99,7 @@ COMMANDS: Final = {
     "admin export": "running.export",
     "admin forget": "running.forget",
     "admin simulate": "folders.simulate",
+    "admin samples": "readiness.samples",
     "admin schema": "setup.schema",
     "asyncapi": "documents.asyncapi",
     "openapi": "documents.openapi",

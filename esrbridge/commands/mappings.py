@@ -50,8 +50,9 @@ def export_(
 ) -> None:
     """Print mappings as YAML that import can read.
 
-    Version 0 is the mappings in bridge.yaml.
+    Version 0 is the mappings in bridge.yaml. The folder of a readiness report has no versions.
     """
+    from esrbridge.readiness.folder import ReportFolder
     from shared.config.mappings import mappings_from_json, mappings_to_json, mappings_to_yaml
 
     async def read(session: "Session") -> "MappingSet":
@@ -59,7 +60,10 @@ def export_(
             return (await _read_editable(session))[0]
         return mappings_from_json(await session.call(contract.GET_VERSION.at(version)))
 
-    mappings = run_async(create_target(target, trust).run_reads(read))
+    with exit_on_error():
+        mappings = ReportFolder(Path(target)).export_mappings() if version is None else None
+    if mappings is None:
+        mappings = run_async(create_target(target, trust).run_reads(read))
     if json_:
         print_json(mappings_to_json(mappings))
     else:

@@ -77,6 +77,17 @@ class Interviewer:
         answers.archive_days = self._ask(
             "archive_days", answers.archive_days, question, _parse_days, str(DEFAULT_ARCHIVE_DAYS)
         )
+        self._raise_problems(answers)
+
+    def check_connection(self, answers: Answers) -> None:
+        """Check only the answers about an LMS with a plugin. Raises ConfigurationError."""
+        answers.lms = self._ask("lms", answers.lms, "The LMS (totara or moodle)", _choose("totara", "moodle"))
+        self._complete_lms(answers)
+        if not answers.lms_secret_file:
+            self._problems.append("--lms-secret-file is missing")
+        self._raise_problems(answers)
+
+    def _raise_problems(self, answers: Answers) -> None:
         self._problems += _find_unused_options(answers)
         if self._problems:
             raise ConfigurationError(f"{'; '.join(self._problems)}. Nothing was written")

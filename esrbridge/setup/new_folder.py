@@ -14,6 +14,7 @@ from esrbridge.documents.schema import render_schema
 from esrbridge.folder import CONFIG
 from esrbridge.setup.answers import Answers
 from shared.config import load_config
+from shared.config.loading import CANNOT_GO_LIVE, READINESS_SETTINGS
 from shared.errors import ConfigurationError
 
 SCHEMA: Final = "bridge.schema.json"
@@ -28,6 +29,8 @@ def require_new(folder: Path) -> None:
     """Raise ConfigurationError if the folder already has settings."""
     if os.path.lexists(folder / CONFIG):
         raise ConfigurationError(f"{folder / CONFIG} already exists. Edit it, or choose another folder")
+    if (folder / READINESS_SETTINGS).exists():
+        raise ConfigurationError(f"{folder}: {CANNOT_GO_LIVE}")
 
 
 def write_folder(folder: Path, answers: Answers, mappings: Sequence[Mapping[str, str]] = ()) -> None:

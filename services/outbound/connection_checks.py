@@ -53,6 +53,9 @@ class _EmptyRecords:
         """Discard the entries."""
 
 
+NO_RECORDS: Final = _EmptyRecords()
+
+
 async def check_connections(
     create_drivers: DriverFactory, files: Path, clock: Clock, trust: TrustConfig
 ) -> list[ConnectionCheck]:
@@ -69,7 +72,7 @@ async def _check_lms(
     with tempfile.TemporaryDirectory() as scratch:
         # File drivers create their folders. Only the sandbox's address is a path within ``files``.
         is_in_files = bool(trust.lms.url) and "://" not in trust.lms.url
-        drivers = await create_drivers(trust, files if is_in_files else Path(scratch), clock, _EmptyRecords())
+        drivers = await create_drivers(trust, files if is_in_files else Path(scratch), clock, NO_RECORDS)
         try:
             findings = dict.fromkeys([finding for channel in drivers.channels for finding in await channel.check()])
             summary = f"{', '.join(sorted(trust.lms.drivers))} {trust.lms.url}".strip()

@@ -18,6 +18,15 @@ from shared.formats.parsing.yaml_reader import DuplicateKey, InvalidYamlError, K
 TRUSTS: Final = "trusts"
 TRUSTS_FROM: Final = "trusts_from"
 
+READINESS_SETTINGS: Final = "readiness.yaml"
+"""Marks the folder of a readiness report, which has no ``bridge.yaml``."""
+
+CANNOT_GO_LIVE: Final = (
+    "this folder has a readiness report, which cannot go live because spreadsheets lack ESR's IDs. Repeat it with "
+    "'esrbridge readiness'. For the trust itself, run 'esrbridge init' with a new folder, and take the mappings there "
+    "with 'esrbridge mappings export' and 'import'"
+)
+
 
 class UnreadableSettingsError(Exception):
     """A file is missing or is not YAML."""
@@ -32,7 +41,8 @@ def _read_yaml_file(path: Path) -> YamlDocument:
     try:
         return read_yaml(read_text(path))
     except OSError as error:
-        raise _create_error(path, f"cannot be read: {error.strerror}") from None
+        is_report = isinstance(error, FileNotFoundError) and path.with_name(READINESS_SETTINGS).exists()
+        raise _create_error(path, f"cannot be read: {CANNOT_GO_LIVE if is_report else error.strerror}") from None
     except NotTextError:
         raise _create_error(path, "is not a text file", "Save it as UTF-8.") from None
     except InvalidYamlError as error:

@@ -19,6 +19,7 @@ _MIN_COLUMN_CHARACTERS: Final = 12
 _MAX_COLUMN_CHARACTERS: Final = 60
 _MAX_TITLE_CHARACTERS: Final = 31
 _MAX_ROWS_IN_MEMORY: Final = 10_000
+_A4: Final = 9
 _SPARE_ROWS: Final = 100
 """The number of empty rows below a table that also get drop-down lists."""
 
@@ -32,6 +33,8 @@ class Sheet:
     rows: Sequence[Sequence[Any]]
     choices: Mapping[str, Any] = field(default_factory=dict)
     """Drop-down lists keyed by heading. Each is either a list of values or a cell range in the workbook."""
+    is_page: bool = False
+    """Whether it is text to read, which wraps and is printed on one upright A4 page."""
 
 
 def write_csv(rows: Iterable[Sequence[Any]]) -> str:
@@ -51,12 +54,13 @@ def write_xlsx(sheets: Sequence[Sheet], *, date_format: str = "dd/mm/yyyy") -> b
     with xlsxwriter.Workbook(output, {"constant_memory" if is_large else "in_memory": True}) as workbook:
         heading_style = workbook.add_format({"bold": True, "bottom": 1, "text_wrap": True, "valign": "top"})
         date_style = workbook.add_format({"num_format": date_format, "align": "left"})
+        page_style = workbook.add_format({"text_wrap": True, "valign": "top"})
         for sheet in sheets:
             worksheet = workbook.add_worksheet(sheet.title[:_MAX_TITLE_CHARACTERS])
             for column, heading in enumerate(sheet.headings):
                 longest = max((len(str(row[column])) for row in sheet.rows), default=0)
                 width = min(max(longest + 2, _MIN_COLUMN_CHARACTERS), _MAX_COLUMN_CHARACTERS)
-                worksheet.set_column(column, column, width)
+                worksheet.set_column(column, column, width, page_style if sheet.is_page else None)
                 worksheet.write_string(0, column, heading, heading_style)
                 if heading in sheet.choices:
                     rule = {"validate": "list", "source": sheet.choices[heading], "error_type": "warning"}
@@ -72,12 +76,20 @@ def write_xlsx(sheets: Sequence[Sheet], *, date_format: str = "dd/mm/yyyy") -> b
                         worksheet.write_rich_string(line, column, "<", "r", value[2:])
                     elif value is not None:
                         worksheet.write_string(line, column, str(value))
-            worksheet.freeze_panes(1, 0)
-            worksheet.autofilter(0, 0, max(len(sheet.rows), 1), len(sheet.headings) - 1)
-            worksheet.set_landscape()
-            worksheet.fit_to_pages(1, 0)
-            worksheet.repeat_rows(0)
+            _set_up_view(worksheet, sheet)
     return output.getvalue()
+
+
+def _set_up_view(worksheet: Any, sheet: Sheet) -> None:  # noqa: ANN401 - XlsxWriter has no types
+    if sheet.is_page:
+        worksheet.set_paper(_A4)
+        worksheet.fit_to_pages(1, 1)
+        return
+    worksheet.freeze_panes(1, 0)
+    worksheet.autofilter(0, 0, max(len(sheet.rows), 1), len(sheet.headings) - 1)
+    worksheet.set_landscape()
+    worksheet.fit_to_pages(1, 0)
+    worksheet.repeat_rows(0)
 
 
 def _escape_formula(cell: object) -> object:

@@ -45,15 +45,20 @@ def test_the_commands_lead_from_an_empty_folder_through_every_stage(tmp_path):
         assert result.returncode == 0, result.stdout + result.stderr
         return result.stdout
 
-    install, init, totara, doctor, plan = read_commands(
-        "quick-start.md", "## Try it with an invented trust"
-    ).splitlines()
+    first_steps = read_commands("quick-start.md", "## Start with a readiness report")
+    install, samples, readiness = first_steps.replace("\\\n  ", "").splitlines()
+    init, totara, doctor, plan = read_commands("quick-start.md", "## Try it with an invented trust").splitlines()
     # From a git URL, pip builds this same wheel, but needs the network to do so.
     assert install.startswith('pip install "git+')
     [wheel] = folder.glob("*.whl")
     install_wheel(wheel, environment)
     assert run("python -c 'import services; print(services.__file__)'").startswith(str(environment))
     assert run("esrbridge --version") == f"esrbridge {RELEASE}\n"
+    assert readiness in run(samples)
+    assert all(path.read_text("utf-8-sig").startswith("INVENTED") for path in (folder / "samples").iterdir())
+    figures = count_items(run(readiness))
+    assert (figures["People on the staff list"], figures["Open accounts of people not on the list"]) == (100, 5)
+    assert figures["Hours that a transfer would save (estimate)"] > 0
     # Only the port differs from the page, because another program may have 8200.
     totara = totara.replace("8200", str(port))
     printed = run(f"{init} --sample-port {port}")

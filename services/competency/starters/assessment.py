@@ -36,6 +36,29 @@ class Assessment(msgspec.Struct, frozen=True):
     """The IDs or names of competences that the person has, but ESR has not defined."""
 
 
+class Durations:
+    """How long a trust's training takes."""
+
+    def __init__(self, requirements: Requirements) -> None:
+        self._durations = requirements.settings.duration_minutes
+        self._competence_minutes = {
+            key: minutes
+            for name, minutes in self._durations.items()
+            for key in requirements.subjects.find_versions(name)
+        }
+
+    def estimate_minutes(self, requirement: Requirement, held: Mapping[str, date]) -> int | None:
+        """Return the durations of the competences that meet a requirement if all have one, or else its subject's."""
+        known = self._competence_minutes
+        timed = known.keys() & held.keys()
+        totals = [
+            sum(min(known[key] for key in part & timed) for part in parts)
+            for parts in requirement.options
+            if timed and all(part & timed for part in parts)
+        ]
+        return min(totals) if totals else self._durations.get(requirement.subject)
+
+
 class StarterAssessor:
     """Assesses starters under a trust's requirements."""
 
@@ -43,12 +66,7 @@ class StarterAssessor:
         self._requirements = requirements
         self._reader = TransferReader(requirements.definitions, today)
         self._today = today
-        self._durations = requirements.settings.duration_minutes
-        self._competence_minutes = {
-            key: minutes
-            for name, minutes in self._durations.items()
-            for key in requirements.subjects.find_versions(name)
-        }
+        self._durations = Durations(requirements)
 
     def assess(self, start: Start, decisions: Collection[Decision], holdings: Sequence[Holding]) -> Assessment:
         """Assess a start. An applicant whose date is missing or has passed is taken to start tomorrow."""
@@ -65,7 +83,7 @@ class StarterAssessor:
         for requirement in self._requirements.for_traits(start.traits):
             if requirement.valid_until(transferred):
                 is_saved = len(not_repeated) == len(transferred) or requirement.valid_until(not_repeated)
-                minutes = self._estimate_minutes(requirement, not_repeated) if is_saved else 0
+                minutes = self._durations.estimate_minutes(requirement, not_repeated) if is_saved else 0
                 needs.append(Need(requirement, is_transferred=True, saved_minutes=minutes))
             elif (until := requirement.valid_until(held)) and until >= day:
                 needs.append(Need(requirement))
@@ -92,14 +110,3 @@ class StarterAssessor:
             if (requirement.valid_until(latest_expiries(relevant, done_on)) or date.min) >= done_on:
                 return done_on
         return None
-
-    def _estimate_minutes(self, requirement: Requirement, held: Mapping[str, date]) -> int | None:
-        """Return the durations of the competences that meet a requirement if all have one, or else its subject's."""
-        known = self._competence_minutes
-        timed = known.keys() & held.keys()
-        totals = [
-            sum(min(known[key] for key in part & timed) for part in parts)
-            for parts in requirement.options
-            if timed and all(part & timed for part in parts)
-        ]
-        return min(totals) if totals else self._durations.get(requirement.subject)

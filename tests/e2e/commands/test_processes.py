@@ -24,6 +24,7 @@ CASES = [
     ("acknowledge FOLDER duplicates --why test", 2, "no matching issue needs attention"),
     ("audit FOLDER --action nothing", 0, "No audit entries match."),
     ("doctor FOLDER", 0, "Every connection works"),
+    ("admin samples FOLDER", 0, "esrbridge readiness report"),
     ("migrate", 2, "ESRBRIDGE_ADMIN_DATABASE_URL"),
     ("codes", 0, "R103"),
     ("compliance FOLDER --format json", 0, '"day": "2026-03-02"'),

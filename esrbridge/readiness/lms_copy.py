@@ -1,0 +1,85 @@
+"""A copy of an LMS in memory. The plan runs against it, because a plan stores its links in the site."""
+
+from collections.abc import AsyncIterator, Sequence
+from dataclasses import dataclass, field, replace
+from sys import intern
+from typing import NamedTuple
+
+from services.outbound.matching.matcher import has_bridge_idnumber
+from shared.events import ListedCertification
+from shared.identity import parse_number
+from shared.lms.linking_port import AccountLink, IdnumberChange
+from shared.lms.writer_port import Candidate, Finding, OperationResult
+
+
+class Completion(NamedTuple):
+    """The ISO days of a completion. ``expires_on`` is empty if the LMS gives none."""
+
+    completed_on: str
+    expires_on: str
+
+
+@dataclass(slots=True)
+class LmsCopy:
+    """What an LMS holds. As a driver, it has only the operations that a plan uses, so it can write nothing."""
+
+    accounts: dict[str, Candidate] = field(default_factory=dict)
+    certifications: dict[str, ListedCertification] = field(default_factory=dict)
+    training: dict[str, dict[str, Completion]] = field(default_factory=dict)
+    """The newest completions, by LMS ID and certification."""
+    unread: set[str] = field(default_factory=set)
+    """The LMS IDs of the accounts whose training is not known."""
+    links: dict[str, str] = field(default_factory=dict)
+    """LMS IDs by person ID."""
+    notes: list[str] = field(default_factory=list)
+
+    def add_account(self, account: Candidate) -> None:
+        """Add an account without any bridge's key, which would keep it from being matched."""
+        account = replace(account, idnumber=account.lms_idnumber, own_idnumber=None)
+        if has_bridge_idnumber(account):
+            account = replace(account, idnumber=parse_number(account.idnumber))  # a short assignment number
+        self.accounts[account.lms_id] = account
+
+    def add_completion(self, lms_id: str, certification: str, completed_on: str, expires_on: str) -> None:
+        """Add a completion, unless the account has a newer one."""
+        held = self.training.setdefault(lms_id, {})
+        completion = Completion(intern(completed_on), intern(expires_on))
+        held[intern(certification)] = max(completion, held.get(certification, completion))
+
+    def get_training(self, person_id: str) -> dict[str, Completion]:
+        """Return the completions in a person's account, by certification."""
+        return self.training.get(self.links.get(person_id, ""), {})
+
+    async def check(self) -> list[Finding]:
+        """Find nothing wrong."""
+        return []
+
+    async def close(self) -> None:
+        """Do nothing, as there is no connection."""
+
+    async def list_site_accounts(self) -> AsyncIterator[Sequence[Candidate]]:
+        """Yield all accounts."""
+        yield list(self.accounts.values())
+
+    async def can_link(self) -> bool:
+        """Say that links are stored, as by a plugin."""
+        return True
+
+    async def link_accounts(self, links: Sequence[AccountLink]) -> list[OperationResult]:
+        """Store links in the copy."""
+        for link in links:
+            account = self.accounts[link.lms_id]
+            self.accounts[link.lms_id] = replace(account, idnumber=link.key, own_idnumber=account.lms_idnumber)
+            self.links[link.key.partition("-")[2]] = link.lms_id
+        return [OperationResult("applied")] * len(links)
+
+    async def unlink_accounts(self, links: Sequence[AccountLink], *, retracts_training: bool) -> list[OperationResult]:
+        """Remove links from the copy."""
+        for link in links:
+            self.add_account(self.accounts[link.lms_id])
+            self.links.pop(link.key.partition("-")[2], None)
+        return [OperationResult("applied")] * len(links)
+
+    async def set_idnumbers(self, changes: Sequence[IdnumberChange]) -> list[OperationResult]:
+        """Refuse, as no stage is ever approved."""
+        return [OperationResult("rejected")] * len(changes)
