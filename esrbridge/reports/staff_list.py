@@ -5,6 +5,7 @@ from collections.abc import Iterator
 
 from shared.common.clock import LONDON, format_day
 from shared.common.counts import format_count
+from shared.contracts.ingest import FileSummary
 from shared.contracts.post_coverage_sheet import list_sections
 from shared.contracts.posts import PostCoverage
 from shared.contracts.staff_list import FEED_MESSAGE, NO_SOURCE_MESSAGE, StaffListStatus
@@ -24,20 +25,10 @@ def describe_status(status: StaffListStatus, target: str, limit: int) -> Iterato
         if is_list:
             yield f"next: esrbridge staff-list columns {target} FILE"
         return
-    day = format_day(file.received_at.astimezone(LONDON).date())
-    yield f"Newest file: {file.name}, received on {day}. Status: {file.status}."
-    if file.code:
-        yield f"{file.code}: {file.reason}"
-    counts = [f"{number:,} {outcome.replace('_', '-')}" for outcome, number in file.accounted.items() if number]
-    if counts:
-        yield f"{format_count(file.records, 'row')}: {', '.join(counts)}."
-        for fault in file.faults[:limit]:
-            yield f"  row {fault.line}: {fault.text} ({fault.code})"
-        if len(file.faults) > limit:
-            yield "  and more (see 'staff-list status --limit')"
+    yield from _describe_file(file, limit)
     if file.accounted.get("dead_lettered"):
         yield f"next: esrbridge dead list {target}"
-    if file.status == "held":
+    if file.status == "held" and file.code != "F016":  # that hold ends with the first full file
         yield f"next: esrbridge files release {target} {shlex.quote(file.name)} --why REASON  # only if it is right"
     elif is_list and (file.status == "quarantined" or not status.columns):
         yield f"next: esrbridge staff-list columns {target}"
@@ -56,3 +47,17 @@ def describe_coverage(coverage: PostCoverage) -> Iterator[str]:
             yield f"  {', '.join(cells)}"
         if section.count > len(table.rows):
             yield f"  and {section.count - len(table.rows):,} more (see 'staff-list status --limit')"
+
+
+def _describe_file(file: FileSummary, limit: int) -> Iterator[str]:
+    day = format_day(file.received_at.astimezone(LONDON).date())
+    yield f"Newest file: {file.name}, received on {day}. Status: {file.status}."
+    if file.code:
+        yield f"{file.code}: {file.reason}"
+    counts = [f"{number:,} {outcome.replace('_', '-')}" for outcome, number in file.accounted.items() if number]
+    if counts:
+        yield f"{format_count(file.records, 'row')}: {', '.join(counts)}."
+        for fault in file.faults[:limit]:
+            yield f"  row {fault.line}: {fault.text} ({fault.code})"
+        if len(file.faults) > limit:
+            yield "  and more (see 'staff-list status --limit')"

@@ -45,11 +45,19 @@ class PostGaps(ResponseModel):
     missing: list[str] = Field(default_factory=list, description=f"Some of: {', '.join(FACT_LABELS)}.")
     rules: int = Field(default=0, description="The trust's rules and ESR's requirements that depend on one of them.")
     has_posts: bool = Field(default=True, description="Whether anything is known about any employee's post.")
+    without_post: int = Field(default=0, description="People whom rules by post miss, although others have posts.")
 
     def describe(self, *, is_stored: bool = False) -> str:
         """Say what is missing, and what that does to the figures. Empty if nothing is."""
-        text = describe_missing(self.missing, is_stored=is_stored)
-        if not self.rules:
-            return text
-        rules = format_count(self.rules, "requirement rule")
-        return f"{text} Without them, {rules} cannot be applied in full, so some required training is not counted."
+        sentences = [describe_missing(self.missing, is_stored=is_stored)]
+        if self.rules:
+            rules = format_count(self.rules, "requirement rule")
+            sentences.append(
+                f"Without them, {rules} cannot be applied in full, so some required training is not counted."
+            )
+        if self.without_post:
+            people = format_count(self.without_post, "person", "people")
+            sentences.append(
+                f"No post is known for {people} in the trust, so the training that it needs is not counted."
+            )
+        return " ".join(filter(None, sentences))

@@ -86,8 +86,9 @@ def list_figures(report: StartersReport) -> list[tuple[str, str]]:
 def list_caveats(report: StartersReport) -> list[str]:
     """Return what a reader of the figures needs to know."""
     figures = report.figures
+    gap_note = report.post_gaps.describe()
     caveats = (
-        (report.post_gaps.missing, report.post_gaps.describe()),
+        (gap_note, gap_note),
         (figures.to_start, f"Yet to start: {figures.to_start:,}. Their figures are a forecast."),
         (figures.left, f"Left since, and still counted: {figures.left:,}."),
         (

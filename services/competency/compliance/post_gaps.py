@@ -1,6 +1,6 @@
 """Finds the facts about posts that nobody has, because the trust has no source for them. No I/O."""
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from typing import Final
 
 from services.competency.compliance.audiences import TRAIT_KINDS
@@ -33,14 +33,29 @@ def list_rule_facts(rule: ComplianceRule) -> set[str]:
 
 
 def find_post_gaps(
-    individuals: Sequence[Individual], requirements: Requirements, shown: Collection[str] = ()
+    individuals: Sequence[Individual],
+    requirements: Requirements,
+    shown: Collection[str] = (),
+    counted: Iterable[Collection[str]] | None = None,
 ) -> PostGaps:
-    """Return a report's gaps, given the whole trust. ``shown`` is what it shows besides wards and staff groups."""
+    """Return a report's gaps, given the whole trust.
+
+    ``shown`` is what it shows besides wards and staff groups. ``counted`` has the traits of each person that it counts,
+    if those are not the current staff.
+    """
     missing = find_missing_facts(individuals)
-    affected = [facts for facts in _list_required_facts(requirements) if facts & missing]
+    required = _list_required_facts(requirements)
+    affected = [facts for facts in required if facts & missing]
     used = set(GROUPING_FACTS.values()).union(shown, *affected)
     has_posts = not missing.issuperset(_FACTS_BY_TRAIT_KIND.values())
-    return PostGaps(missing=sorted(missing & used), rules=len(affected), has_posts=has_posts)
+    if counted is None:
+        counted = (person.traits for person in individuals)
+    without_post = sum(map(_lacks_post, counted)) if has_posts and any(required) else 0
+    return PostGaps(missing=sorted(missing & used), rules=len(affected), has_posts=has_posts, without_post=without_post)
+
+
+def _lacks_post(traits: Collection[str]) -> bool:
+    return EVERYONE in traits and not any(trait.partition(":")[0] in _FACTS_BY_TRAIT_KIND for trait in traits)
 
 
 def _list_required_facts(requirements: Requirements) -> list[set[str]]:

@@ -45,6 +45,7 @@ async def _build_report(
     managers = None
     if request.reveal:
         managers = {key: person for person in everyone for key in person.person_ids}
+    shown_facts = ["managers"] if request.reveal else []
     has_durations = bool(requirements.settings.duration_minutes)
     return contract.StartersReport(
         today=today,
@@ -56,5 +57,5 @@ async def _build_report(
         starters=[views.to_starter(item, request.accounts, managers) for item in listed],
         undated_total=len(undated),
         undated=[views.to_starter(item, request.accounts, managers) for item in apart],
-        post_gaps=find_post_gaps(everyone, requirements, ["managers"] if request.reveal else []),
+        post_gaps=find_post_gaps(everyone, requirements, shown_facts, [start.traits for start in starts]),
     )

@@ -69,3 +69,8 @@ async def test_pack_explains_the_tables_that_it_lacks(rig):
     assert ("Wards and teams", "Not known") in sheets["Summary"]
     for title in ("By division", "By staff group", "Counts by group", "Wards"):
         assert "A staff list can supply them" in sheets[title][0][0]
+
+
+async def test_people_whom_a_rule_by_post_misses_are_counted(rig):
+    await rig.deliver_people(person("1", 2))
+    assert (await rig.statistics())["notes"][-1].startswith("No post is known for 1 person")

@@ -55,7 +55,7 @@ class GuardedBridge:
     async def sign_in(self, role):
         """Return a browser with a session, and its CSRF token."""
         sessions = SessionStore(self.bridge.components["console"].work.engine, self.bridge.config.console.session)
-        cookie = await sessions.open(Caller(get_holder(role), "A Person", {"991": frozenset({role})}))
+        cookie = await sessions.open(Caller(get_holder(role), "A Person", {"991": frozenset({role})}, {"991": (WARD,)}))
         transport, cookies = httpx2.ASGITransport(self.apps["console"]), {"__Host-esrbridge-session": cookie}
         browser = httpx2.AsyncClient(transport=transport, base_url="https://console", cookies=cookies)
         return browser, re.search(r'name="csrf" value="([^"]+)"', (await browser.get("/accessibility")).text)[1]

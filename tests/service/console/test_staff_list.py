@@ -2,11 +2,15 @@
 
 import asyncio
 import re
+from datetime import date
 from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
 
+from tests.dialects.esr.records import Person
+from tests.dialects.esr.system import SmallEsr
+from tests.dialects.known import EXAMPLE
 from tests.service.console.guarded_bridge import get_token, open_guarded_bridge
 from tests.service.harness import listening
 from tests.support.cli import run_cli
@@ -18,7 +22,11 @@ LIST = "Employee Number,Department,Position Title,Salary\n29900001,<b>Ash</b>,Po
 
 @pytest.fixture
 async def site(tmp_path):
+    esr = SmallEsr(EXAMPLE, tmp_path, "991")
+    esr.records.people["Fern"] = Person(1, "Fern", "Sampleton", {date(2020, 4, 1): "EMP"})
+    esr.send_feed(date(2026, 3, 4))
     async with open_guarded_bridge(tmp_path, profile=PROFILE, posts={"source": "staff-list"}) as guarded:
+        await guarded.bridge.until_idle()
         yield guarded
 
 
@@ -30,6 +38,14 @@ async def get_status(site):
 def read_form(page):
     shown = dict(re.findall(r'name="(shown\.\w+)" value="([^"]*)"', page))
     return shown | {name.removeprefix("shown."): heading for name, heading in shown.items()}
+
+
+async def test_manager_is_told_why_nobody_is_shown_without_a_list(site):
+    browser, csrf = await site.sign_in("manager")
+    search = await browser.post("/trusts/991/people", data={"csrf": csrf, "text": "Sampleton"})
+    for page in (search, await browser.get("/trusts/991/starters")):
+        assert re.search("data-post-gap>No wards are known.*Ask your", page.text)
+        assert "0 of 0" not in page.text
 
 
 async def test_columns_are_seen_before_they_are_saved(site):
@@ -52,11 +68,11 @@ async def test_columns_are_seen_before_they_are_saved(site):
     status = await get_status(site)
     assert status["columns"] == {"employee_number": "Employee Number", "organisation": "Department"}
     assert status["newest"]["status"] == "complete"
-    assert "Rows that match nobody: 2" in (await browser.get(PAGE)).text
+    assert "Rows that match nobody: 1" in (await browser.get(PAGE)).text
     assert (await browser.get(f"{PAGE}/download")).content.startswith(b"PK")
     viewer, _ = await site.sign_in("viewer")
     page = (await viewer.get(PAGE)).text
-    assert ("a.csv" in page, "29900001" in page) == (True, False)
+    assert ("a.csv" in page, "29900002" in page) == (True, False)
     actions = {entry["deed"] for entry in await site.list_audit_entries()}
     assert actions >= {"revealed rows of the staff list", "staff list: choose columns"}
 
@@ -81,7 +97,7 @@ async def test_command_follows_a_renamed_heading(site, tmp_path):
         assert "the newest list is second.csv" in await run("columns", first, *save, code=2)
         assert "no column 'Where'" in await run("columns", "--column=organisation=Where", *save, code=2)
         await run("columns", "--column=organisation=Whereabouts", *save)
-        assert re.search("second.csv.*complete.*match nobody: 2", await run("status"), re.DOTALL)
+        assert re.search("second.csv.*complete.*match nobody: 1", await run("status"), re.DOTALL)
 
 
 @pytest.mark.parametrize(("source", "advice"), [("", "source: staff-list"), ("esr-go-gdw", "no columns to choose")])
