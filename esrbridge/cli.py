@@ -27,7 +27,6 @@ MENU: Final = {
         "init": "Create a folder with the settings for a trust.",
         "check": "Check the settings.",
         "doctor": "Test the connections to ESR and the LMS.",
-        "staff-list": "Take wards and managers from a staff list.",
         "mappings": "Map ESR's competences to the LMS's certifications.",
         "requirements": "Say who needs which training.",
         "go-live": "See what going live would do, and approve it in stages.",
@@ -40,7 +39,7 @@ MENU: Final = {
         "acknowledge": "Set an issue aside until it gets worse.",
     },
     "Look up and correct": {
-        "people": "Find people, resolve duplicates, export or erase a person.",
+        "people": "Find people, resolve duplicates, read a staff list, export or erase a person.",
         "accounts": "Show LMS accounts, match them to people, merge trusts.",
         "files": "List, validate, release and request ESR's files.",
         "completions": "Follow the completions that are sent to ESR, and recall false training.",
@@ -58,6 +57,7 @@ OTHER_GROUPS: Final = {
     "accounts merger": "Hand accounts over when trusts merge.",
     "completions recall": "Recall false training from ESR and the LMS.",
     "people restriction": "Show and change which people in ESR are in scope for a trust.",
+    "people staff-list": "Take wards and managers from a staff list.",
     "admin nights": "Show which scheduled steps have run or are due or late, and rerun a step.",
     "admin notify": "Test the notification channels.",
     "withdrawals": "Approve or reject withdrawals by their number. 'approvals' does it by checksum.",
@@ -67,7 +67,7 @@ GROUPS: Final = {
     **dict.fromkeys(("go-live", "completions", "reports", "admin", *OTHER_GROUPS), ""),
     **{name: name for name in ("mappings", "requirements", "approvals", "people", "accounts", "files")},
     "reconciliation": "reconciliation",
-    "staff-list": "staff_list",
+    "people staff-list": "staff_list",
     "dead": "dead.letters",
     "admin nights": "nights",
     "admin notify": "notify",
@@ -117,6 +117,7 @@ ALIASES: Final = {
     "tell-again": "admin resync",
     "validate": "files validate",
     "reconcile": "reconciliation run",
+    "staff-list": "people staff-list",
     "merger": "accounts merger",
 }
 """Short names, which ``--help`` does not list."""

@@ -98,9 +98,10 @@ def test_each_missed_month_is_stored_with_that_days_staff_posts_and_requirements
         (1, 0, 0),
     ]
     assert "were last verified to agree on 2 March 2026" in march["verification_statement"]
+    no_groups = "No staff groups were known for this month. A staff list can supply them for later months."
     assert (march["caveats"], april["caveats"]) == (
-        [],
-        ["ESR's last file was dated 20 April 2026, so later changes are missing."],
+        [no_groups],
+        ["ESR's last file was dated 20 April 2026, so later changes are missing.", no_groups],
     )
     assert [row["starters"] for row in read_pack(folder, "--organisation", "12")["starters"]] == [1, 1]
     assert read_pack(folder, "--day", "28/02/2026")["basis"] == "recalculated"

@@ -228,7 +228,7 @@ async def test_a_page_needs_the_same_right_and_leaves_the_same_entry(site):
 
 
 EXTRA_ARGUMENTS = {
-    "staff-list columns": ["--save"],
+    "people staff-list columns": ["--save"],
     "mappings add": ["--competence-id", "1"],
     **{f"completions {verb}": ["--reference", "1"] for verb in ("resend", "settle", "withdraw")},
     **{f"dead {verb}": ["letter-1"] for verb in ("assign", "hold", "link", "note", "plan", "replay", "undo")},
