@@ -95,11 +95,11 @@ class ReportFolder:
             raise
 
     def load_columns(self) -> dict[str, dict[str, str]]:
-        """Return the remembered choice of columns for each kind of spreadsheet."""
+        """Return the columns that the user has named for each kind of spreadsheet."""
         return (self._load(_COLUMNS, _Columns, "columns") or _Columns()).columns
 
     def save_columns(self, columns: dict[str, dict[str, str]]) -> None:
-        """Remember the choices of columns."""
+        """Remember the columns that the user has named."""
         write_atomically(self.path / _COLUMNS, write_yaml({"columns": columns}).encode())
 
     def load_own_mappings(self) -> MappingSet | None:
@@ -128,7 +128,7 @@ class ReportFolder:
 
     def _load(self, name: str, model: type[Model], noun: str) -> Model | None:
         file = self.path / name
-        if not file.exists():
+        if not file.exists() or not file.stat().st_size:  # a shell creates the file before an export fills it
             return None
         try:
             return parse_yaml(model, read_text(file), noun)

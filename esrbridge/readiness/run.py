@@ -68,7 +68,7 @@ class ReportRun:
         self._esr = FullFile(inputs.staff, inputs.competences, self._today, self._sheets)
 
     def choose_columns(self) -> None:
-        """Show how each file would be read, and remember the choices if all are usable."""
+        """Show how each file would be read, and remember the corrections if all are usable."""
         columns = self._folder.load_columns()
         for spreadsheet in self._inputs.spreadsheets:
             preview = spreadsheet.choose_columns(columns.get(spreadsheet.option, {}))
@@ -76,7 +76,7 @@ class ReportRun:
             _show(*describe_preview(preview, spreadsheet.report).splitlines(), "")
             if preview.problems:
                 raise spreadsheet.refuse(" ".join(preview.problems))
-            columns[spreadsheet.option] = dict(spreadsheet.choice)
+            columns[spreadsheet.option] = dict(spreadsheet.changes)
         with self._folder.open_scratch():
             self._folder.save_columns(columns)
 

@@ -24,9 +24,15 @@ class Spreadsheet:
     choice: ColumnChoice = field(default_factory=dict)
 
     def choose_columns(self, remembered: ColumnChoice) -> ReportPreview:
-        """Settle which column is which, and return how the first rows are read."""
+        """Settle which column is which, and return how the first rows are read.
+
+        Only the user's corrections are ``remembered``, so that a column that they add later is found as in a first run.
+        """
+        taken = set(self.changes.values()) - {""}
+        kept = {fact: heading for fact, heading in remembered.items() if heading not in taken}
+        self.changes = {**kept, **self.changes}
         with self._open() as file:
-            preview = preview_report(file, self.report, remembered, self.changes)
+            preview = preview_report(file, self.report, {}, self.changes)
         self.choice = preview.choice
         return preview
 

@@ -174,3 +174,13 @@ def test_a_wrong_file_keeps_the_last_report(base, tmp_path):
     (tmp_path / "competences.csv").write_text(FILES["competences"].replace(";123", ";456"))
     assert "a number from the staff list" in run_report(tmp_path, code=2).stderr
     assert read_sheets(tmp_path) == read_sheets(base)
+
+
+def test_a_new_column_is_found_and_a_renamed_correction_is_named(base, tmp_path):
+    shutil.copytree(base, tmp_path, dirs_exist_ok=True)
+    staff = "Assignment No,Surname,Forename,DOB,Dept,Assignment Status,Hire Date,Gone,NI Number\n"
+    staff += "12302,Sampleton,Ash,05-Jun-1975,Theatres,Maternity,01/01/2015,,QQ123456A\n"
+    (tmp_path / "staff.csv").write_text(staff)
+    assert "ni_number" in json.loads(run_report(tmp_path, "--preview", "--json").stdout)["columns"]["staff"]
+    (tmp_path / "staff.csv").write_text(staff.replace("Gone", "Went"))
+    assert "no column 'Gone'" in run_report(tmp_path, code=2).stderr
