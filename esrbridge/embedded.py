@@ -235,8 +235,12 @@ async def open_bridge(
     site: DriverFactory = create_drivers,
     chaos: Chaos | None = None,
     settle_seconds: float = 0.0,
+    counts_events: bool = True,
 ) -> AsyncIterator[Bridge]:
-    """Start PostgreSQL in ``folder/state``, migrate it and connect all services to an in-memory broker."""
+    """Start PostgreSQL in ``folder/state``, migrate it and connect all services to an in-memory broker.
+
+    Counting events keeps each one's ID in memory.
+    """
     require_usable_profile(config.trusts)
     async with open_database(folder) as database, AsyncExitStack() as stack:
         engines = await _create_engines(database, stack)
@@ -245,7 +249,7 @@ async def open_bridge(
         events: dict[str, Counter[str]] = defaultdict(Counter)
 
         def count(message: Message) -> None:
-            if message.exchange == EVENTS and message.message_id not in counted:
+            if counts_events and message.exchange == EVENTS and message.message_id not in counted:
                 counted.add(message.message_id)
                 events[message.vpd][message.type] += 1
 

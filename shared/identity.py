@@ -8,6 +8,7 @@ import re
 from collections.abc import Collection
 from dataclasses import dataclass, replace
 from datetime import date
+from functools import lru_cache
 from typing import Final
 
 from rapidfuzz.distance import OSA
@@ -142,7 +143,13 @@ def compare_details(ours: Details, theirs: Details) -> Evidence:
         tuple([name for name, result in results.items() if result == wanted])
         for wanted in ("agrees", "similar", "differs")
     )
-    return Evidence(agrees, similar, differs)
+    return _share_evidence(Evidence(agrees, similar, differs))
+
+
+@lru_cache(maxsize=1024)
+def _share_evidence(evidence: Evidence) -> Evidence:
+    """Return one object for equal evidence. A large trust has tens of thousands of claims, of a few kinds."""
+    return evidence
 
 
 def list_contradictions(evidence: Evidence) -> set[str]:

@@ -168,7 +168,8 @@ class FullFile:
         return {} if self._find_errors(code, rest) else rest
 
     def _find_errors(self, code: str, fields: Mapping[str, str]) -> dict[str, str]:
-        return {fault.column: fault.text for fault in self._profile.rows[code].check(fields) if not fault.warning}
+        faults = self._profile.rows[code].check(fields)
+        return {fault.column or "": fault.text for fault in faults if not fault.warning}
 
     def _report_staff_row(self, row: ReportRow, problem: str) -> None:
         if row.line not in self._faulty_staff_lines:

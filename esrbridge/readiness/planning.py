@@ -41,9 +41,9 @@ def open_planning_bridge(
     trust = TrustConfig.model_validate(dict(mappings) | settings | {"unassigned": "assign"})
 
     async def create_drivers(*_: object) -> LmsDrivers:
-        return LmsDrivers(cast("Accounts", lms), None, cast("Learning", lms))
+        return LmsDrivers(cast("Accounts", lms), None, cast("Learning", lms), fixed_accounts=lms.accounts.values())
 
-    return open_bridge(BridgeConfig(trusts=(trust,)), scratch, clock, site=create_drivers)
+    return open_bridge(BridgeConfig(trusts=(trust,)), scratch, clock, site=create_drivers, counts_events=False)
 
 
 async def load_people(bridge: Bridge, lms: LmsCopy, on_progress: OnProgress | None) -> None:

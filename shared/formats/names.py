@@ -52,6 +52,7 @@ def normalise_name(name: str) -> str:
     return "".join(filter(str.isalpha, unicodedata.normalize("NFKD", folded.translate(_PLAIN_LETTERS))))
 
 
+@lru_cache(maxsize=_CACHED_NAMES)
 def split_name(name: str) -> tuple[str, ...]:
     """Return the normalised words of a name, without titles and remarks such as ``(old)``."""
     words = tuple(filter(None, map(normalise_name, _WORD_SEPARATORS.split(name))))

@@ -1,6 +1,6 @@
 """Builds the drivers for a trust's LMS, one for each part of the work, from ``bridge.yaml``."""
 
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Collection, Sequence
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
@@ -12,7 +12,7 @@ from shared.config.secret_file import create_secret_reader
 from shared.lms.contexts import WriterContext, WriterRecords
 from shared.lms.registry import get_driver
 from shared.lms.throttle import RateLimitedTransport
-from shared.lms.writer_port import Accounts, Channel, Jobs, Learning, PluginDescriber, PluginDescription
+from shared.lms.writer_port import Accounts, Candidate, Channel, Jobs, Learning, PluginDescriber, PluginDescription
 from shared.network.http_client import create_external_transport
 
 
@@ -25,6 +25,8 @@ class LmsDrivers:
     learning: Learning | None
     transport: RateLimitedTransport | None = None
     """The rate-limited transport shared by all drivers."""
+    fixed_accounts: Collection[Candidate] | None = None
+    """The accounts of a copy of a site. They cannot change, so a plan need not match everyone a second time."""
 
     @property
     def channels(self) -> Sequence[Channel]:

@@ -201,9 +201,8 @@ def _list_claims(
     for position, details in enumerate(described):
         for key in list_index_keys(details):
             index[key].append(position)
-    for key, count in Counter(key for details in people for key in set(list_index_keys(details))).items():
-        if key in index:
-            del index[key][max(_MAX_CANDIDATES, _MAX_PAIRS_PER_KEY // count) :]
+    for key, count in Counter(key for details in people for key in index.keys() & list_index_keys(details)).items():
+        del index[key][max(_MAX_CANDIDATES, _MAX_PAIRS_PER_KEY // count) :]
     rare_names = _find_rare_names(people)
     created_by = find_creation_limits(accounts)
     claims = []

@@ -75,7 +75,7 @@ class Planner(SyncWorker):
         if self._context.directory is not None:
             async for rows in people_store.iter_accounts(self._work, self._trust):
                 await AccountReader(self._context).add_usernames(rows)
-        self._site_accounts = await AccountLinker(self._context).refresh()
+        self._site_accounts = self._site.fixed_accounts or await AccountLinker(self._context).refresh()
         await SecondAccountFinder(self._context).check_site()
         await await_linked_history(self._context)
         async with self._work.engine.begin() as connection:
