@@ -147,7 +147,8 @@ async def requeue_dependents(connection: AsyncConnection, vpd: str, names: Seque
     A name is a job's idnumber, ``manager/<account>``, ``organisation/<idnumber>`` or ``position/<idnumber>``.
     """
     if names:
-        await connection.execute(_REQUEUE_DEPENDENTS, {"vpd": vpd, "names": list(names)})
+        statement = _REQUEUE_DEPENDENTS if len(names) < _MIN_NAMES_FOR_SCAN else _REQUEUE_DEPENDENTS_BY_SCAN
+        await connection.execute(statement, {"vpd": vpd, "names": list(names)})
 
 
 async def refuse_job_later(connection: AsyncConnection, vpd: str, idnumber: str, code: str) -> list[int]:
@@ -205,6 +206,13 @@ _REQUEUE_DEPENDENTS: Final = text(
     "UPDATE outbound.accounts a SET jobs_dirty = true "
     "WHERE a.vpd = :vpd AND a.refers_to <> '{}' AND a.refers_to && CAST(:names AS text[])"
 )
+_MIN_NAMES_FOR_SCAN: Final = 50
+_REQUEUE_DEPENDENTS_BY_SCAN: Final = text("""
+UPDATE outbound.accounts a SET jobs_dirty = true WHERE a.vpd = :vpd AND a.person_id = ANY(ARRAY(
+    SELECT r.person_id FROM (SELECT person_id, unnest(refers_to) AS name FROM outbound.accounts WHERE vpd = :vpd) r
+    WHERE (r.name IN (SELECT unnest(CAST(:names AS text[])))) IS TRUE))
+""")
+"""While all jobs are being written, ``&&`` is slow for many names. ``IS TRUE`` makes the planner hash them."""
 _REQUEUE_UNDECIDED: Final = text("""
 UPDATE outbound.accounts a SET matched = '', dirty = true
 WHERE a.vpd = :vpd AND a.seen IS NULL AND a.not_before IS NULL AND a.matched IN ('', 'new', 'asked') AND NOT EXISTS (
