@@ -94,6 +94,8 @@ def columns(
     in from-posts, so it will be applied even without --save if the saved columns fit it. A folder's other waiting
     files are processed too. The exit code is 2 if the columns cannot be used.
     """
+    import asyncio
+
     from esrbridge.report_columns import parse_column_options
 
     changes = parse_column_options(column)
@@ -105,7 +107,8 @@ def columns(
     async def work(session: "Session") -> _ColumnsResult:
         takes_lists = (await session.call(contract.GET_STATUS)).source == "staff-list"
         if takes_lists and file:
-            await _upload_list(session, file)
+            content = await asyncio.to_thread(file.read_bytes)
+            await session.upload(ingest.UPLOAD_FILE, content, name=file.name, origin="posts")
         if takes_lists and not (file and changes):  # a new list must not be read with the columns being replaced
             await session.wait_until_idle()
         preview = await session.call(contract.PREVIEW_COLUMNS, columns=changes)
@@ -122,19 +125,6 @@ def columns(
         _print_columns(result, destination.as_arguments())
     if result.preview.problems:
         raise typer.Exit(FAILED)
-
-
-async def _upload_list(session: "Session", file: Path) -> None:
-    """Raises ConfigurationError unless it becomes the newest list, or another file's columns would be shown."""
-    import asyncio
-
-    content = await asyncio.to_thread(file.read_bytes)
-    uploaded = await session.upload(ingest.UPLOAD_FILE, content, name=file.name, origin="posts")
-    newest = (await session.call(contract.GET_STATUS)).newest
-    if newest and newest.sha256 != uploaded.sha256:
-        raise ConfigurationError(
-            f"{file.name} was received before, and the newest list is {newest.name}. To use it again, rename it"
-        )
 
 
 def _print_columns(result: _ColumnsResult, target: str) -> None:

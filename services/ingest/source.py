@@ -11,6 +11,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from shared.accounting import Fate
 from shared.esr.faults import Fault
+from shared.esr.reports.columns import ColumnChoice
 
 
 @dataclass(frozen=True, slots=True)
@@ -125,14 +126,13 @@ class ReportSource(Protocol):
 
 @runtime_checkable
 class AdjustableSource(Protocol):
-    """A record source that operators adjust through the database."""
+    """A record source whose columns an operator chooses."""
 
-    async def refresh(self, connection: AsyncConnection) -> None:
-        """Load what they have stored."""
+    async def refresh(self, connection: AsyncConnection) -> ColumnChoice:
+        """Load and return the current choice."""
         ...
 
 
-async def refresh_source(source: FileSource, connection: AsyncConnection) -> None:
-    """Bring a source up to date before it reads a file."""
-    if isinstance(source, AdjustableSource):
-        await source.refresh(connection)
+async def refresh_source(source: FileSource, connection: AsyncConnection) -> ColumnChoice:
+    """Bring a source up to date before it reads a file. Return its choice of columns, if it has one."""
+    return await source.refresh(connection) if isinstance(source, AdjustableSource) else {}

@@ -217,7 +217,7 @@ class IssueKind(StrEnum):
         "file-quarantined",
         meaning="a file was rejected and has been quarantined",
         advice="Ask for the file to be sent again, correct the profile and recheck the file, or discard it. "
-        "If it came too late (F015), get a full file.",
+        "If it came too late (F015), get a full file. For a staff list, check its columns.",
         severity=Severity.URGENT,
         page="files",
         section="files",

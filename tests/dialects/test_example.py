@@ -12,7 +12,7 @@ from tests.dialects.known import EXAMPLE
 from tests.dialects.trust import Trust
 from tests.e2e import story as sample
 from tests.e2e.stack import running_stack
-from tests.e2e.trusts import write_settings
+from tests.e2e.trusts import open_lms, write_settings
 from tests.support.cli import run_cli
 from tests.support.embedded import keep_database_running
 
@@ -68,10 +68,27 @@ def test_three_nights_in_a_folder(tmp_path):
 def stack(tmp_path, rabbitmq_url, monkeypatch):
     """Its clock stands at the third night, so the test asks for each completion file."""
     build_settings = sample.trust
-    monkeypatch.setattr(sample, "trust", lambda vpd, lms: build_settings(vpd, lms) | SETTINGS)
-    with running_stack(tmp_path, tmp_path / "cluster", LocalRabbitMQ(rabbitmq_url, "given"), [VPD]) as running:
+    settings = SETTINGS | {"posts": {"source": "staff-list"}}
+    monkeypatch.setattr(sample, "trust", lambda vpd, lms: build_settings(vpd, lms) | settings)
+    with running_stack(
+        tmp_path, tmp_path / "cluster", LocalRabbitMQ(rabbitmq_url, "given"), [VPD], accounts={"jobs": True}
+    ) as running:
         running.start(f"lms-{VPD}")
         yield running
+
+
+async def deliver_staff_list(stack):
+    rows = "".join(f"{29900000 + number},Nurse,29900001\n" for number in (1, 2, 3, 4))
+    upload = {"params": {"name": "staff.csv", "origin": "posts"}, "content": f"Employee No,Post,Manager No\n{rows}"}
+    columns = {"employee_number": "Employee No", "position": "Post", "manager_employee_number": "Manager No"}
+    decision = {"columns": columns, "who": "an operator", "why": "checked"}
+    assert await stack.request_json("ingest", f"/v1/trusts/{VPD}/files", "POST", **upload)
+    assert await stack.request_json("ingest", f"/v1/trusts/{VPD}/staff-list/columns", "POST", json=decision)
+
+    async def has_manager():
+        return any(job["manager"] for job in open_lms(stack.folder, VPD).jobs())
+
+    await stack.wait_until("the managers", has_manager)
 
 
 async def test_three_nights_as_services(stack):
@@ -98,6 +115,7 @@ async def test_three_nights_as_services(stack):
     story.play_day(trust, NIGHTS[0])
     await stack.wait_until("the first training", partial(has_counts, "certification", {"delivered": 4}))
     await stack.wait_until("the last account", partial(lms_has, {"Ash Dummett person5@trust.example TEMP"}))
+    await deliver_staff_list(stack)
     story.play_day(trust, NIGHTS[1])
     await stack.wait_until("the leaver", partial(lms_has, {"Orla O'Specimen person4@trust.example suspended"}))
     await stack.wait_until("the completions", partial(exchange_until, NIGHTS[2], {"confirmed": 4}))

@@ -1,8 +1,11 @@
 """What the LMS holds as staff lists and GO files come, go wrong and are corrected."""
 
+import asyncio
+
 import pytest
 
-from shared.contracts import erasure
+from services.ingest.posts.staff_lists import StaffListSource
+from shared.contracts import erasure, ingest
 from shared.contracts.posts import GET_POST_COVERAGE
 from tests.dialects.posts import FIRST_DAY, REASON, WITH_GO, WITH_LIST, PostTrust
 from tests.e2e import feed
@@ -107,6 +110,11 @@ async def test_a_doubtful_list_is_not_applied_and_the_next_replaces_it(trust):
     assert await trust.run() == {"posts-unmatched no-row": 10}
     assert [list_jobs(trust, person) for person in (10, 11)] == [["ward-b 1"], ["ward-a 1"]]
 
+    earlier = (trust.folder / VPD / "from-posts/staff.csv").read_bytes()
+    await trust.client.upload(ingest.UPLOAD_FILE.at(VPD), earlier, name="staff.csv", origin="posts")
+    assert await trust.run() == {}
+    assert trust.lms.jobs() == jobs
+
 
 async def test_a_list_may_omit_many_leavers_and_cannot_bring_back_an_erased_one(trust):
     everyone = [row(person, manager=20, manager_assignment_number=number(20)) for person in STAFF]
@@ -154,3 +162,18 @@ async def test_a_go_feed_supplies_only_posts_in_its_own_order(trust):
     await trust.run()
     assert [list_jobs(trust, person) for person in (2, 3, 4, 21)] == [["50 1"], [], ["50 2"], ["50 1"]]
     assert await search_tables(trust.url, ["Elsewhere"]) == {}
+
+
+async def test_columns_that_are_saved_while_a_list_is_being_checked_apply_to_it(trust, monkeypatch):
+    loop, check = asyncio.get_running_loop(), StaffListSource.check
+
+    def check_then_choose(*arguments):
+        result = check(*arguments)
+        asyncio.run_coroutine_threadsafe(trust.choose(FACTS), loop).result()
+        return result
+
+    monkeypatch.setattr(StaffListSource, "check", check_then_choose)
+    trust.put_list([row(person) for person in STAFF])
+
+    assert await trust.run() == {}
+    assert list_jobs(trust, 2) == ["ward-a 1"]

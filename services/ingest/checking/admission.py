@@ -28,7 +28,7 @@ from services.ingest.domain import (
 from services.ingest.esr.feed import describe_feed_kinds
 from services.ingest.fair_share import FileSlots, TrustJob, run_per_trust
 from services.ingest.posts.admission import PostAdmission, load_accepted
-from services.ingest.posts.store import date_list
+from services.ingest.posts.store import date_list, load_choice
 from services.ingest.source import FileCheckResult, FileSource, refresh_source
 from shared import events
 from shared.common.transient_errors import is_transient
@@ -38,6 +38,7 @@ from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import StorageUnavailableError
 from shared.esr.faults import Fault, FileCode
 from shared.esr.profile import Profile
+from shared.esr.reports.columns import ColumnChoice
 from shared.formats.parsing.workbooks import estimate_text_bytes
 
 MAX_CONCURRENT_ADMISSIONS: Final = 2
@@ -126,23 +127,25 @@ class AdmissionController:
         source = self._sources[row.vpd, row.origin]
         path = self._archive_path(row.vpd, row.sha256)
         async with self._work.reading() as connection:
-            await refresh_source(source, connection)
+            choice = await refresh_source(source, connection)
         try:
             checked = await asyncio.to_thread(source.check, path, row.name, row.vpd)
-            await self._store_result(row, checked)
+            await self._store_result(row, checked, choice)
         except Exception as error:
             if is_transient(error):
                 raise
             log.exception("file check failed unexpectedly", vpd=row.vpd)
             fault = Fault(FileCode.F021, 0, None, f"{FileCode.F021.meaning} ({type(error).__name__})")
             checked = replace(source.identify(row.name), faults=(fault,))
-            await self._store_result(row, checked)
+            await self._store_result(row, checked, choice)
         return checked
 
-    async def _store_result(self, row: store.AnyRow, checked: FileCheckResult) -> None:
+    async def _store_result(self, row: store.AnyRow, checked: FileCheckResult, choice: ColumnChoice) -> None:
         async with self._work.unit() as uow:
             await store.lock_trust(uow.connection, row.vpd)
             if checked.kind == STAFF_LIST_KIND:
+                if choice != await load_choice(uow.connection, row.vpd):  # saved meanwhile, so it is checked again
+                    return
                 checked = await date_list(uow.connection, row, checked)
             elif checked.stream in FEED_STREAMS and not checked.number:
                 checked = await self._add_number(uow, row.vpd, checked)

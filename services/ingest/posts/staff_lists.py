@@ -50,9 +50,10 @@ class StaffListSource:
         self._unfinished: _TranslatedList | None = None
         """A row depends on the whole list, which would otherwise be read again for each turn of the splitter."""
 
-    async def refresh(self, connection: AsyncConnection) -> None:
-        """Load the trust's current choice of columns."""
+    async def refresh(self, connection: AsyncConnection) -> ColumnChoice:
+        """Load and return the trust's current choice of columns."""
         self._choice = await load_choice(connection, self._vpd)
+        return self._choice
 
     def canonical_name(self, name: str) -> str:
         """Return the name unchanged; any name is valid."""

@@ -32,6 +32,15 @@ async def find_newest_list(connection: AsyncConnection, vpd: str) -> AnyRow | No
     return (await connection.execute(query.where(FILES.c.status != "discarded").order_by(*order).limit(1))).first()
 
 
+async def is_earlier_list(connection: AsyncConnection, arrival: Arrival) -> bool:
+    """Return whether an arrival repeats a staff list that has been replaced or discarded."""
+    query = select(FILES.c.kind).where(is_arrival(arrival.vpd, arrival.name, arrival.sha256))
+    if await connection.scalar(query) != STAFF_LIST_KIND:
+        return False
+    newest = await find_newest_list(connection, arrival.vpd)
+    return newest is None or newest.sha256 != arrival.sha256
+
+
 async def date_list(connection: AsyncConnection, row: AnyRow, checked: FileCheckResult) -> FileCheckResult:
     """Give a list its place in the order of arrival. It keeps that place if it is checked again."""
     if row.kind == STAFF_LIST_KIND:

@@ -94,7 +94,6 @@ async def test_command_follows_a_renamed_heading(site, tmp_path):
         assert "These columns are saved" in await run("columns", first, *save)
         assert "These columns are not saved" in await run("columns", second)
         assert re.search("quarantined.*Department", await run("status"), re.DOTALL)
-        assert "the newest list is second.csv" in await run("columns", first, *save, code=2)
         assert "no column 'Where'" in await run("columns", "--column=organisation=Where", *save, code=2)
         await run("columns", "--column=organisation=Whereabouts", *save)
         assert re.search("second.csv.*complete.*match nobody: 1", await run("status"), re.DOTALL)
