@@ -67,7 +67,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: a file was rejected and has been quarantined ({{ $value }} in total; {{ $labels.code }})"
-          description: "Ask for the file to be sent again, correct the profile and recheck the file, or discard it. If it came too late (F015), get a full file."
+          description: "Ask for the file to be sent again, correct the profile and recheck the file, or discard it. If it came too late (F015), get a full file. For a staff list, check its columns."
           runbook_url: docs/runbook.md#filerefused
       - alert: FileStuck
         expr: >-

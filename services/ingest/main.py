@@ -184,11 +184,11 @@ def _build_router(
 ) -> APIRouter:
     from services.ingest.api import make_router
     from services.ingest.arrival.feed_days_api import make_feed_days_router
-    from services.ingest.arrival.upload import add_upload_route
     from services.ingest.connection_checks import check_connections
     from services.ingest.lms.api import add_completion_routes
     from services.ingest.non_staff.api import add_non_staff_route
     from services.ingest.posts.api import add_staff_list_routes
+    from services.ingest.upload import add_upload_route
     from shared.platform.connection_checks import make_connections_router
     from shared.platform.erasure.api import add_erasure_route
     from shared.platform.service.routing import join_routers
