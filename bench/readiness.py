@@ -152,7 +152,8 @@ def main() -> None:
     counts = {side: tuple(read_counts(run)) for side, run in runs.items()}
     if len(set(counts.values())) > 1:
         raise SystemExit(f"the sides disagree: {counts}")
-    print(f"goals: at most {MAX_RATIO} of the plan, and {MAX_MIB} MiB: {'met' if is_met else 'MISSED'}")
+    time_goal = f" and {MAX_RATIO} of the plan" if "plan" in runs else ""
+    print(f"goal: at most {MAX_MIB} MiB{time_goal}: {'met' if is_met else 'MISSED'}")
     raise SystemExit(0 if is_met else 1)
 
 
