@@ -23,13 +23,12 @@ ALLOCATIONS_BEFORE_FIRST_COLLECTION: Final = 500_000
 MENU: Final = {
     "Set up a trust": {
         "demo": "Try three nights of a fictional trust.",
-        "readiness": "Compare ESR's spreadsheets with the LMS, before the interface exists.",
         "init": "Create a folder with the settings for a trust.",
         "check": "Check the settings.",
         "doctor": "Test the connections to ESR and the LMS.",
         "mappings": "Map ESR's competences to the LMS's certifications.",
         "requirements": "Say who needs which training.",
-        "go-live": "See what going live would do, and approve it in stages.",
+        "go-live": "Check readiness from spreadsheets, see what going live would do, and approve it in stages.",
     },
     "Run it every day": {
         "once": "Process everything that is waiting in a folder.",
@@ -76,7 +75,7 @@ GROUPS: Final = {
 
 COMMANDS: Final = {
     "demo": "folders.demo",
-    "readiness": "readiness.readiness",
+    "go-live readiness": "readiness.readiness",
     "init": "setup.init",
     "check": "checking.check",
     "doctor": "setup.doctor",
@@ -110,7 +109,7 @@ COMMANDS: Final = {
 """The functions of hand-written commands that can be loaded without their group."""
 
 ALIASES: Final = {
-    **{name: f"go-live {name}" for name in ("plan", "apply", "rollback")},
+    **{name: f"go-live {name}" for name in ("readiness", "plan", "apply", "rollback")},
     **{name: f"reports {name}" for name in ("compliance", "starters", "audit")},
     **{name: f"admin {name}" for name in ("serve", "migrate", "export", "forget", "simulate", "schema")},
     **{name: f"admin {name}" for name in ("nights", "notify", "resync")},

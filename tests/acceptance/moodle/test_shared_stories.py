@@ -37,6 +37,7 @@ from tests.acceptance.test_one_person import (
     test_leaver_who_returns_under_a_new_person_id_gets_the_old_account_back,
     test_merge_never_closes_the_only_open_account,
 )
+from tests.acceptance.test_readiness import test_readiness_by_connection_finds_one_sided_training_and_changes_nothing
 from tests.acceptance.test_repairs import (
     test_deleted_account_is_a_question,
     test_edit_that_news_from_esr_overwrites_before_any_check_can_be_put_back,

@@ -30,7 +30,7 @@ COMMANDS = list_commands()
 DECLARED = {command.name: command for command in catalogue.list_commands()}
 
 WITHOUT_A_RESULT = {
-    *("demo", "init", "console", "admin serve", "admin migrate", "admin simulate"),
+    *("demo", "init", "console", "admin serve", "admin migrate", "admin simulate", "admin samples"),
     *("admin schema", "asyncapi", "openapi", "file-formats", "events", "codes"),
 }
 """These run or create something, or print a document."""
