@@ -45,7 +45,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: a file is on hold and has not been applied ({{ $value }} in total; {{ $labels.code }})"
-          description: "Get the missing file, or release or discard this one."
+          description: "Get the missing or complete file, or release or discard this one."
           runbook_url: docs/runbook.md#fileheld
       - alert: FilesHeldForADay
         expr: >-
@@ -56,7 +56,7 @@ groups:
           severity: critical
         annotations:
           summary: "Trust {{ $labels.vpd }}: a file has been on hold for a day and may be blocking later files"
-          description: "Get the missing file, or release or discard this one."
+          description: "Get the missing or complete file, or release or discard this one."
           runbook_url: docs/runbook.md#filesheldforaday
       - alert: FileRefused
         expr: >-
@@ -67,7 +67,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: a file was rejected and has been quarantined ({{ $value }} in total; {{ $labels.code }})"
-          description: "Ask for the file to be sent again, correct the profile and recheck the file, or discard it. If it came too late (F015), get a full file. For a staff list, check its columns."
+          description: "Ask for the file to be sent again, correct the profile and recheck the file, or discard it. If it came too late (F015), get a full file. A staff list belongs in from-posts; check its columns."
           runbook_url: docs/runbook.md#filerefused
       - alert: FileStuck
         expr: >-
@@ -320,7 +320,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: no staff list or GO file has been applied lately, so wards and managers may be out of date ({{ $value }} in total)"
-          description: "Deliver a new one, or deal with the one that is on hold."
+          description: "Deliver a new one. If you have, check why it was not applied."
           runbook_url: docs/runbook.md#postsstale
       - alert: PostsUnmatched
         expr: >-

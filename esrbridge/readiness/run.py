@@ -128,6 +128,8 @@ class ReportRun:
         figures["hours_saved"] = hours
         if not self._esr.can_find_duplicates:
             figures["duplicate_records"] = figures["duplicate_records"] or None
+        if "leaving_date" not in self._inputs.staff.choice:
+            figures["open_accounts_of_leavers"] = figures["open_accounts_of_leavers"] or None
         if not figures["mappings"]:
             figures |= dict.fromkeys(("training_only_in_esr", "training_only_in_lms", "hours_saved"))
             notes = ["Nothing is mapped, so no training could be compared.", *notes]

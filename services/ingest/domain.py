@@ -262,7 +262,8 @@ class _AdmissionPlanner:
                 "no full file has been applied for this trust yet. Changes are on hold until one arrives",
             )
         if later := self._find_later_file(file, related):
-            return FileCode.F015, f"a later file, number {later.seq:08d}, has already been applied"
+            label = later.name if later.kind == STAFF_LIST_KIND else f"number {later.seq:08d}"
+            return FileCode.F015, f"a later file, {label}, has already been applied"
         return self._check_full_file(file, related) if file.mode == "full" else self._check_changes_file(file, related)
 
     def _awaits_full_file(self, kind: FeedKind) -> bool:

@@ -72,7 +72,6 @@ async def add_arrival(connection: AsyncConnection, arrival: Arrival, now: dateti
         update(FILES)
         .where(condition, FILES.c.mtime_ns < arrival.mtime_ns)
         .values(repeats=FILES.c.repeats + 1, mtime_ns=arrival.mtime_ns, purged_at=None)
-        .values(received_at=now if arrival.origin == "posts" else FILES.c.received_at)  # an unchanged list is not stale
         .returning(FILES.c.repeats)
     )
     return repeated or KNOWN

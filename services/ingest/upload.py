@@ -53,7 +53,7 @@ def add_upload_route(
         candidate = Arrival(vpd, source.canonical_name(name), digest, origin, len(content), mtime_ns=time.time_ns())
         async with work.unit() as uow:
             arrival = await versions.assign_name(uow.connection, candidate)
-            if await is_earlier_list(uow.connection, arrival):  # someone is going back to it on purpose
+            if await is_earlier_list(uow.connection, arrival):  # unlike a copy in the folder, this is on purpose
                 arrival = await versions.name_next_version(uow.connection, candidate)
             await accept_file(uow, archive_path, arrival, bytes(content), work.clock.now())
         return contract.UploadedFile(vpd=vpd, name=arrival.name, sha256=digest)

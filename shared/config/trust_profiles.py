@@ -40,7 +40,8 @@ def find_post_gaps(trust: TrustConfig) -> tuple[Gap, ...]:
     feed = load_trust_profile(trust.profile, trust.vpd)
     second = load_trust_profile(trust.posts.profile, trust.vpd) if trust.posts.profile else None
     if second and not second.is_usable:
-        return tuple(replace(gap, remedy=gap.remedy or "For a spreadsheet, write staff-list.") for gap in second.gaps)
+        hint = "For a spreadsheet, write staff-list."
+        return tuple(Gap(gap.role, gap.text.removesuffix("."), gap.remedy or hint) for gap in second.gaps)
     return tuple(find_source_gaps(feed.dialect, second.dialect if second else None)) if feed.is_usable else ()
 
 

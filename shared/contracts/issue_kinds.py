@@ -164,7 +164,7 @@ class IssueKind(StrEnum):
     FILE_HELD = Declaration(
         "file-held",
         meaning="a file is on hold and has not been applied",
-        advice="Get the missing file, or release or discard this one.",
+        advice="Get the missing or complete file, or release or discard this one.",
         severity=Severity.URGENT,
         notify_after=timedelta(hours=1),
         page="files",
@@ -217,7 +217,7 @@ class IssueKind(StrEnum):
         "file-quarantined",
         meaning="a file was rejected and has been quarantined",
         advice="Ask for the file to be sent again, correct the profile and recheck the file, or discard it. "
-        "If it came too late (F015), get a full file. For a staff list, check its columns.",
+        "If it came too late (F015), get a full file. A staff list belongs in from-posts; check its columns.",
         severity=Severity.URGENT,
         page="files",
         section="files",
@@ -626,7 +626,7 @@ class IssueKind(StrEnum):
         "posts-stale",
         since="0.4.0",
         meaning="no staff list or GO file has been applied lately, so wards and managers may be out of date",
-        advice="Deliver a new one, or deal with the one that is on hold.",
+        advice="Deliver a new one. If you have, check why it was not applied.",
         section="files",
         alert=Alert("PostsStale"),
         page="staff-list",
@@ -648,7 +648,8 @@ class IssueKind(StrEnum):
         topic=Topic.PEOPLE,
         runbook="""
         `esrbridge staff-list status TARGET` lists them. With `unknown-number` or `unknown-manager`, a row has a number
-        that nobody has in ESR's feed; it is joined if that person arrives. With `no-row`, an employee is not in the
+        that nobody has in ESR's feed; it is joined if that person arrives. A manager who has left counts too.
+        With `no-row`, an employee is not in the
         [list](staff-list.md), and keeps any earlier posts. With `unreadable-row`, a row was left out for the reason
         given. Correct the report's filters or the record in ESR, or acknowledge a difference that you expect.
         """,

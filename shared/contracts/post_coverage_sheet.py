@@ -28,12 +28,13 @@ def list_sections(coverage: PostCoverage) -> list[CoverageSection]:
         CoverageSection(
             _tabulate_rows("Managers that match nobody", "Manager's number", coverage.unmatched_managers),
             coverage.unmatched_manager_count,
-            "These rows were applied without their manager. Check the supervisor in ESR.",
+            "The manager has left or is not in the feed, so the job has none. Check the supervisor in ESR.",
         ),
         CoverageSection(
             Sheet("Staff without a row", ["Employee number", "Person ID"], unlisted),
             coverage.unlisted_count,
-            "They keep any posts from an earlier list. Export a new list without filters.",
+            "The list omits them, so they keep any earlier posts, or it shows all their posts as ended. Check the "
+            "report's filters, and whether ESR has their leaving date.",
         ),
     ]
 

@@ -31,7 +31,7 @@ class PostCoverage(ResponseModel):
     unmatched_rows: list[UnmatchedRow]
     unmatched_manager_count: int
     unmatched_managers: list[UnmatchedRow]
-    """Rows that were applied without their manager, with the manager's number."""
+    """Employees' rows whose manager is unknown or has left, with the manager's number."""
     unlisted_count: int
     unlisted: list[UnlistedPerson]
     overdue_count: int = 0

@@ -34,4 +34,5 @@ def test_readiness_by_connection_finds_one_sided_training_and_changes_nothing(tr
 
     figures = json.loads(result.stdout)["figures"]
     assert [figures[key] for key in ("matched_accounts", "training_only_in_esr", "training_only_in_lms")] == [3, 1, 1]
+    assert figures["open_accounts_of_leavers"] is None
     assert trust.lms.checksum() == before

@@ -101,6 +101,7 @@ async def test_a_doubtful_list_is_not_applied_and_the_next_replaces_it(trust):
     trust.put_list([cells | {"manager_employee_number": ""} for cells in everyone], "emptied.csv")
     trust.put_list([{key.replace("position", "Post"): cells[key] for key in cells} for cells in everyone], "new.csv")
     trust.put_list([row(person, "Ward B") for person in STAFF[:10]], "filtered.csv")
+    trust.put_list(everyone)  # as from an export that is stuck
     trust.set_day(15)
     assert await trust.run() == {"file-held F023": 2, "file-quarantined L002": 1, "posts-stale": 1}
     assert "'position'" in (await trust.get_file("new.csv"))["reason"]
@@ -124,7 +125,7 @@ async def test_a_list_may_omit_many_leavers_and_cannot_bring_back_an_erased_one(
     trust.set_day(1)
     trust.put_feed(employee(person, actual_termination_date="2026-03-02") for person in STAFF[12:])
     trust.put_list(everyone[:12])
-    await trust.run()
+    assert await trust.run() == {"posts-unmatched unknown-manager": 12}
     assert (await trust.get_file("staff (2).csv"))["status"] == "complete"
     assert await search_tables(trust.url, [number(77)]) == {}
 

@@ -33,12 +33,12 @@ async def find_newest_list(connection: AsyncConnection, vpd: str) -> AnyRow | No
 
 
 async def is_earlier_list(connection: AsyncConnection, arrival: Arrival) -> bool:
-    """Return whether an arrival repeats a staff list that has been replaced or discarded."""
+    """Return whether an arrival repeats a staff list that has been applied, replaced or discarded."""
     query = select(FILES.c.kind).where(is_arrival(arrival.vpd, arrival.name, arrival.sha256))
     if await connection.scalar(query) != STAFF_LIST_KIND:
         return False
     newest = await find_newest_list(connection, arrival.vpd)
-    return newest is None or newest.sha256 != arrival.sha256
+    return newest is None or newest.sha256 != arrival.sha256 or newest.status == "complete"
 
 
 async def date_list(connection: AsyncConnection, row: AnyRow, checked: FileCheckResult) -> FileCheckResult:

@@ -13,7 +13,7 @@ from shared.contracts.issues import Issue, IssueKind
 from shared.contracts.posts import PostCoverage, UnlistedPerson, UnmatchedRow
 from shared.esr.specification.layout import SEQUENCE_SPAN
 from shared.esr.translation.vocabulary import LISTED_POSTS
-from shared.platform.erasure.rules import MANAGER_NUMBER
+from shared.platform.erasure.rules import MANAGER_ID, MANAGER_NUMBER
 
 
 async def load_coverage(connection: AsyncConnection, vpd: str, today: date, limit: int) -> PostCoverage:
@@ -61,8 +61,13 @@ WITH posts AS NOT MATERIALIZED (
 )"""  # noqa: S608 - made of constants
 
 _UNMATCHED: Final = text(f"""{_WITH_CURRENT}
-SELECT file, line, owner, COALESCE(data ->> '{HOLDER_NUMBER}', data ->> '{MANAGER_NUMBER}') AS number FROM current
-WHERE (owner = '' OR data ? '{MANAGER_NUMBER}')
+SELECT file, line, owner, COALESCE(data ->> '{HOLDER_NUMBER}', data ->> '{MANAGER_NUMBER}', leaver.number) AS number
+FROM current LEFT JOIN LATERAL (
+    SELECT m.employee_number AS number, m.state FROM people.people m
+    WHERE (m.vpd, m.person_id) = (:vpd, data ->> '{MANAGER_ID}') OFFSET 0
+) leaver ON leaver.state = 'leaver'
+WHERE (owner = '' OR data ? '{MANAGER_NUMBER}' OR leaver.number IS NOT NULL)
+AND (owner = '' OR 'employee' = (SELECT state FROM people.people WHERE (vpd, person_id) = (:vpd, owner)))
 AND COALESCE(data ->> 'effective_start', data ->> 'earliest_assignment_start', '') <= :today ORDER BY file_no, line
 """)  # noqa: S608 - made of constants
 

@@ -18,7 +18,7 @@ _WORDS: Final = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|[0-9]+")
 
 _OWN: Final = "(employee|staff|person|personal)?"
 _MANAGER: Final = "((line|assignment)?manager|reports?to|reportingto)"
-_DONE: Final = "(achieved|awarded|attained|completed|completion|passed|obtained|gained|award|achievement)"
+_DONE: Final = "(achieved|awarded|attained|completed|completion|passed|obtained|gained|done|award|achievement)"
 _HEADINGS: Final = {
     "employee_number": ("employeenumber", "(staff|payroll|personal|personnel)number|(employee|staff)id"),
     "assignment_number": ("(employee)?assignmentnumber", "assignment|primaryassignmentnumber"),
@@ -43,11 +43,14 @@ _HEADINGS: Final = {
     "last_name": (f"{_OWN}(last|sur|family)name",),
     "first_name": (f"{_OWN}(first|fore|given)names?",),
     "full_name": (f"{_OWN}(full)?name", "employee|person|staffmember|memberstaff"),
-    "email": ("(work|office|nhs|trust)email(address)?", "(employee|staff)?email(address)?"),
+    "email": ("(work|office|nhs|trust)e?mail(address)?", "(employee|staff)?email(address)?"),
     "date_of_birth": (f"{_OWN}(datebirth|birthdate|dob|born)",),
     "ni_number": (f"{_OWN}((ni|nationalinsurance)(number)?|nino)",),
-    "hire_date": (f"{_OWN}((latest)?hiredate|datehired?|(latest|trust)startdate|(date)?joined)", "originalhiredate"),
-    "leaving_date": ("(actual)?(termination|leaving)date|date(left|leaving)",),
+    "hire_date": (
+        f"{_OWN}((latest)?hiredate|datehired?|(latest|trust)startdate|(date)?joined(trust)?)",
+        "originalhiredate",
+    ),
+    "leaving_date": ("(actual)?(termination|leaving)date|date(left|leaving)", "last(working)?day"),
     "competence": ("competence(name|title)", "competence", "(requirement|subject|training|course)(name|title)?"),
     "achieved": (
         f"(competence)?(date)?last{_DONE}(date|on)?",
