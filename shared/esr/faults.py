@@ -232,7 +232,7 @@ class RecordCode(Code):
     )
     R115 = (
         "R115",
-        "Two rows of a staff list describe the same assignment differently",
+        "A row of a staff list contradicts itself or another row",
         "Correct the list and send it again. Until then, the assignment stays as it was.",
     )
     B201 = (

@@ -17,6 +17,7 @@ from shared.accounting import Fate
 from shared.errors import FileRefusedError
 from shared.esr.faults import Fault, FileCode
 from shared.esr.reports.columns import STAFF_LIST, ColumnChoice
+from shared.esr.reports.numbers import find_employee_number
 from shared.esr.reports.posts import ListedPost, translate_rows
 from shared.esr.reports.reading import read_report
 from shared.esr.translation.posts import PostShare
@@ -106,6 +107,7 @@ def _build_lines(posts: Sequence[ListedPost], share: PostShare) -> Iterator[Sour
         ids_by_person[post.employee_number].add(post.assignment.get("assignment_id", ""))
     # Their other rows would end the post whose number cannot be read.
     uncertain = {post.employee_number for post in posts if _has_unreadable_id(post)}
+    uncertain |= {find_employee_number(post.assignment) for post in posts if _has_unreadable_id(post)}
     sent_units: set[tuple[str, str]] = set()
     for position, post in enumerate(posts, start=1):
         after = FileOffset(position, post.line, position)

@@ -60,6 +60,7 @@ def translate_rows(rows: Iterable[ReportRow]) -> list[ListedPost]:
     _share_positions(posts)
     _choose_primary(posts)
     _reject_contradictions(posts)
+    _reject_mismatched_numbers(posts)
     return posts
 
 
@@ -156,6 +157,16 @@ def _reject_contradictions(posts: Sequence[ListedPost]) -> None:
             text = f"rows {first.line} and {other.line} describe the same assignment differently"
             for post in (first, *others):
                 post.faults += (Fault(RecordCode.R115, post.line, None, text),)
+
+
+def _reject_mismatched_numbers(posts: Sequence[ListedPost]) -> None:
+    """Keep a mistyped number from giving a post to someone else, in a list whose two numbers usually agree."""
+    numbered = [post for post in posts if "assignment_number" in post.assignment]
+    mismatched = [post for post in numbered if find_employee_number(post.assignment) != post.employee_number]
+    if 2 * len(mismatched) < len(numbered):
+        text = "the assignment number does not begin with the employee number"
+        for post in mismatched:
+            post.faults += (Fault(RecordCode.R115, post.line, "assignment_number", text),)
 
 
 def _is_same(post: ListedPost, other: ListedPost) -> bool:

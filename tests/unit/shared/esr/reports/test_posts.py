@@ -83,3 +83,11 @@ def test_a_second_source_supplies_only_what_the_feed_lacks():
     assert "organisation_id" in partial.added_facts
     assert "system_assignment_status" not in partial.added_facts
     assert "each fact has one source" in gap.text
+
+
+def test_a_row_whose_numbers_disagree_is_rejected_unless_the_trust_numbers_assignments_its_own_way():
+    mistyped = translate({"assignment_number": "002"}, {"assignment_number": "3-2"}, {"assignment_number": "9"})
+    unrelated = translate({"assignment_number": "77"}, {"assignment_number": "78"})
+
+    assert [[fault.code for fault in post.faults] for post in mistyped] == [[], [], ["R115"]]
+    assert [post.faults for post in unrelated] == [(), ()]
