@@ -57,6 +57,7 @@ OTHER_GROUPS: Final = {
     "completions recall": "Recall false training from ESR and the LMS.",
     "people restriction": "Show and change which people in ESR are in scope for a trust.",
     "people staff-list": "Take wards and managers from a staff list.",
+    "reports months": "Show which months have closed, and restate one or leave it out.",
     "admin nights": "Show which scheduled steps have run or are due or late, and rerun a step.",
     "admin notify": "Test the notification channels.",
     "withdrawals": "Approve or reject withdrawals by their number. 'approvals' does it by checksum.",

@@ -121,7 +121,9 @@ class Bridge:
             while (
                 await self._run_pass(runner, stages, consumers)
                 or await self._reread_feeds(runner)
+                or await runner.run(self.components["ingest"].when_idle)
                 or await runner.run(deadlines)  # whatever is still unread is stuck
+                or await runner.run(self.components["competency"].when_idle)
                 or await runner.run(on_demand)
                 or await self._resend_outstanding(runner)
                 or await runner.run(self.components["outbound"].when_idle)

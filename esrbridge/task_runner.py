@@ -19,7 +19,7 @@ LMS_PAUSE: Final = 0.3
 
 LMS_MAX_PAUSE_SECONDS: Final = 2.4
 
-SINGLE_STEP_JOBS: Final = ("split", "check-lms")
+SINGLE_STEP_JOBS: Final = ("split", "check-lms", "marks")
 """Jobs that give way to the others after each step. A plan needs the LMS's feed to be read between its steps."""
 
 

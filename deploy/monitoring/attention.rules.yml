@@ -421,6 +421,28 @@ groups:
           summary: "Trust {{ $labels.vpd }}: no competences are mapped, so training does not count between ESR and the LMS ({{ $value }} in total)"
           description: "Map competences to certifications."
           runbook_url: docs/runbook.md#nothingmapped
+      - alert: MonthNotClosed
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="month-not-closed"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: a month's compliance figures are still provisional after 7 days ({{ $value }} in total)"
+          description: "Supply what the month is waiting for, or ask an approver to close it or leave it out."
+          runbook_url: docs/runbook.md#monthnotclosed
+      - alert: MonthInDoubt
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="month-in-doubt"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: a closed month has another figure since a recall ({{ $value }} in total)"
+          description: "Ask an approver to restate the month, or to keep its figure."
+          runbook_url: docs/runbook.md#monthindoubt
       - alert: RecallWaits
         expr: >-
           max by (vpd) (esrbridge_attention{what="recall-waiting"}

@@ -7,6 +7,7 @@ from typing import Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.competency.closing.waits import ATTENTION_AFTER
 from services.competency.mappings.active import count_settings_faults, load_active
 from services.competency.mappings.questions import UNANSWERED
 from services.competency.recalls.store import FALSE_ORIGINALS
@@ -25,6 +26,7 @@ async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig]
         "vpd": [trust.vpd for trust in trusts],
         "configured": [trust.vpd for trust in trusts if trust.mappings],
         "day": now.date().isoformat(),
+        "overdue_before": now.date() - ATTENTION_AFTER,
         "not_shown": NOT_SHOWN_WARNING,
     }
     rows = await connection.execute(_ISSUES, parameters)
@@ -49,6 +51,15 @@ UNION ALL
 SELECT r.vpd, '{IssueKind.RECALL_WAITING}', count(*), min(r.at)
 FROM competency.recalls r WHERE r.vpd = ANY(CAST(:vpd AS text[])) AND (SELECT true FROM competency.recalled_records e
     WHERE (e.vpd, e.state, e.number) = (r.vpd, 'waiting', r.number) LIMIT 1) GROUP BY r.vpd
+UNION ALL
+SELECT vpd, '{IssueKind.MONTH_NOT_CLOSED}', count(*), NULL FROM competency.open_months
+WHERE vpd = ANY(CAST(:vpd AS text[])) AND COALESCE(CAST("order" ->> 'given_on' AS date), day) < :overdue_before
+GROUP BY vpd
+UNION ALL
+SELECT vpd, '{IssueKind.MONTH_IN_DOUBT}', count(*), min(at) FROM (
+    SELECT DISTINCT ON (vpd, day) vpd, action, at FROM competency.month_entries
+    WHERE vpd = ANY(CAST(:vpd AS text[])) ORDER BY vpd, day, number DESC
+) newest WHERE action = 'recounted' GROUP BY vpd
 UNION ALL
 SELECT vpd, '{IssueKind.RECALL_ORIGINS}', count(*), NULL FROM ({FALSE_ORIGINALS}) originals GROUP BY vpd
 UNION ALL

@@ -11,6 +11,7 @@ from functools import partial
 from typing import Final
 
 from services.competency import esr_confirmations, lms_certifications, queue, reinstatement, store
+from services.competency.closing.reports import save_reports
 from services.competency.comparison.comparer import FullFileComparer
 from services.competency.compliance import store as compliance
 from services.competency.deriver import DecisionDeriver, Mappings
@@ -126,6 +127,7 @@ class CompetencyHandlers:
             await self.deriver.derive_people(uow, mappings, affected)
             await self.uploads.on_events(uow, received)
             await self.comparer.on_events(uow, messages, received)
+        await save_reports(self._work.engine, received)
 
     async def dead_letter_event(self, message: Message, queue: str, error: Exception) -> None:
         """Dead-letter an event that failed permanently, so that it does not block comparisons."""

@@ -5,7 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from services.competency import attention, handlers
-from services.competency.board.month_end_step import create_month_end_task
+from services.competency.closing.closer import JOB as CLOSE_JOB
+from services.competency.closing.closer import MonthCloser
 from services.competency.comparison import store as comparisons
 from services.competency.handlers import CompetencyHandlers
 from services.competency.republish import build_publishers
@@ -35,11 +36,11 @@ NAME = "competency"
 def build(context: Context) -> Component:
     """Build the service."""
     competency = CompetencyHandlers(context.work, context.config)
-    client = create_peer_client(context)
 
     def build_router() -> APIRouter:
         from services.competency.api import make_router
         from services.competency.board.api import add_board_routes
+        from services.competency.closing.api import add_month_routes
         from services.competency.compliance.api import add_compliance_routes
         from services.competency.recalls.api import make_recall_router
         from services.competency.rules.api import add_requirement_routes
@@ -50,11 +51,12 @@ def build(context: Context) -> Component:
 
         router = make_router(context.reader, competency.mapping_commands)
         add_compliance_routes(router, context.reader, context.config, context.clock)
-        add_board_routes(router, context, client)
+        add_board_routes(router, context)
+        add_month_routes(router, context)
         add_training_record_route(router, context.reader, context.config, context.clock)
         add_requirement_routes(router, context.reader, competency.requirement_commands)
         add_starter_routes(router, context.reader, context.config, context.clock)
-        router.include_router(make_recall_router(context, client))
+        router.include_router(make_recall_router(context, create_peer_client(context)))
         add_erasure_route(router, context.reader, PERSONAL_DATA)
         return add_export_route(router, NAME, context.reader, PERSONAL_DATA)
 
@@ -62,12 +64,14 @@ def build(context: Context) -> Component:
     screen = MessageScreen(context.work, eraser)
     give_up, lanes = context.work.dead_letter, context.lanes
     bundles = unchanged_filter.UnchangedRecordFilter(NAME, context.work)
+    closer = MonthCloser(context.work, context.config)
+    close_months = BackgroundTask(CLOSE_JOB, closer.run, closer.get_waiting, seldom=True, when=closer.get_condition)
     scheduler = Scheduler(
         context.work,
         context.config.trusts,
         [
             create_new_day_task(competency.tick, context.work.prune_counters),
-            create_month_end_task(context.work, context.config, client),
+            closer.scheduled_task,
         ],
         METADATA,
     )
@@ -118,7 +122,9 @@ def build(context: Context) -> Component:
             ),
             BackgroundTask(REPUBLISH_JOB, republisher.run, when=republisher.get_condition),
             BackgroundTask(ERASE_JOB, eraser.run, when=eraser.has_tasks),
+            *([] if context.embedded else [close_months]),
         ),
+        when_idle=(close_months,),
         nights=scheduler,
         retelling=republisher,
         attention=attention.find_issues,

@@ -233,6 +233,68 @@ MONTH_ENDS: Final = Table(
     Column("settings", JSON, nullable=False, comment="the requirements and report rules in force"),
 )
 
+OPEN_MONTHS: Final = Table(
+    "open_months",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("day", Date, primary_key=True),
+    Column("settings", JSONB),
+    Column("mappings", JSONB),
+    Column("is_planning", Boolean, nullable=False, server_default=false()),
+    Column("is_cut_off", Boolean, nullable=False, server_default=false(), comment="later files need not wait"),
+    Column("waits", JSONB, nullable=False, server_default="[]"),
+    Column("waiting_since", DateTime(timezone=True), comment="when it was first in doubt"),
+    Column("order", JSONB),
+    Column("snapshot", JSONB),
+)
+
+MONTH_PEOPLE: Final = Table(
+    "month_people",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("day", Date, primary_key=True),
+    Column("person_id", Text, primary_key=True),
+    Column("posts", JSONB, nullable=False),
+    Column("training", JSON, nullable=False, server_default="[]"),
+)
+"""ESR's data on the staff of an open month, until it is counted."""
+
+MONTH_ENTRIES: Final = Table(
+    "month_entries",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("day", Date, primary_key=True),
+    Column("number", Integer, primary_key=True, autoincrement=False),
+    Column("action", Text, nullable=False),
+    Column("at", DateTime(timezone=True), nullable=False),
+    Column("who", Text, nullable=False),
+    Column("why", Text, nullable=False),
+    Column("valid", Integer),
+    Column("required", Integer),
+    Column("stored_at", DateTime(timezone=True)),
+    Column("figures", JSON),
+    Column("settings", JSON),
+)
+
+SOURCE_MARKS: Final = Table(
+    "source_marks",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("revision", BigInteger, nullable=False),
+    Column("content", JSONB, nullable=False),
+)
+"""The newest ``SourcesApplied``."""
+
+LMS_CHECKS: Final = Table(
+    "lms_checks",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("day", Date, primary_key=True),
+    Column("number", BigInteger, nullable=False),
+    Column("content", JSONB, nullable=False),
+)
+"""Each day's last ``LmsChecked``."""
+
 FIGURE_IMPORTS: Final = Table(
     "figure_imports",
     METADATA,

@@ -12,6 +12,7 @@ from services.competency.schema import (
     DIFFERENCES,
     FACTS,
     HOLDINGS,
+    MONTH_PEOPLE,
     PEOPLE,
     RECALLED_RECORDS,
     REDERIVE_QUEUE,
@@ -55,6 +56,9 @@ PERSONAL_DATA: Final = (
     ),
     PersonalDataTable(
         HOLDINGS, "the person's achievements and their expiry dates", KEPT_WHILE_CURRENT, by_person(HOLDINGS)
+    ),
+    PersonalDataTable(
+        MONTH_PEOPLE, "posts and training on a month's last day", "until the month is counted", by_person(MONTH_PEOPLE)
     ),
     PersonalDataTable(
         ANSWERS, "ESR's confirmations of the completions sent to it", KEPT_INDEFINITELY, by_person(ANSWERS)

@@ -37,12 +37,7 @@ async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig]
     """Return the file and feed issues of these trusts."""
     profiles = load_profiles(trusts)
     feeds = {vpd: describe_feed_kinds(profile) for vpd, profile in profiles.items()}
-    unrelated = [
-        f"{vpd} {code} {other}"
-        for vpd, kinds in feeds.items()
-        for code, other in permutations(kinds, 2)
-        if not kinds[code].overlaps(kinds[other])
-    ]
+    unrelated = [pair for vpd, kinds in feeds.items() for pair in list_unrelated_kinds(vpd, kinds)]
     rows = await connection.execute(_ISSUES, {"vpd": list(profiles), "now": now, "unrelated": unrelated})
     issues = [Issue(row.vpd, IssueKind(row.what), row.number, row.code, row.since, row.latest) for row in rows]
     for trust in trusts:
@@ -53,6 +48,11 @@ async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig]
             issues += await find_post_issues(connection, trust, now)
     findings = await list_findings(connection, trusts)
     return issues + [Issue(vpd, IssueKind.LMS_WAITS, 1, finding.code) for vpd, finding in findings]
+
+
+def list_unrelated_kinds(vpd: str, kinds: Mapping[str, FeedKind]) -> list[str]:
+    """Return the parameter ``unrelated`` of ``IS_REPLACED``: the pairs of kinds that do not replace each other."""
+    return [f"{vpd} {code} {other}" for code, other in permutations(kinds, 2) if not kinds[code].overlaps(kinds[other])]
 
 
 async def _find_silent_parts(
@@ -85,7 +85,7 @@ _COVERS_SAME_ROWS: Final = (
 )
 
 # The file was sent again, or a later full file supersedes it. An invalid file may have no number.
-_REPLACED: Final = f"""(EXISTS (SELECT FROM ingest.files o WHERE (o.vpd, o.name) = (f.vpd, f.name)
+IS_REPLACED: Final = f"""(EXISTS (SELECT FROM ingest.files o WHERE (o.vpd, o.name) = (f.vpd, f.name)
         AND o.status NOT IN ('quarantined', 'refused', 'discarded') AND f.code <> '{FileCode.F014}' AND
             {_COVERS_SAME_ROWS})
     OR f.found_as <> '' AND EXISTS (SELECT FROM ingest.files o WHERE (o.vpd, o.found_as) = (f.vpd, f.found_as)
@@ -106,12 +106,12 @@ FROM ingest.files f WHERE f.{_IN_TRUSTS} AND f.status = 'held' GROUP BY f.vpd, f
 UNION ALL
 SELECT f.vpd, '{IssueKind.FILE_QUARANTINED}', f.code, count(*), min(f.received_at), max(f.received_at)
 FROM ingest.files f WHERE f.{_IN_TRUSTS} AND f.status IN ('quarantined', 'refused')
-    AND f.purged_at IS NULL AND NOT {_REPLACED}
+    AND f.purged_at IS NULL AND NOT {IS_REPLACED}
 GROUP BY f.vpd, f.code
 UNION ALL
 SELECT f.vpd, '{IssueKind.FULL_FILE_NEEDED}', '', count(*), min(f.received_at), max(f.received_at)
 FROM ingest.files f WHERE f.{_IN_TRUSTS} AND f.status = 'discarded' AND f.stream = '{FEED_STREAM}'
-    AND f.code NOT IN ('{FileCode.F014}', '{FileCode.F017}') AND NOT {_REPLACED}
+    AND f.code NOT IN ('{FileCode.F014}', '{FileCode.F017}') AND NOT {IS_REPLACED}
     AND NOT EXISTS (SELECT FROM ingest.requests r WHERE r.vpd = f.vpd AND r.asked_at >= f.received_at
         AND r.as_at AT TIME ZONE 'Europe/London' > CAST(:now AS timestamptz) - interval '{FULL_FILE_DUE_AFTER}')
 GROUP BY f.vpd

@@ -23,6 +23,9 @@ from services.ingest.lms.readers import FeedPoller
 from services.ingest.non_staff.files import NonStaffFileSource
 from services.ingest.posts.admission import PostAdmission
 from services.ingest.posts.sources import build_post_source
+from services.ingest.progress import cut_off
+from services.ingest.progress.reporter import JOB as MARKS_JOB
+from services.ingest.progress.reporter import MarkReporter
 from services.ingest.republish import PUBLISHERS
 from services.ingest.schema import METADATA
 from services.ingest.source import FileSource
@@ -105,6 +108,11 @@ def build(context: Context) -> Component:
     reporter = unread.FilesReadReporter(work, trusts, should_wait)
     # An embedded run postpones the check itself, and must not wait for a stuck file.
     has_unread = None if context.embedded else should_wait
+    marks = MarkReporter(work, policies, pollers, has_unread)
+    reports = [
+        BackgroundTask(unread.JOB, reingester.precede(reporter.run)),
+        BackgroundTask(MARKS_JOB, reingester.precede(marks.run), seldom=True, when=marks.get_condition),
+    ]
     calendar_monitor = CalendarMonitor(work, trusts, lambda: scanner.ingested_count, has_unread)
     purgers = ArchivePurger(work, trusts, archive), InboxPurger(work, trusts, context.files)
     scheduler = Scheduler(work, trusts, scheduled_tasks.build_tasks(calendar_monitor, *purgers), METADATA)
@@ -120,7 +128,10 @@ def build(context: Context) -> Component:
     return Component(
         name=NAME,
         work=work,
-        consumers=(Consumer(context.broker, QUEUE, accountant.on_outcomes, work.dead_letter, lanes=context.lanes),),
+        consumers=(
+            Consumer(context.broker, QUEUE, accountant.on_outcomes, work.dead_letter, lanes=context.lanes),
+            Consumer(context.broker, cut_off.QUEUE, partial(cut_off.save_cut_offs, work), work.dead_letter),
+        ),
         jobs=(
             BackgroundTask(JOB, collector.run, lambda: collector.waiting),
             *(BackgroundTask(poller.name, poller.run, poller.get_waiting) for poller in pollers),
@@ -146,7 +157,7 @@ def build(context: Context) -> Component:
             ),
             BackgroundTask("requests", requests.deliver, when=full_file_requests.HAS_UNDELIVERED),
             BackgroundTask("calendar", reingester.precede(calendar_monitor.run), checks_deadlines=True),
-            *([] if context.embedded else [BackgroundTask(unread.JOB, reingester.precede(reporter.run))]),
+            *([] if context.embedded else reports),
             BackgroundTask(
                 runner.JOB,
                 scheduler.run,
@@ -167,6 +178,7 @@ def build(context: Context) -> Component:
         nights=scheduler,
         retelling=republisher,
         on_demand=(BackgroundTask("start-over", start_over, when=leases.HAS_STARTED),),
+        when_idle=(BackgroundTask(MARKS_JOB, marks.report_all),),
         feed_resets=tuple(poller.make_due for poller in pollers),
         attention=attention.find_issues,
         figures=metrics.read_metrics,

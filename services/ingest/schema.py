@@ -6,6 +6,7 @@ from sqlalchemy import (
     BigInteger,
     Boolean,
     Column,
+    Date,
     DateTime,
     Identity,
     Index,
@@ -205,6 +206,14 @@ FEEDS: Final = Table(
     METADATA,
     Column("vpd", Text, primary_key=True),
     Column("watched_since", DateTime, nullable=False, comment="UK local time from which files are expected"),
+)
+
+PROGRESS: Final = Table(
+    "progress",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("digest", Text, comment="of the marks that were published last"),
+    Column("cut_off", Date, comment="the next month end for which competency records ESR's data"),
 )
 
 ALARMS: Final = Table(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -14,7 +15,9 @@ from services.people.schema import METADATA
 from services.people.search.index_cache import SearchIndexCache
 from services.people.search.loading import load_people
 from services.people.subject_access import PERSONAL_DATA
+from shared import events
 from shared.messaging.consumer import Consumer
+from shared.messaging.message import Message
 from shared.platform.bundles import unchanged_filter
 from shared.platform.erasure.eraser import JOB as ERASE_JOB
 from shared.platform.erasure.eraser import Eraser
@@ -45,6 +48,19 @@ def build(context: Context) -> Component:
     eraser = Eraser(context.work, PERSONAL_DATA, partial(erase_people, people.deriver, context.clock))
     screen = MessageScreen(context.work, eraser)
 
+    minimise = minimiser.Minimiser(context.work, people.deriver).on_events
+
+    async def on_events(messages: Sequence[Message]) -> None:
+        await minimise(messages)
+        received = [events.decode(message.type, message.body) for message in messages if message.type in events.TYPES]
+        for event in received:
+            if isinstance(event, events.MonthStaffRequested):
+                from services.people.month_staff import publish_staff
+
+                while await people.tick(event.vpd):  # a hire's training is parked until the hire is published
+                    pass
+                await publish_staff(context.work, projector, event)
+
     def build_router() -> APIRouter:
         from services.people.api import make_router
         from services.people.commands import PeopleCommands
@@ -70,12 +86,7 @@ def build(context: Context) -> Component:
                 context.work.dead_letter,
                 lanes=context.lanes,
             ),
-            Consumer(
-                context.broker,
-                minimiser.QUEUE,
-                minimiser.Minimiser(context.work, people.deriver).on_events,
-                context.work.dead_letter,
-            ),
+            Consumer(context.broker, minimiser.QUEUE, on_events, context.work.dead_letter),
             Consumer(
                 context.broker,
                 handlers.BUNDLES_QUEUE,

@@ -1,50 +1,15 @@
-"""HTTP API for what other services cannot see in a person's present state: other starts, and a past day's staff.
-
-Future-dated hires and non-staff are published only on their first day, and a leaver's post is no longer published.
-"""
-
-from collections.abc import Sequence
-from datetime import date
-from typing import Final
+"""HTTP API for what a person's present state does not show: other starts, and a past day's staff."""
 
 import msgspec
 from fastapi import APIRouter
-from sqlalchemy import text
-from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.people.day_staff import POST_FIELDS, list_starts, load_staff_page
 from services.people.projection import PersonProjector
 from shared.common.clock import Clock
 from shared.contracts import month_ends
 from shared.contracts import starters as contract
 from shared.db.engine import TrustReader
-from shared.events import Person
-from shared.facts import Fact
 from shared.platform.service.routing import Vpd, handle
-
-_PERSONAL: Final = frozenset({"first_name", "preferred_name", "last_name", "email"})
-
-_CANDIDATES: Final = text("""
-WITH starts AS MATERIALIZED (
-    SELECT DISTINCT owner, COALESCE(data->>'hire_date', data->>'start') AS day FROM people.facts
-    WHERE vpd = :vpd AND entity IN ('person', 'non_staff')
-    AND COALESCE(data->>'hire_date', data->>'start') BETWEEN :first AND :last
-)
-SELECT p.person_id, s.day, COALESCE(p.person->>'same_as', '') AS same_as
-FROM starts s CROSS JOIN LATERAL (
-    SELECT * FROM people.people p WHERE (p.vpd, p.person_id) = (:vpd, s.owner) OFFSET 0
-) p WHERE p.state NOT IN ('employee', 'non_staff') OR p.person->>'hire_date' IS DISTINCT FROM s.day ORDER BY 1, 2
-""")
-
-
-_POST_FIELDS: Final = (
-    "person_id", "state", "kind", "hire_date", "organisation_id", "organisation_name", "position_id", "position_name",
-    "staff_group", "job_role", "assignment_category", "paused", "jobs", "other_posts",
-)  # fmt: skip
-_STAFF_PAGE_SIZE: Final = 500
-_STAFF_PAGE: Final = text("""
-SELECT person_id, COALESCE(person->>'same_as', '') AS same_as FROM people.people
-WHERE vpd = :vpd AND person_id > :after ORDER BY person_id LIMIT :limit
-""")
 
 
 def add_projection_routes(
@@ -56,55 +21,15 @@ def add_projection_routes(
     async def list_other_starts(vpd: Vpd, query: contract.OtherStartsQuery) -> list[contract.OtherStart]:
         """List the starts in a period that are future-dated or whose employment has ended, as on the first day."""
         async with reader.trust(vpd) as connection:
-            return await _list_starts(connection, projector, vpd, query, clock.today())
+            return await list_starts(connection, projector, vpd, query, clock.today())
 
     @handle(router, month_ends.LIST_STAFF)
     async def list_staff(vpd: Vpd, query: month_ends.StaffQuery) -> month_ends.DayStaff:
         """List the employees and non-staff of a day with their posts, by ESR's effective dates. It has no names."""
         async with reader.trust(vpd) as connection:
-            params = {"vpd": vpd, "after": query.after, "limit": _STAFF_PAGE_SIZE}
-            rows = (await connection.execute(_STAFF_PAGE, params)).all()
-            projection = await projector.load(connection, vpd, (row.person_id for row in rows), query.day)
-        people, estimated, today = [], 0, clock.today()
-        for row in rows:
-            if found := projection.find_working(row.person_id, query.day, today):
-                person, is_estimated = found
-                people.append({name: getattr(person, name) for name in _POST_FIELDS} | {"same_as": row.same_as})
-                estimated += is_estimated
-        after = rows[-1].person_id if len(rows) == _STAFF_PAGE_SIZE else ""
-        return month_ends.DayStaff(people=msgspec.to_builtins(people), estimated=estimated, next=after)
+            page = await load_staff_page(connection, projector, vpd, query.day, clock.today(), query.after)
+        people = [{name: getattr(person.working, name) for name in (*POST_FIELDS, "same_as")} for person in page.people]
+        estimated = sum(person.is_estimated for person in page.people)
+        return month_ends.DayStaff(people=msgspec.to_builtins(people), estimated=estimated, next=page.next)
 
     return router
-
-
-async def _list_starts(
-    connection: AsyncConnection, projector: PersonProjector, vpd: str, query: contract.OtherStartsQuery, today: date
-) -> list[contract.OtherStart]:
-    params = {"vpd": vpd, "first": query.first.isoformat(), "last": query.last.isoformat()}
-    candidates = (await connection.execute(_CANDIDATES, params)).all()
-    projection, starts = await projector.load(connection, vpd, (row.person_id for row in candidates)), []
-    for row in candidates:
-        own, day = projection.facts.get(row.person_id, ()), date.fromisoformat(row.day)
-        person = projection.derive(row.person_id, day)
-        current = projection.derive(row.person_id, today) if day < today else person
-        if not _is_employment_of(person, row.day):
-            # A full file may hold only the records from after someone left.
-            if (current.state, current.hire_date) != ("leaver", row.day):
-                continue
-            person = current
-        has_left = not _is_employment_of(current, row.day)
-        starts.append(_describe_start(person, own, row.same_as, has_left=has_left, reveal=query.reveal))
-    return starts
-
-
-def _is_employment_of(person: Person, hire_date: str) -> bool:
-    return person.state in ("employee", "non_staff") and person.hire_date == hire_date
-
-
-def _describe_start(
-    person: Person, facts: Sequence[Fact], same_as: str, *, has_left: bool, reveal: bool
-) -> contract.OtherStart:
-    names = contract.OtherStart.model_fields.keys() - {"same_as", "is_placement", "has_left"}
-    copied = {name: getattr(person, name) for name in names if reveal or name not in _PERSONAL}
-    is_placement = any(fact.entity == "non_staff" and fact.data.get("employer_vpd") for fact in facts)
-    return contract.OtherStart(**copied, same_as=same_as, is_placement=is_placement, has_left=has_left)

@@ -771,6 +771,35 @@ class IssueKind(StrEnum):
         [Map the competences](mapping.md#map-competences).
         """,
     )
+    MONTH_NOT_CLOSED = Declaration(
+        "month-not-closed",
+        meaning="a month's compliance figures are still provisional after 7 days",
+        advice="Supply what the month is waiting for, or ask an approver to close it or leave it out.",
+        page="compliance/months",
+        section="compliance",
+        command=Command("reports months list"),
+        alert=Alert("MonthNotClosed"),
+        topic=Topic.TRAINING,
+        runbook="""
+        The board pack lacks this month. The list of months says [what it waits for](month-ends.md#when-a-month-closes).
+        """,
+        since="0.4.0",
+    )
+    MONTH_IN_DOUBT = Declaration(
+        "month-in-doubt",
+        meaning="a closed month has another figure since a recall",
+        advice="Ask an approver to restate the month, or to keep its figure.",
+        page="compliance/months",
+        section="compliance",
+        command=Command("reports months list"),
+        alert=Alert("MonthInDoubt"),
+        topic=Topic.TRAINING,
+        runbook="""
+        The board pack still shows the old figure, with a caveat, until an approver
+        [decides](month-ends.md#after-a-recall).
+        """,
+        since="0.4.0",
+    )
     RECALL_WAITING = Declaration(
         "recall-waiting",
         meaning="a recall of false training needs approval",

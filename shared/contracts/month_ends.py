@@ -1,4 +1,4 @@
-"""HTTP contract for what ``competency`` asks the other services about a month's last day."""
+"""HTTP contract for what the services know about a month's last day."""
 
 from datetime import date
 from typing import Final
@@ -46,6 +46,9 @@ class LmsCheck(ResponseModel):
     accounts: int
     training_records: int
     differences: int
+    undelivered: int = Field(default=0, description="In a pack: changes that had stopped short of the LMS or ESR.")
+    unconfirmed: int = Field(default=0, description="In a pack: completions on their way to ESR.")
+    is_agreed: bool = Field(default=False, description="In a pack: whether it shows that ESR and the LMS agreed.")
 
 
 class Verification(ResponseModel):

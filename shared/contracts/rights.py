@@ -39,7 +39,7 @@ class Right(Enum):
     DRAFT = auto()
     """Edit, check, preview and discard a draft of the mappings or requirements, and import monthly figures."""
     APPLY = auto()
-    """Activate draft mappings or requirements, and roll back to the previous version."""
+    """Activate draft mappings or requirements, roll back to the previous version, and restate a month."""
     APPROVE = auto()
     """Approve another user's proposal."""
     AUDIT = auto()

@@ -55,6 +55,7 @@ from shared.events.ingest import (
     SnapshotRequested,
     Told,
 )
+from shared.events.month_ends import CutOffSet, LmsChecked, MonthStaffListed, MonthStaffRequested, SourcesApplied
 from shared.events.outbound import (
     AccountPromoted,
     AccountProvisioned,
@@ -118,6 +119,7 @@ __all__ = [
     "ConfirmationOverdue",
     "ConfirmationUnmatched",
     "ConflictCode",
+    "CutOffSet",
     "DeliveryFailed",
     "DuplicatePersonSuspected",
     "EmployeeChanged",
@@ -144,8 +146,11 @@ __all__ = [
     "Job",
     "Leaving",
     "ListedCertification",
+    "LmsChecked",
     "LmsCompletion",
     "MappingMissing",
+    "MonthStaffListed",
+    "MonthStaffRequested",
     "NonStaffEnded",
     "NonStaffRegistered",
     "OtherPost",
@@ -158,6 +163,7 @@ __all__ = [
     "RecordLink",
     "RecordSuperseded",
     "SnapshotRequested",
+    "SourcesApplied",
     "SuspensionsHeld",
     "Told",
     "TrainingConflict",

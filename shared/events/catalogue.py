@@ -42,6 +42,7 @@ from shared.events.ingest import (
     PeopleAbsent,
     SnapshotRequested,
 )
+from shared.events.month_ends import CutOffSet, LmsChecked, MonthStaffListed, MonthStaffRequested, SourcesApplied
 from shared.events.outbound import (
     AccountPromoted,
     AccountProvisioned,
@@ -85,6 +86,7 @@ _EVENTS_BY_SERVICE: Final = {
         FileEarly,
         FeedSilent,
         FilesRead,
+        SourcesApplied,
         PeopleAbsent,
         SnapshotRequested,
         ArchivePurged,
@@ -101,6 +103,7 @@ _EVENTS_BY_SERVICE: Final = {
         NonStaffEnded,
         DuplicatePersonSuspected,
         HierarchyChanged,
+        MonthStaffListed,
     ),
     "competency": (
         CompetenceAchieved,
@@ -114,6 +117,8 @@ _EVENTS_BY_SERVICE: Final = {
         CertificationWithdrawn,
         AchievementMissing,
         MappingMissing,
+        CutOffSet,
+        MonthStaffRequested,
     ),
     "outbound": (
         AccountProvisioned,
@@ -129,6 +134,7 @@ _EVENTS_BY_SERVICE: Final = {
         CompletionWithheld,
         WithdrawalRejected,
         RecordSuperseded,
+        LmsChecked,
     ),
     "confirmations": (
         CompletionConfirmed,

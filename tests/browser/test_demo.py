@@ -113,7 +113,7 @@ def test_a_managers_pack_is_their_own_and_a_learning_manager_imports_months(brow
         sign_in_to_demo(page, "manager", password)
         page.goto("/trusts/999/compliance/pack")
         expect(page.locator(".app-pack__owner")).to_have_text("999 Medicine, Example Hospital")
-        expect(page.get_by_text("will store its first month-end figures on 31 March 2026")).to_be_visible()
+        expect(page.get_by_text("This month will close after 31 March 2026")).to_be_visible()
         assert page.locator(".app-chart").count() == 0
         assert b"Surgery" not in page.request.get("/trusts/999/compliance/pack/download?format=html").body()
 

@@ -91,6 +91,8 @@ STOP_STATES = {
     "assignment: the bridge's own, in use by a learner": "retried",  # offered when they have finished or given up
     "trust: assigns people as before 0.4, and has not chosen": "training-assigns",
     "hold: rejected": "policy",  # an operator's decision
+    "month: still provisional": "month-not-closed",
+    "month: changed by a recall": "month-in-doubt",
     "recall: waits for approval": "recall-waiting",
     "completion: its answer fits nothing": "answers-odd",
     "completion: confirmed, and missing from ESR's next full file": "missing-in-esr",

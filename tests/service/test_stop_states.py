@@ -210,6 +210,8 @@ EXAMPLES = {
         [("outbound.held_changes", {"kind": "repairs", "state": "rejected"})],
         [("outbound.held_surges", {"kind": "esr-completions", "state": "rejected"})],
     ],
+    "month: still provisional": [[("competency.open_months", {"day": date(2026, 1, 31)})]],
+    "month: changed by a recall": [[("competency.month_entries", {"day": date(2026, 1, 31), "action": "recounted"})]],
     "recall: waits for approval": [
         [("competency.recalls", {"number": 1}), ("competency.recalled_records", {"number": 1, "state": "waiting"})]
     ],

@@ -1,33 +1,34 @@
 """The API for boards: the history of stored and imported months, the monthly pack, and imports."""
 
 import asyncio
-from contextlib import suppress
 from datetime import date
 
 from fastapi import APIRouter
 from fastapi.responses import Response
+from msgspec.structs import replace
 
-from services.competency.board import imports, month_count
+from services.competency.board import imports
 from services.competency.board.history import load_history
 from services.competency.board.pack import build_pack
 from services.competency.board.series import build_series
+from services.competency.closing.reports import load_verification
 from services.competency.compliance import month_ends
 from services.competency.compliance.api import to_scope
 from services.competency.compliance.loading import count_people, load_requirements, load_started
 from services.competency.compliance.reporting.figures import Figures
 from services.competency.compliance.reporting.notes import choose_basis
 from services.competency.compliance.reporting.scope import ComplianceScope
+from services.competency.starters.loading import count_starters
 from services.competency.versioning.requirements import load_settings
 from shared.contracts import board as contract
 from shared.contracts.compliance import ComplianceFilter, Heading
 from shared.contracts.pack_sheets import build_sheets
 from shared.formats.spreadsheets import XLSX_MEDIA_TYPE, write_xlsx
-from shared.network.service_client import ServiceClient, ServiceError
 from shared.platform.service.component import Context
 from shared.platform.service.routing import Vpd, handle, require_trust
 
 
-def add_board_routes(router: APIRouter, context: Context, client: ServiceClient) -> None:
+def add_board_routes(router: APIRouter, context: Context) -> None:
     """Add the routes."""
     reader, config, clock = context.reader, context.config, context.clock
 
@@ -44,7 +45,7 @@ def add_board_routes(router: APIRouter, context: Context, client: ServiceClient)
         series = build_series(
             history.months, scope.subject or contract.OVERALL, "Valid training", settings.target_percent
         )
-        return contract.ComplianceHistory(series=series, notes=history.notes)
+        return contract.ComplianceHistory(series=series, notes=[*history.notes, *history.own_notes])
 
     @handle(router, contract.LIST_MONTH_ENDS)
     async def list_month_ends(vpd: Vpd) -> list[date]:
@@ -55,7 +56,7 @@ def add_board_routes(router: APIRouter, context: Context, client: ServiceClient)
     @handle(router, contract.GET_PACK, responses={200: {"content": {XLSX_MEDIA_TYPE: {}}}})
     async def get_pack(vpd: Vpd, query: contract.PackQuery) -> contract.BoardPack | Response:
         """Return the monthly pack for a board, as JSON or as a workbook."""
-        pack = await _load_pack(context, client, vpd, query)
+        pack = await _load_pack(context, vpd, query)
         if query.format == "json":
             return pack
         headers = {"Content-Disposition": f'attachment; filename="board-pack-{vpd}-{pack.day}.xlsx"'}
@@ -81,16 +82,14 @@ def add_board_routes(router: APIRouter, context: Context, client: ServiceClient)
             return await imports.add_import(connection, vpd, body, requirements, clock.now())
 
 
-async def _load_pack(
-    context: Context, client: ServiceClient, vpd: str, query: contract.PackQuery
-) -> contract.BoardPack:
+async def _load_pack(context: Context, vpd: str, query: contract.PackQuery) -> contract.BoardPack:
     today, trust = context.clock.today(), context.config.trust(vpd)
     async with context.reader.trust(vpd) as connection:
         day = query.day or max(await month_ends.list_stored_days(connection, vpd), default=today)
         scope = to_scope(query, day)
         stored = await month_ends.load_month_ends(connection, vpd, day, day)
         history = await load_history(connection, vpd, scope, today)
-    figures = await (asyncio.to_thread(stored[0].decode) if stored else _count_so_far(context, client, vpd, day))
+    figures = await (asyncio.to_thread(stored[0].decode) if stored else _count_so_far(context, vpd, day))
     return await asyncio.to_thread(
         build_pack,
         (trust.name if trust else "") or f"Trust {vpd}",
@@ -101,18 +100,17 @@ async def _load_pack(
         months=history.months,
         starters=history.starters,
         chart_notes=history.notes,
+        month_notes=history.own_notes,
     )
 
 
-async def _count_so_far(context: Context, client: ServiceClient, vpd: str, day: date) -> Figures:
-    """Count a day that is not stored. The pack says what it lacks if another service does not respond."""
-    month = None
-    with suppress(ServiceError):
-        month = await month_count.fetch_context(client, vpd, day) if day <= context.clock.today() else None
+async def _count_so_far(context: Context, vpd: str, day: date) -> Figures:
+    """Count a day that is not stored, from today's staff."""
     async with context.reader.trust(vpd) as connection:
         requirements = await load_requirements(connection, vpd, context.config, day)
         staff = await load_started(connection, vpd, day, details=False)
         figures = await count_people(connection, vpd, staff, requirements, ComplianceScope(day))
-        if month is None:
+        if day > context.clock.today():
             return figures
-        return await month_count.add_context(connection, vpd, context.config, figures, requirements, day, month, staff)
+        starters = await count_starters(connection, vpd, context.config, requirements, day, staff)
+        return replace(figures, starters=starters, verification=await load_verification(connection, vpd, day))

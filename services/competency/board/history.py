@@ -2,7 +2,7 @@
 
 import asyncio
 from dataclasses import dataclass
-from datetime import date
+from datetime import date, timedelta
 from typing import Final
 
 from sqlalchemy.ext.asyncio import AsyncConnection
@@ -10,7 +10,8 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.competency.board import imports
 from services.competency.board.months import StoredMonth, summarise_months
 from services.competency.board.series import Month, MonthFigure
-from services.competency.compliance.month_ends import load_month_ends
+from services.competency.closing.views import load_notes
+from services.competency.compliance.month_ends import MonthEnd, load_month_ends
 from services.competency.compliance.reporting.scope import ComplianceScope
 from services.competency.store import load_definitions
 from shared.common.clock import find_month_end, format_day
@@ -26,13 +27,23 @@ class History:
     months: list[Month]
     starters: list[StarterMonth]
     notes: list[str]
+    own_notes: list[str]
+    """On the month that ends on the report's day."""
 
 
 async def load_history(connection: AsyncConnection, vpd: str, scope: ComplianceScope, today: date) -> History:
     """Return the scope's months. Imported ones cover the whole trust, so no part of it has them."""
     first = date(max(scope.day.year - CHART_YEARS, 1), scope.day.month, 1)
     rows = await load_month_ends(connection, vpd, first, scope.day)
-    stored = (StoredMonth(row.day, row.decode(), row.decode_settings()) for row in rows)
+    incomplete: list[date] = []
+
+    def decode(row: MonthEnd) -> StoredMonth:
+        figures = row.decode()
+        if figures.lacks:
+            incomplete.append(row.day)
+        return StoredMonth(row.day, figures, row.decode_settings())
+
+    stored = map(decode, rows)
     summaries = await asyncio.to_thread(list, summarise_months(stored, scope, await load_definitions(connection, vpd)))
     months = {month.day: month for month, _ in summaries}
     imported = [
@@ -40,17 +51,25 @@ async def load_history(connection: AsyncConnection, vpd: str, scope: ComplianceS
         for month in await imports.load_months(connection, vpd)
         if first <= month.day <= scope.day and month.day not in months
     ]
-    notes = []
+    by_month = await load_notes(connection, vpd, first, today, has_figures=scope.is_whole_trust)
+    own_notes = by_month.pop(scope.day, [])
+    next_end = find_month_end(min(scope.day, today) + timedelta(days=1))
+    notes = [note for day in sorted(by_month) if day <= next_end for note in by_month[day]]
+    lacking = [f"{day:%B %Y}" for day in incomplete if day != scope.day]
+    if lacking:
+        notes.append(f"Closed with some data missing or in doubt, as its own pack says: {', '.join(lacking)}.")
     if not rows:
-        which = "next" if scope.day < today else "first"
-        notes.append(f"The bridge will store its {which} month-end figures on {format_day(find_month_end(today))}.")
+        notes.append(
+            f"No month has closed by this day. This month will close after {format_day(find_month_end(today))}."
+        )
     if imported and scope.is_whole_trust:
         months |= {month.day: _convert(month) for month in imported}
         sources = "; ".join(dict.fromkeys(part.rstrip(".") for month in imported for part in month.source.split("; ")))
         notes.append(f"Imported months were not counted by the bridge, and may follow other rules. Source: {sources}.")
     elif imported:
         notes.append("Imported months are for the whole trust, so they are not shown here.")
-    return History([months[day] for day in sorted(months)], [item for _, item in summaries if item], notes)
+    starters = [item for _, item in summaries if item]
+    return History([months[day] for day in sorted(months)], starters, notes, own_notes)
 
 
 def _convert(month: ImportedMonth) -> Month:

@@ -1,19 +1,18 @@
 """Assembles the monthly pack from a day's figures and the months before it. No I/O."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from datetime import date
 
 from services.competency.board.months import total_starters
 from services.competency.board.series import Month, build_series
+from services.competency.board.verification import describe_verification
 from services.competency.compliance.reporting.figures import Figures
 from services.competency.compliance.reporting.notes import Basis
 from services.competency.compliance.reporting.scope import ComplianceScope
 from services.competency.compliance.reporting.tables import FigureTables
 from services.competency.compliance.targets import split_level_key
-from shared.common.clock import format_day
-from shared.common.counts import format_count
 from shared.contracts.board import OVERALL, BoardPack, Headcount, StarterMonth
-from shared.contracts.month_ends import LmsCheck, Verification
+from shared.contracts.month_ends import Verification
 
 
 def build_pack(
@@ -26,6 +25,7 @@ def build_pack(
     months: list[Month],
     starters: list[StarterMonth],
     chart_notes: list[str],
+    month_notes: Sequence[str] = (),
 ) -> BoardPack:
     """Return the pack. Figures that are not a stored month end are never added to the charts."""
     tables, target = FigureTables(figures, scope, basis, stored_on), figures.rules.target_percent
@@ -35,7 +35,8 @@ def build_pack(
     if basis != "stored" and (so_far := total_starters(figures, scope, scope.day)):
         starters = [*starters, so_far]
     verification = Verification.model_validate(figures.verification) if figures.verification else None
-    caveats = list(tables.caveats)
+    tables.description.notes += month_notes
+    caveats = [*month_notes, *tables.caveats]
     if tables.description.gap_note:
         caveats.append(tables.description.gap_note)
     return BoardPack(
@@ -52,7 +53,7 @@ def build_pack(
         total=by_level.total,
         caveats=caveats,
         verification=verification,
-        verification_statement=_describe_verification(verification),
+        verification_statement=describe_verification(verification),
         overall=build_series(months, OVERALL, "All subjects", target),
         subjects=[build_series(months, key, name, target) for key, name in titles.items()],
         chart_notes=chart_notes,
@@ -71,20 +72,3 @@ def _list_charts(subjects: Mapping[str, str], levels: Mapping[str, str]) -> dict
         own = {key: name for key, name in levels.items() if key not in subjects and split_level_key(key)[0] == subject}
         titles |= {subject: title} | (own if len(own) > 1 else {})
     return titles
-
-
-def _describe_verification(verification: Verification | None) -> str:
-    if verification is None:
-        return "It is not known when ESR and the LMS were last verified to agree."
-    check, agreement = verification.last_check, verification.last_agreement
-    if check is None:
-        return "ESR and the LMS had not been verified to agree: no check had read both accounts and training."
-    if not check.differences:
-        return f"ESR and the LMS were last verified to agree on {format_day(check.day)}, in {_describe_extent(check)}."
-    agreed = f"were last verified to agree on {format_day(agreement.day)}" if agreement else "had never fully agreed"
-    left = format_count(check.differences, "difference")
-    return f"ESR and the LMS {agreed}. The check on {format_day(check.day)} left {left} in {_describe_extent(check)}."
-
-
-def _describe_extent(check: LmsCheck) -> str:
-    return f"{format_count(check.accounts, 'account')} and {format_count(check.training_records, 'training record')}"

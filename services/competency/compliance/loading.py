@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Iterable, Sequence
 from datetime import date
 from itertools import repeat
-from typing import Final
+from typing import Final, NamedTuple
 
 import msgspec
 from sqlalchemy import text
@@ -12,11 +12,12 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.compliance import store
 from services.competency.compliance.holdings import Holding
+from services.competency.compliance.organisations import OrganisationTree
 from services.competency.compliance.post_gaps import find_post_gaps
 from services.competency.compliance.reporting.expiries import ExpiryTable
 from services.competency.compliance.reporting.figures import Figures, count_members
 from services.competency.compliance.reporting.scope import ComplianceScope, select_members
-from services.competency.compliance.requirements import Requirements
+from services.competency.compliance.requirements import EsrRequirement, Requirements
 from services.competency.compliance.staff import Individual, Staff, combine_records
 from services.competency.compliance.status import NEVER_EXPIRES
 from services.competency.store import load_definitions
@@ -24,9 +25,18 @@ from services.competency.versioning.requirements import load_settings
 from shared.common.json_types import Json
 from shared.config import BridgeConfig
 from shared.config.compliance import ComplianceSettings
+from shared.config.mappings import MappingSet
 
 MAX_PEOPLE_LOADED_BY_ID: Final = 2_000
 """For more people than this, reading the whole trust's training is faster."""
+
+
+class RecordedInputs(NamedTuple):
+    """What requirements depend on, as it was at a month's end."""
+
+    organisations: OrganisationTree
+    esr_requirements: Sequence[EsrRequirement]
+    mappings: MappingSet
 
 
 async def count_figures(
@@ -44,10 +54,11 @@ async def count_people(
     individuals: Sequence[Individual],
     requirements: Requirements,
     scope: ComplianceScope,
+    expiries: ExpiryTable | None = None,
 ) -> Figures:
     """Count these people's figures, with the training that they had achieved by the scope's day."""
     members = await asyncio.to_thread(select_members, individuals, requirements, scope, keep_all=scope.subject is None)
-    expiries = await load_expiries(connection, vpd, [member.individual for member in members], scope.day)
+    expiries = expiries or await load_expiries(connection, vpd, [member.individual for member in members], scope.day)
     figures = await asyncio.to_thread(count_members, members, expiries, requirements, scope.day)
     gaps = await asyncio.to_thread(find_post_gaps, individuals, requirements)
     return msgspec.structs.replace(figures, post_gaps=gaps.to_json())
@@ -65,12 +76,17 @@ async def load_requirements(connection: AsyncConnection, vpd: str, config: Bridg
 
 
 async def build_requirements(
-    connection: AsyncConnection, vpd: str, settings: ComplianceSettings, day: date
+    connection: AsyncConnection,
+    vpd: str,
+    settings: ComplianceSettings,
+    day: date,
+    recorded: RecordedInputs | None = None,
 ) -> Requirements:
     """Return the given rules, combined with what ESR requires on ``day``."""
-    required = await store.load_esr_requirements(connection, vpd)
+    required = recorded.esr_requirements if recorded else await store.load_esr_requirements(connection, vpd)
     definitions = await load_definitions(connection, vpd)
-    return Requirements(settings, required, definitions, day, await store.load_organisations(connection, vpd))
+    organisations = recorded.organisations if recorded else await store.load_organisations(connection, vpd)
+    return Requirements(settings, required, definitions, day, organisations)
 
 
 async def load_individuals(

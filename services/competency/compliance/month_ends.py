@@ -1,4 +1,4 @@
-"""Queries for month-end figures. A row is written once and never changed."""
+"""Queries for the month-end figures in force. Only an entry in the month's ledger changes them."""
 
 from datetime import date, datetime
 from typing import Final, NamedTuple
@@ -13,12 +13,17 @@ from shared.config.compliance import ComplianceSettings
 
 
 class MonthEnd(NamedTuple):
-    """A month's stored figures and settings. ``stored_on`` is after ``day`` if the bridge was not running then."""
+    """A month's stored figures and settings."""
 
     day: date
-    stored_on: date
+    stored_at: datetime
     content: str
     settings: str
+
+    @property
+    def stored_on(self) -> date:
+        """The day on which it was counted."""
+        return self.stored_at.astimezone(LONDON).date()
 
     def decode(self) -> Figures:
         """Return the figures. A large trust's take megabytes, so a trend decodes one month at a time."""
@@ -32,7 +37,7 @@ class MonthEnd(NamedTuple):
 async def load_month_ends(connection: AsyncConnection, vpd: str, first: date, last: date) -> list[MonthEnd]:
     """Return the month ends stored for the days from ``first`` to ``last``, oldest first."""
     rows = (await connection.execute(_SELECT, {"vpd": vpd, "first": first, "last": last})).all()
-    return [MonthEnd(day, at.astimezone(LONDON).date(), *content) for day, at, *content in rows]
+    return [MonthEnd(*row) for row in rows]
 
 
 async def list_stored_days(connection: AsyncConnection, vpd: str) -> list[date]:
@@ -40,12 +45,14 @@ async def list_stored_days(connection: AsyncConnection, vpd: str) -> list[date]:
     return list(await connection.scalars(_DAYS, {"vpd": vpd}))
 
 
-async def add_month_end(
-    connection: AsyncConnection, vpd: str, day: date, at: datetime, figures: Figures, settings: ComplianceSettings
-) -> bool:
-    """Store a month end with the rules in force. Return False if it had been stored already."""
-    content = {"figures": msgspec.json.encode(figures).decode(), "settings": settings.model_dump_json()}
-    return await connection.scalar(_INSERT, {"vpd": vpd, "day": day, "at": at} | content) is not None
+def encode_month_end(day: date, at: datetime, figures: Figures, settings: ComplianceSettings) -> MonthEnd:
+    """Return a month's figures and the rules that they follow, as they are stored."""
+    return MonthEnd(day, at, msgspec.json.encode(figures).decode(), settings.model_dump_json())
+
+
+async def add_month_end(connection: AsyncConnection, vpd: str, month: MonthEnd) -> None:
+    """Store a month end, unless it is stored."""
+    await connection.execute(_INSERT, {"vpd": vpd} | month._asdict())
 
 
 async def is_loading(connection: AsyncConnection, vpd: str) -> bool:
@@ -64,8 +71,8 @@ _DAYS: Final = text("SELECT day FROM competency.month_ends WHERE vpd = :vpd ORDE
 
 _INSERT: Final = text("""
 INSERT INTO competency.month_ends (vpd, day, stored_at, figures, settings)
-VALUES (:vpd, :day, :at, CAST(CAST(:figures AS text) AS json), CAST(CAST(:settings AS text) AS json))
-ON CONFLICT DO NOTHING RETURNING day
+VALUES (:vpd, :day, :stored_at, CAST(CAST(:content AS text) AS json), CAST(CAST(:settings AS text) AS json))
+ON CONFLICT DO NOTHING
 """)
 
 _IS_LOADING: Final = text("""

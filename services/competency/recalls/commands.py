@@ -2,11 +2,13 @@
 
 from collections.abc import Collection, Sequence
 from dataclasses import replace
+from datetime import date
 from typing import Literal
 
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency import queue
+from services.competency.closing.open_months import recount_since
 from services.competency.recalls import store
 from services.competency.recalls.entries import RecallEntry, choose_entries, compute_checksum
 from services.competency.recalls.opening import PEOPLE_PER_PAGE, find_competence_ids, save_recall, select_entries
@@ -64,7 +66,7 @@ class RecallCommands:
             if verdict == "approve":
                 await self._check_mapping_ended(connection, vpd, Selection.model_validate(recall.selection), chosen)
                 await store.set_state(connection, vpd, number, chosen, "approved")
-                await queue.enqueue_people(connection, {(vpd, entry.person_id) for entry in chosen})
+                await self._queue_effects(connection, vpd, chosen)
             else:
                 await store.set_state(connection, vpd, number, chosen, "rejected")
         waiting = recall.waiting - len(chosen)
@@ -77,8 +79,13 @@ class RecallCommands:
             await store.require_recall(connection, vpd, number)
             chosen = choose_entries(await store.load_entries(connection, vpd, number), "approved", only)
             await store.set_state(connection, vpd, number, chosen, "undone")
-            await queue.enqueue_people(connection, {(vpd, entry.person_id) for entry in chosen})
+            await self._queue_effects(connection, vpd, chosen)
             return await store.require_recall(connection, vpd, number)
+
+    async def _queue_effects(self, connection: AsyncConnection, vpd: str, entries: Sequence[RecallEntry]) -> None:
+        await queue.enqueue_people(connection, {(vpd, entry.person_id) for entry in entries})
+        if days := [date.fromisoformat(entry.record.day) for entry in entries if entry.record.day]:
+            await recount_since(connection, vpd, min(days), self._work.clock.today())
 
     async def _check_mapping_ended(
         self, connection: AsyncConnection, vpd: str, selection: Selection, entries: Sequence[RecallEntry]

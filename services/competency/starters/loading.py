@@ -51,10 +51,9 @@ async def count_starters(
     requirements: Requirements,
     day: date,
     staff: Sequence[Individual],
-    others: Sequence[contract.OtherStart],
 ) -> list[StarterGroup]:
-    """Count those who have started in a month up to ``day``, with the posts that ``staff`` had on that day."""
-    starts, _ = select_starts(staff, others, day.replace(day=1), day, day)
+    """Count those of ``staff`` who have started in a month up to ``day``."""
+    starts, _ = select_starts(staff, (), day.replace(day=1), day, day)
     started = [start for start in starts if not start.is_expected]
     return views.count_groups(await assess_starts(connection, vpd, config, requirements, started, day))
 
@@ -71,8 +70,7 @@ async def assess_starts(
     assessor = StarterAssessor(requirements, today)
     holdings = await loading.load_holdings(connection, vpd, {start.person.human for start in starts})
     keys = sorted({key for start in starts for key in start.person.person_ids})
-    rows = await connection.execute(_DECISIONS, {"vpd": vpd, "people": keys})
-    decisions = {key: _DECODER.decode(encoded) for key, encoded in rows.all()}
+    decisions = await load_decisions(connection, vpd, keys)
     parked = [
         start
         for start in starts
@@ -89,6 +87,12 @@ async def assess_starts(
         )
         for start in starts
     ]
+
+
+async def load_decisions(connection: AsyncConnection, vpd: str, person_ids: Sequence[str]) -> dict[str, list[Decision]]:
+    """Return the decisions of those of these people who have any, without removed ones."""
+    rows = await connection.execute(_DECISIONS, {"vpd": vpd, "people": person_ids})
+    return {person_id: _DECODER.decode(encoded) for person_id, encoded in rows.all()}
 
 
 async def _forecast(

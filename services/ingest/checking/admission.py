@@ -29,6 +29,7 @@ from services.ingest.esr.feed import describe_feed_kinds
 from services.ingest.fair_share import FileSlots, TrustJob, run_per_trust
 from services.ingest.posts.admission import PostAdmission, load_accepted
 from services.ingest.posts.store import date_list, load_choice
+from services.ingest.progress import cut_off
 from services.ingest.source import FileCheckResult, FileSource, refresh_source
 from shared import events
 from shared.common.transient_errors import is_transient
@@ -172,6 +173,9 @@ class AdmissionController:
             else:
                 beside = await load_accepted(uow.connection, vpd, POSTS_STREAM) if stream == FEED_STREAM else []
                 decisions = decide_admissions(stream, files, self._policies[vpd], beside)
+            ready = next((decision.file for decision in decisions if decision.status == "ready"), None)
+            if ready and stream in FEED_STREAMS and await self._is_paused(uow, vpd, ready):
+                return 0
             for decision in decisions:
                 bundled = self._bundles and stream == FEED_STREAM and is_repeat_full_file(decision.file, files)
                 await store.save_admission(uow.connection, vpd, decision, bundled=bundled)
@@ -181,6 +185,9 @@ class AdmissionController:
         if stream != POSTS_STREAM and any(decision.code == FileCode.F008 for decision in decisions):
             await self._on_window_gap(vpd)
         return len(decisions)
+
+    async def _is_paused(self, uow: UnitOfWork, vpd: str, file: StreamFile) -> bool:
+        return await cut_off.is_paused(uow.connection, vpd, file, self._policies[vpd].kinds, self._work.clock.now())
 
     def _carries_people(self, vpd: str, file: StreamFile) -> bool:
         return self._policies[vpd].get_kind(file.kind).carries("person")

@@ -4,6 +4,7 @@ import asyncio
 from collections import defaultdict
 from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import aclosing, asynccontextmanager
+from datetime import datetime
 from functools import partial
 from typing import Any
 from urllib.parse import urlsplit
@@ -60,6 +61,10 @@ class FeedPoller:
             for trust in trusts
             if feed.is_enabled(trust.lms, trust.lms.routing)
         }
+        self.training_read_at: dict[str, datetime | None] = {}
+        """For a feed of training, when each trust's last complete read by this process began."""
+        if feed.reads & (FeedContent.COMPLETIONS | FeedContent.STATUSES):
+            self.training_read_at = {target.vpd: None for target in polls}
         self._poller = ConnectionPoller(feed.name, polls, pace or PollSettings(max_transfers=2), work.metrics)
 
     def get_waiting(self) -> Mapping[str, str]:
@@ -91,6 +96,7 @@ class FeedPoller:
         async with self._acquire(self._feed.get_lock(trust.vpd, trust.lms)) as is_held, aclosing(transport):
             if not is_held:
                 return PollResult(0, interval_seconds)
+            began_at = self._work.clock.now()
             reader = self._feed.create_reader(context)
             try:
                 has_more = await reader.read()
@@ -103,6 +109,8 @@ class FeedPoller:
             finally:
                 await reader.close()
             await self._save_finding(trust.vpd, None)
+        if not has_more and trust.vpd in self.training_read_at:
+            self.training_read_at[trust.vpd] = began_at
         return PollResult(store.file_count, 0.0 if has_more else interval_seconds)
 
     async def _save_finding(self, vpd: str, finding: Finding | None) -> None:

@@ -8,7 +8,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.api.holds import mask_change
 from services.outbound.holds.trust_holds import TrustHolds
-from services.outbound.model.drift import OUTSTANDING_STATES, Difference, DifferenceCode, Run
+from services.outbound.model.drift import Difference, DifferenceCode, Run
 from services.outbound.model.holds import HoldKind
 from services.outbound.modes.all_trusts import SyncScheduler
 from services.outbound.rules.repairs import UNDOABLE_CODES
@@ -211,5 +211,5 @@ def _describe_check(run: Run | None) -> month_ends.LmsCheck | None:
         day=run.finished_at.astimezone(LONDON).date(),
         accounts=run.result.accounts or 0,
         training_records=run.result.training or 0,
-        differences=sum(run.result.states.get(state, 0) for state in OUTSTANDING_STATES),
+        differences=run.result.outstanding,
     )

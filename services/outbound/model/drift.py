@@ -350,6 +350,11 @@ class RunResult(msgspec.Struct, frozen=True):
     """The number of differences of each kind that were or are to be repaired."""
 
     @property
+    def outstanding(self) -> int:
+        """The number of differences that were left."""
+        return sum(self.states.get(state, 0) for state in OUTSTANDING_STATES)
+
+    @property
     def records(self) -> int:
         """The number of accounts and training records that were checked."""
         return (self.accounts or 0) + (self.training or 0)

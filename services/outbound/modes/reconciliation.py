@@ -18,13 +18,16 @@ from services.outbound.model.keys import make_idnumber
 from services.outbound.rules.drift import ObservedState, decide_drift
 from services.outbound.rules.tracking import track
 from services.outbound.store.accounts import account_store, people_store
-from services.outbound.store.reconciliation import difference_store, observed_store, run_store
+from services.outbound.store.reconciliation import agreement_store, difference_store, observed_store, run_store
 from services.outbound.store.reports import entry_store
 from services.outbound.sync.context import SyncWorker
 from services.outbound.sync.reader import search_lost_accounts
 from services.outbound.sync.repairs import Repairer
 from services.outbound.sync.second_accounts import SecondAccountFinder
 from shared.common.transient_errors import get_error_code
+from shared.db.unit_of_work import UnitOfWork
+from shared.events import LmsChecked
+from shared.events.terms import NO_CAUSE
 from shared.lms.writer_port import (
     ListingUnsupportedError,
     SupportsAccountListing,
@@ -99,15 +102,35 @@ class Reconciler(SyncWorker):
             started = await self._repair(run, result)
         if not (started or run.is_dry_run):  # in the last round, when changed idnumbers have been restored
             await SecondAccountFinder(self._context).check_site()
-        async with self._work.engine.begin() as connection:
+        async with self._work.unit() as uow:
+            connection = uow.connection
             await entry_store.prune_acceptances(connection, self._vpd, self._work.clock.today())
             states, codes = await difference_store.count(connection, self._vpd, run.number)
             result = msgspec.structs.replace(result, states=states, codes=codes)
             finished_at = None if started else self._work.clock.now()
             await run_store.save_result(connection, self._vpd, run.number, result, finished_at)
+            if finished_at:
+                await self._publish_check(uow, run, result)
         if not started:
             await self._context.holds.drop_unneeded()
             log.info("reconciliation finished", vpd=self._vpd, count=states.get("repaired", 0))
+
+    async def _publish_check(self, uow: UnitOfWork, run: Run, result: RunResult) -> None:
+        if result.accounts is None or result.training is None:
+            return
+        backlog = await agreement_store.count_backlog(uow.connection, self._vpd)
+        event = LmsChecked(
+            vpd=self._vpd,
+            cause=NO_CAUSE,
+            at=self._work.clock.now().isoformat(),
+            number=run.number,
+            accounts=result.accounts,
+            training_records=result.training,
+            differences=result.outstanding,
+            undelivered=backlog.undelivered,
+            unconfirmed=backlog.unconfirmed,
+        )
+        uow.emit(event, run.number)
 
     async def _repair(self, run: Run, result: RunResult) -> int:
         if not result.accounts_reason:

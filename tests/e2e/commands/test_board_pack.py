@@ -76,6 +76,7 @@ def folder(tmp_path_factory):
         run_cli("once", path, "--now", "11/05/2026 06:00", code=1)  # the file is held, so the months wait
         story.put(path, VPD, feed.name(VPD, second, 2), feed.feed(VPD, second, 2, work_in(STAYER), since=FIRST_DAY))
         run_cli("once", path, *NOW, code=None)
+        run_cli("reports", "months", "restate", path, "April 2026", "--why", "=No <b>file</b> came", *NOW)
         yield path
 
 
@@ -101,7 +102,11 @@ def test_each_missed_month_is_stored_with_that_days_staff_posts_and_requirements
     no_groups = "No staff groups were known for this month. A staff list can supply them for later months."
     assert (march["caveats"], april["caveats"]) == (
         [no_groups],
-        ["ESR's last file was dated 20 April 2026, so later changes are missing.", no_groups],
+        [
+            "April 2026 was closed by an approver on 12 May 2026: =No <b>file</b> came.",
+            "ESR's file for the whole of 30 April 2026 had not been applied. The last was dated 20 April 2026.",
+            no_groups,
+        ],
     )
     assert [row["starters"] for row in read_pack(folder, "--organisation", "12")["starters"]] == [1, 1]
     assert read_pack(folder, "--day", "28/02/2026")["basis"] == "recalculated"

@@ -1,17 +1,19 @@
-"""Month-end figures are stored once, from a fully loaded trust, and never change."""
+"""Closing a month from the events of other services, in whatever order they arrive."""
 
 from collections.abc import AsyncIterator, Mapping
 from datetime import UTC, date, datetime
 from typing import Any
 
-import httpx2
-import msgspec
 import pytest
 from sqlalchemy import insert
 
 from services.competency.board.history import load_history
-from services.competency.board.month_end_step import create_month_end_task
 from services.competency.board.pack import build_pack
+from services.competency.board.verification import describe_verification
+from services.competency.closing import decisions
+from services.competency.closing.closer import MonthCloser
+from services.competency.closing.reports import load_verification
+from services.competency.closing.views import list_months
 from services.competency.compliance import reports
 from services.competency.compliance.month_ends import load_month_ends
 from services.competency.compliance.reporting.scope import ComplianceScope
@@ -22,7 +24,10 @@ from services.console.web.pages.compliance.pack_layout import render_file
 from shared import events
 from shared.config import BridgeConfig
 from shared.config.compliance import RequirementSet
-from shared.network.service_client import ServiceClient
+from shared.contracts.month_ends import Verification
+from shared.contracts.months import RestateRequest
+from shared.events.month_ends import MonthOrganisation, MonthPerson, SourceMark
+from shared.events.terms import NO_CAUSE
 from shared.platform.scheduler.runner import Scheduler
 from tests.service.competency.compliance_rig import FIRE, VPD, ComplianceRig, achieved, person, running_rig
 from tests.support.board_pack import read_text
@@ -40,7 +45,7 @@ async def rig(database: str, passwords: Mapping[str, str]) -> AsyncIterator[Comp
         await running.deliver_people(*(person(str(number), email="p@trust.example") for number in range(1, 7)))
         await running.deliver_records(achieved("1", FIRE, "2026-01-01", "2028-01-01"))
         await complete_file(running)
-        await run_scheduler(running, "2026-03-03T06:00")
+        await run_closer(running, "2026-03-03T06:00")
         yield running
 
 
@@ -49,30 +54,44 @@ async def complete_file(rig: ComplianceRig) -> None:
     await rig.deliver_events(events.FileCompleted(vpd=VPD, cause=cause, status="complete", records=1))
 
 
-def create_scheduler(rig: ComplianceRig, status: int = 200) -> Scheduler:
-    """``people`` responds with the rig's employees, one to a page."""
-
-    def respond(request):
-        if request.url.path.endswith("/staff"):
-            staff = [item for item in rig.known_people.values() if item.state == "employee"]
-            index = int(request.url.params["after"] or 0)
-            after = str(index + 1) if index + 1 < len(staff) else ""
-            body = {"people": [msgspec.to_builtins(staff[index])], "estimated": int(index == 0), "next": after}
-        elif request.url.path.endswith("/feed-progress"):
-            body = {"is_waiting": False, "first_file_on": "2026-03-03", "last_file_on": "2026-03-31"}
-        else:
-            body = [] if request.url.path.endswith("/starters") else {"last_check": None, "last_agreement": None}
-        return httpx2.Response(status, json=body)
-
-    client = ServiceClient(
-        lambda _: httpx2.AsyncClient(transport=httpx2.MockTransport(respond), base_url="http://peer")
-    )
-    return Scheduler(rig.work, CONFIG.trusts, [create_month_end_task(rig.work, CONFIG, client)], METADATA)
+async def run_closer(rig, at="2026-04-01T06:00"):
+    rig.work.clock.set(datetime.fromisoformat(at))
+    closer = MonthCloser(rig.work, CONFIG)
+    while await closer.run():
+        pass
+    assert closer.get_waiting() == {}
 
 
-async def run_scheduler(rig: ComplianceRig, at: str, status: int = 200) -> int:
-    rig.work.clock.set(datetime.fromisoformat(at))  # type: ignore[attr-defined]
-    return await create_scheduler(rig, status).run()
+async def report_marks(rig, *others, revision=1, **fields):
+    marks = (SourceMark(source="esr", up_to="2026-04-01T00:00+01:00"), *others)
+    event = {"at": "2026-04-01T05:00+01:00", "first_file_on": "2026-03-03", "revision": revision, "marks": marks}
+    await rig.deliver_events(events.SourcesApplied(vpd=VPD, cause=NO_CAUSE, **event, **fields))
+
+
+async def list_pages(rig):
+    """Return the response to the open request, one employee to a page."""
+    [(request,)] = [row for row in await rig.rows("open_months", "snapshot ->> 'request'") if row[0]]
+    fields = {"vpd": VPD, "cause": NO_CAUSE, "day": str(MONTH_END), "request": request}
+    people = [
+        MonthPerson(person_id=key, working=item, is_estimated=key == "1") for key, item in rig.known_people.items()
+    ]
+    async with rig.reader.trust(VPD) as connection:
+        rows = await connection.exec_driver_sql("SELECT organisation_id, name, parent_id FROM competency.organisations")
+    units = tuple(MonthOrganisation(*row) for row in rows)
+    pages = [events.MonthStaffListed(**fields, people=(item,)) for item in people]
+    return [*pages, events.MonthStaffListed(**fields, total=len(people), organisations=units)]
+
+
+async def close_month(rig):
+    await report_marks(rig)
+    await run_closer(rig)
+    await rig.deliver_events(*await list_pages(rig))
+    await run_closer(rig)
+
+
+async def read_month(rig):
+    async with rig.reader.trust(VPD) as connection:
+        return (await list_months(connection, VPD, MONTH_END, MONTH_END, date(2026, 4, 1)))[0]
 
 
 async def statistics(rig: ComplianceRig, by: str = "trust", day: date = MONTH_END, **filters: Any) -> dict[str, Any]:
@@ -80,20 +99,20 @@ async def statistics(rig: ComplianceRig, by: str = "trust", day: date = MONTH_EN
 
 
 async def test_past_figure_stays_when_someone_leaves(rig: ComplianceRig) -> None:
-    assert await run_scheduler(rig, "2026-03-31T22:59") == 0
     views = [("division", {}), ("staff-group", {"within": {"medicine"}}), ("subject", {"within": {"surgery"}})]
     before = [(await statistics(rig, by, **filters))["rows"] for by, filters in views]
-    assert await run_scheduler(rig, "2026-03-31T23:00") == 1
+    await close_month(rig)
     await rig.deliver_people(person("6", revision=2, state="leaver"))
-    await run_scheduler(rig, "2026-04-02T06:00")
-    assert (await create_scheduler(rig).run_manually(VPD, "month-end", MONTH_END, "sam", "again")).result == {
-        "stored": 0
-    }
+    await run_closer(rig, "2026-04-02T06:00")
+    scheduler = Scheduler(rig.work, CONFIG.trusts, [MonthCloser(rig.work, CONFIG).scheduled_task], METADATA)
+    for day in (date(2026, 3, 30), MONTH_END):
+        assert (await scheduler.run_manually(VPD, "month-end", day, "sam", "again")).result == {"stored": 0}
+    assert len(await rig.rows("open_months", "day")) == 1
     rig.settings = rig.settings.model_copy(update={"target_percent": 50})
 
     stored, other_day = await statistics(rig), await statistics(rig, day=date(2026, 3, 30))
     assert (stored["total"]["percent"], stored["basis"], stored["rules"]["target_percent"]) == (16.7, "stored", 90)
-    assert stored["notes"][0] == "Month-end figures, stored on 31 March 2026. They do not change."
+    assert stored["notes"][0] == "Month-end figures, stored on 1 April 2026. Only an approver can change them."
     assert (other_day["total"]["percent"], other_day["basis"]) == (20.0, "recalculated")
     assert [(await statistics(rig, by, **filters))["rows"] for by, filters in views] == before
     months = (await rig.report(compute_trend, 2, day=date(2026, 4, 2)))["months"]
@@ -106,17 +125,24 @@ async def test_past_figure_stays_when_someone_leaves(rig: ComplianceRig) -> None
     assert ("fire_safety" in content, any(value in content for value in ("Mockford", "20001", "@"))) == (True, False)
 
 
-async def test_step_is_retried_until_people_responds_and_stores_no_other_day(rig: ComplianceRig) -> None:
-    await run_scheduler(rig, "2026-03-31T23:00", status=404)  # an earlier release
-    await create_scheduler(rig).run_manually(VPD, "month-end", date(2026, 3, 30), "sam", "to see")
-    assert await rig.rows("month_ends", "day") == []
-    await run_scheduler(rig, "2026-04-20T06:00")
+async def test_a_lost_page_is_requested_again_and_pages_may_come_in_any_order(rig: ComplianceRig) -> None:
+    await report_marks(rig)
+    await run_closer(rig)
+    lost, *pages = await list_pages(rig)
+    await rig.deliver_events(*pages, *pages)
+    await run_closer(rig, "2026-04-01T06:30")
+    first, *pages = await list_pages(rig)
+    await rig.deliver_events(*reversed(pages), lost)
+    await run_closer(rig, "2026-04-01T06:31")
+    assert (await read_month(rig)).state == "provisional"
+    await rig.deliver_events(first)
+    await run_closer(rig, "2026-04-01T06:32")
     report = await statistics(rig)
-    assert (report["stored_on"], report["total"]["people"]) == ("2026-04-20", 6)
+    assert (report["stored_on"], report["total"]["people"]) == ("2026-04-01", 6)
     assert "For 1 person in the trust, ESR's records begin after this day" in report["notes"][-1]
 
 
-async def test_a_month_that_an_earlier_release_stored_opens_without_levels(rig: ComplianceRig) -> None:
+async def test_a_month_that_an_earlier_release_stored_opens_and_can_be_restated(rig: ComplianceRig) -> None:
     counts = [1, 0, 0, 0, 0, 1, 2, 1, 0, 0, 0]
     group = {"organisation_id": "", "organisation_ids": [], "staff_group": "", "total": counts}
     rules = {"exclude_absent": False, "starter_grace_days": 0, "target_percent": 85, "esr_requirements": "first"}
@@ -138,6 +164,13 @@ async def test_a_month_that_an_earlier_release_stored_opens_without_levels(rig: 
     for caveat in ("shows whole subjects", "staff of the day on which it was stored", "are not in the headcount"):
         assert caveat in words
     assert "starters' figures for this month are not available" in words
+
+    async with rig.work.unit() as uow:
+        request = RestateRequest(month=MONTH_END, who="sam", why="Wrong rules", current_rules=True)
+        await decisions.restate(uow, VPD, request, datetime(2026, 4, 1, tzinfo=UTC))
+    await close_month(rig)
+    entries = (await read_month(rig)).entries
+    assert [(entry.action, entry.percent) for entry in entries] == [("closed", 50), ("restated", 16.7)]
 
 
 @pytest.mark.parametrize(
@@ -168,12 +201,39 @@ async def test_the_requirements_are_those_of_the_day(rig: ComplianceRig, steps, 
         assert await REQUIREMENTS.find_past_version(connection, VPD, MONTH_END) == version
 
 
-async def test_step_waits_for_a_file_that_is_partly_applied(rig: ComplianceRig) -> None:
+async def test_it_waits_for_a_file_that_is_partly_applied_and_for_the_lms(rig: ComplianceRig) -> None:
     await rig.deliver_records(achieved("2", FIRE, "2026-03-30", "2028-01-01"))
-    assert await run_scheduler(rig, "2026-03-31T23:00") == 0
-    assert (await create_scheduler(rig).run_manually(VPD, "month-end", MONTH_END, "sam", "now")).code == "DECISION"
-    assert await rig.rows("month_ends", "day") == []
+    await report_marks(rig, SourceMark(source="lms", up_to="2026-03-31T23:59+01:00"), revision=2)
+    await run_closer(rig)
+    assert (await read_month(rig)).notes == ["Files or changes are still being applied."]
     await complete_file(rig)
-    assert await run_scheduler(rig, "2026-03-31T23:10") == 1
-    report = await statistics(rig)
-    assert (report["stored_on"], report["total"]["valid"]) == ("2026-03-31", 2)
+    await close_month(rig)  # with an older report
+    assert (await read_month(rig)).notes == ["The LMS had not been read since the month ended."]
+    await report_marks(rig, SourceMark(source="lms", up_to="2026-04-01T00:00+01:00"), revision=3)
+    await run_closer(rig)
+    assert (await read_month(rig)).percent == 33.3
+
+
+async def test_it_waits_for_the_events_of_a_file_whose_mark_overtook_them(rig: ComplianceRig) -> None:
+    await report_marks(rig, feed_file_no=10**18)
+    await run_closer(rig)
+    assert (await read_month(rig)).notes == ["Files or changes are still being applied."]
+
+
+async def test_agreement_is_claimed_only_by_a_check_that_shows_it(rig: ComplianceRig) -> None:
+    async def describe(day="2026-04-01", **counts):
+        counts = {"accounts": 6, "training_records": 1, "differences": 0, "undelivered": 0, "unconfirmed": 0} | counts
+        check = {"at": f"{day}T07:00+01:00", "number": next(rig.numbers)}
+        await rig.deliver_events(events.LmsChecked(vpd=VPD, cause=NO_CAUSE, **check, **counts))
+        async with rig.reader.trust(VPD) as connection:
+            return describe_verification(Verification(**await load_verification(connection, VPD, date(2026, 4, 30))))
+
+    await report_marks(rig, SourceMark(source="lms-files", up_to="2026-04-01T00:00+01:00", rejected_files=1))
+    assert "verified" not in await describe()
+    await report_marks(rig, revision=2)
+    for counts in ({"training_records": 0}, {"differences": 1}, {"undelivered": 1}):
+        assert "verified" not in await describe(**counts)
+    assert "apart from 2 completions on the way" in await describe(unconfirmed=2)
+    assert "last verified to agree on 1 April" in await describe("2026-04-20")  # ESR has been silent since
+    stored_by_0_3 = {"day": MONTH_END, "accounts": 6, "training_records": 1, "differences": 0}
+    assert "verified" not in describe_verification(Verification(last_check=stored_by_0_3, last_agreement=stored_by_0_3))

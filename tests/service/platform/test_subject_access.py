@@ -38,6 +38,7 @@ SERVICES: Final = {
 IMPERSONAL_TABLES: Final = {
     "people": {"hierarchy", "restrictions", "told"},
     "competency": {
+        "open_months", "month_entries", "source_marks", "lms_checks",
         "mapping_versions", "mapping_state", "mapping_actions", "missing", "comparisons", "listings", "told", "gates",
         "waiting", "heard", "organisations", "month_ends", "figure_imports", "recalls", "competence_names",
         "requirement_versions", "requirement_state", "requirement_actions",
@@ -49,7 +50,7 @@ IMPERSONAL_TABLES: Final = {
     "confirmations": {"sent_files", "cmc_files", "files_read"},
     "ingest": {
         "files", "line_codes", "answers", "requests", "actions", "feeds", "alarms", "collected", "moodle_reads",
-        "totara_reads", "feed_findings", "column_choices",
+        "totara_reads", "feed_findings", "column_choices", "progress",
     },
 }  # fmt: skip
 """Tables of org units, files, rules and counters. ``outfiles`` keeps whole files for a time, like the archive.

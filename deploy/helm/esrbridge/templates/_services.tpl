@@ -3,7 +3,7 @@ For each service: the queues it consumes, the volumes it needs, whether it calls
 public port. These are not configurable. The queues are defined in shared/messaging/topology.py.
 */}}
 {{- define "esrbridge.services" -}}
-ingest: {queues: [ingest.outcomes], volumes: [files, archive], outside: true, public: true}
+ingest: {queues: [ingest.events, ingest.outcomes], volumes: [files, archive], outside: true, public: true}
 people: {queues: [people.records, people.bundles, people.events], volumes: [], outside: false}
 competency: {queues: [competency.records, competency.bundles, competency.events], volumes: [], outside: false}
 outbound: {queues: [outbound.events], volumes: [files], outside: true}

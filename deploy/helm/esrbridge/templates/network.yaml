@@ -59,13 +59,13 @@ spec:
             matchLabels:
               {{- include "esrbridge.selector" (dict "root" $ "name" "console") | nindent 14 }}
       ports: [{port: 8000}]
-{{- $asked := dict "matchLabels" $bridge "matchExpressions" (list (dict "key" "app.kubernetes.io/component" "operator" "In" "values" (list "ingest" "people" "outbound"))) }}
+{{- $asked := dict "matchLabels" $bridge "matchExpressions" (list (dict "key" "app.kubernetes.io/component" "operator" "In" "values" (list "ingest" "outbound"))) }}
 ---
-# competency asks ingest, people and outbound about a month's end.
+# competency asks ingest and outbound about the records of a recall.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: {{ $.Release.Name }}-month-end
+  name: {{ $.Release.Name }}-recall
   labels:
     {{- include "esrbridge.labels" (dict "root" $ "name" "network") | nindent 4 }}
 spec:
@@ -80,7 +80,7 @@ spec:
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: {{ $.Release.Name }}-month-end-apis
+  name: {{ $.Release.Name }}-recall-apis
   labels:
     {{- include "esrbridge.labels" (dict "root" $ "name" "network") | nindent 4 }}
 spec:

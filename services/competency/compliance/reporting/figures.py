@@ -120,7 +120,9 @@ class Figures(msgspec.Struct, frozen=True):
     estimated_people: int = 0
     """In a month end, the people for whom ESR's records begin only after that day."""
     silent_since: date | None = None
-    """The date of ESR's last file, if that is before the day."""
+    """In a month of release 0.3, the date of ESR's last file if that is before the day."""
+    lacks: list[str] = []
+    """What was missing or in doubt when the month was counted."""
     starters: list[StarterGroup] | None = None
     """Those who started in the month. None if they were not counted, like ``verification``."""
     verification: Json | None = None
@@ -130,7 +132,7 @@ class Figures(msgspec.Struct, frozen=True):
 
     def list_caveats(self, *, is_late: bool) -> list[str]:
         """Return what a reader of a stored month end needs to know about it."""
-        caveats = []
+        caveats = list(self.lacks)
         if not self.has_levels:
             caveats.append("This month was stored before the bridge counted levels, so it shows whole subjects.")
             caveats += ["It was counted from the staff of the day on which it was stored."] * is_late

@@ -56,7 +56,7 @@ def describe_report(
         stored_on=stored_on,
         rules=contract.ReportRules(**msgspec.structs.asdict(rules), **people),
         notes=[
-            f"Month-end figures, stored on {format_day(stored_on)}. They do not change."
+            f"Month-end figures, stored on {format_day(stored_on)}. Only an approver can change them."
             if stored_on
             else _BASES[basis],
             *_describe_scope(scope, tree, subject_name),

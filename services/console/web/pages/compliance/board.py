@@ -11,7 +11,7 @@ from services.console.web.context import Page, PageRequest
 from services.console.web.page_helpers import (
     fetch_optional,
 )
-from services.console.web.pages.compliance import matrices, pack, people
+from services.console.web.pages.compliance import matrices, months, pack, people
 from services.console.web.pages.compliance.exports import report_response
 from services.console.web.pages.compliance.plot import build_plot
 from services.console.web.pages.compliance.query import (
@@ -118,6 +118,9 @@ PAGES: Final = {
     ("GET", f"{_BASE_PATH}/download"): Page(download, Right.REPORTS),
     ("GET", f"{_BASE_PATH}/pack"): Page(pack.show, Right.REPORTS),
     ("GET", f"{_BASE_PATH}/pack/download"): Page(pack.download, Right.REPORTS),
+    ("GET", f"{_BASE_PATH}/months"): Page(months.show_months, Right.SETTINGS),
+    ("GET", f"{_BASE_PATH}/month"): Page(months.show_month, Right.SETTINGS),
+    ("POST", f"{_BASE_PATH}/month"): Page(months.decide, Right.APPLY),
     ("GET", f"{_BASE_PATH}/imports"): Page(pack.show_imports, Right.SETTINGS),
     ("GET", f"{_BASE_PATH}/imports/download"): Page(pack.download_import, Right.SETTINGS),
     ("POST", f"{_BASE_PATH}/imports/spreadsheet"): Page(pack.upload, Right.DRAFT),

@@ -1,0 +1,1 @@
+"""Closes each month once its sources are complete, and keeps the ledger of later decisions on it."""

@@ -1,0 +1,158 @@
+"""Queries for the months that have yet to be counted: the current one, provisional ones, and those to count again."""
+
+from datetime import date, datetime, timedelta
+from typing import Final, Literal
+
+import msgspec
+from sqlalchemy import delete, func, select, text, update
+from sqlalchemy.dialects.postgresql import insert
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.competency.schema import MONTH_ENDS, MONTH_ENTRIES, MONTH_PEOPLE, OPEN_MONTHS
+from shared.common.clock import find_month_end
+from shared.common.json_types import Json
+from shared.config import TrustConfig
+from shared.events.month_ends import MonthOrganisation
+
+_MONTH: Final = OPEN_MONTHS.c
+
+
+class Order(msgspec.Struct, frozen=True):
+    """Why a month is counted without waiting. After a recall it is only compared with its figure."""
+
+    purpose: Literal["restate", "compare"]
+    given_on: date
+    who: str = ""
+    why: str = ""
+    has_current_rules: bool = False
+
+
+class Snapshot(msgspec.Struct, frozen=True):
+    """How far ESR's data for a month has been recorded. The people are in ``month_people``."""
+
+    request: str
+    requested_at: datetime
+    feed_file_no: int
+    total: int | None = None
+    organisations: tuple[MonthOrganisation, ...] = ()
+    is_complete: bool = False
+    esr_requirements: list[Json] = []
+    lacks: list[str] = []
+
+
+class OpenMonth(msgspec.Struct, frozen=True):
+    """A row of ``open_months``. The settings and mappings are those of ``bridge.yaml`` when the month ended."""
+
+    vpd: str
+    day: date
+    settings: Json | None
+    mappings: Json | None
+    is_planning: bool
+    is_cut_off: bool
+    waits: list[str]
+    waiting_since: datetime | None
+    order: Order | None
+    snapshot: Snapshot | None
+
+
+async def open_up_to(connection: AsyncConnection, trust: TrustConfig, today: date) -> bool:
+    """Store the current month's settings, and open any months that an outage spanned. Return whether one is new."""
+    current = find_month_end(today)
+    query = select(OPEN_MONTHS).where(_MONTH.vpd == trust.vpd, _MONTH.settings.is_not(None), _MONTH.day <= current)
+    last = (await connection.execute(query.order_by(_MONTH.day.desc()).limit(1))).first()
+    terms = {"settings": trust.compliance.model_dump(mode="json", exclude_unset=True), "is_planning": trust.is_planning}
+    if last and last.day == current:
+        if terms != {"settings": last.settings, "is_planning": last.is_planning}:
+            await connection.execute(update(OPEN_MONTHS).filter_by(vpd=trust.vpd, day=current).values(terms))
+        return False
+    if last:
+        earlier = {"settings": last.settings, "mappings": last.mappings, "is_planning": last.is_planning}
+        day = last.day
+        while (day := find_month_end(day + timedelta(days=1))) < current:
+            await open_month(connection, trust.vpd, day, earlier)
+    return await open_month(connection, trust.vpd, current, terms)
+
+
+async def open_month(connection: AsyncConnection, vpd: str, day: date, terms: Json) -> bool:
+    """Open a month unless it is open or has been decided. Return whether it is new."""
+    if await is_decided(connection, vpd, day):
+        return False
+    row = insert(OPEN_MONTHS).values(vpd=vpd, day=day, **terms).on_conflict_do_nothing()
+    return await connection.scalar(row.returning(_MONTH.day)) is not None
+
+
+async def is_decided(connection: AsyncConnection, vpd: str, day: date) -> bool:
+    """Return whether a month has been closed or left out."""
+    is_closed = select(MONTH_ENDS.c.day).filter_by(vpd=vpd, day=day).exists()
+    has_entries = select(MONTH_ENTRIES.c.day).filter_by(vpd=vpd, day=day).exists()
+    return bool(await connection.scalar(select(is_closed | has_entries)))
+
+
+async def copy_mappings(connection: AsyncConnection, today: date) -> None:
+    """Give the current months the accepted mappings of ``bridge.yaml``, which has no history of its own."""
+    await connection.execute(_COPY_MAPPINGS, {"today": today})
+
+
+async def list_ended(connection: AsyncConnection, vpd: str, today: date) -> list[OpenMonth]:
+    """Return the open months that have ended, oldest first."""
+    query = select(OPEN_MONTHS).where(_MONTH.vpd == vpd, _MONTH.day < today).order_by(_MONTH.day)
+    return [msgspec.convert(row, OpenMonth, from_attributes=True) for row in await connection.execute(query)]
+
+
+async def lock_month(connection: AsyncConnection, vpd: str, day: date, *, waits: bool = True) -> OpenMonth | None:
+    """Lock and return an open month. Without ``waits``, return None if another transaction has it."""
+    query = select(OPEN_MONTHS).filter_by(vpd=vpd, day=day).with_for_update(skip_locked=not waits)
+    row = (await connection.execute(query)).first()
+    return msgspec.convert(row, OpenMonth, from_attributes=True) if row else None
+
+
+async def update_month(connection: AsyncConnection, month: OpenMonth, **values: object) -> None:
+    """Set columns of a locked month."""
+    columns = msgspec.to_builtins(values)
+    if "waiting_since" in values:
+        columns["waiting_since"] = values["waiting_since"]
+    await connection.execute(update(OPEN_MONTHS).filter_by(vpd=month.vpd, day=month.day).values(columns))
+
+
+async def replace_snapshot(connection: AsyncConnection, month: OpenMonth, snapshot: Snapshot | None) -> None:
+    """Forget what was recorded for a locked month."""
+    await connection.execute(delete(MONTH_PEOPLE).filter_by(vpd=month.vpd, day=month.day))
+    await update_month(connection, month, snapshot=snapshot)
+
+
+async def save_order(connection: AsyncConnection, vpd: str, day: date, order: Order) -> None:
+    """Have a month counted without waiting. A comparison never replaces an approver's order."""
+    row = insert(OPEN_MONTHS).values(vpd=vpd, day=day, is_cut_off=True, order=msgspec.to_builtins(order))
+    if order.purpose == "compare":
+        await connection.execute(row.on_conflict_do_nothing())
+    else:
+        changes = {"order": row.excluded.order}
+        await connection.execute(row.on_conflict_do_update(index_elements=["vpd", "day"], set_=changes))
+
+
+async def delete_month(connection: AsyncConnection, vpd: str, day: date) -> None:
+    """Delete a month that needs no more counting, with its personal data."""
+    await connection.execute(delete(OPEN_MONTHS).filter_by(vpd=vpd, day=day))
+    await connection.execute(delete(MONTH_PEOPLE).filter_by(vpd=vpd, day=day))
+
+
+async def find_next_cut_off(connection: AsyncConnection, vpd: str) -> date | None:
+    """Return the first month end at which ESR's later files should wait."""
+    day: date | None = await connection.scalar(select(func.min(_MONTH.day)).filter_by(vpd=vpd, is_cut_off=False))
+    return day
+
+
+async def recount_since(connection: AsyncConnection, vpd: str, first: date, today: date) -> None:
+    """Count the months from ``first`` again, because training that they may include was recalled or restored."""
+    for month in await list_ended(connection, vpd, today):
+        if month.day >= first and await lock_month(connection, vpd, month.day):
+            await replace_snapshot(connection, month, None)
+    closed = select(MONTH_ENDS.c.day).where(MONTH_ENDS.c.vpd == vpd, MONTH_ENDS.c.day >= first)
+    for day in await connection.scalars(closed.order_by(MONTH_ENDS.c.day)):
+        await save_order(connection, vpd, day, Order("compare", today))
+
+
+_COPY_MAPPINGS: Final = text("""
+UPDATE competency.open_months m SET mappings = s.configured FROM competency.mapping_state s
+WHERE m.vpd = s.vpd AND m.day >= :today AND m.mappings IS DISTINCT FROM s.configured
+""")

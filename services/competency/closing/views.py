@@ -1,0 +1,62 @@
+"""Loads the state of months, for the list of months and for the notes of a report."""
+
+import asyncio
+from datetime import date
+
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.competency.closing import ledger, open_months
+from services.competency.closing.open_months import OpenMonth
+from services.competency.closing.statements import describe_entries, describe_provisional
+from services.competency.compliance.month_ends import MonthEnd, list_stored_days, load_month_ends
+from services.competency.compliance.reporting.figures import add_counts, compute_percent
+from shared.contracts.months import MonthEntry, MonthState, MonthStatus
+
+
+async def load_notes(
+    connection: AsyncConnection, vpd: str, first: date, today: date, *, has_figures: bool
+) -> dict[date, list[str]]:
+    """Return the sentences for each month from ``first`` that is provisional, or did not simply close."""
+    entries = await ledger.list_entries(connection, vpd, first, today)
+    notes = {day: describe_entries(day, own, has_figures=has_figures) for day, own in entries.items()}
+    stored = await list_stored_days(connection, vpd)
+    for month in await open_months.list_ended(connection, vpd, today):
+        if month.day >= first and month.day not in stored and month.day not in entries:
+            notes[month.day] = [describe_provisional(month.day, month.waits)]
+    return notes
+
+
+async def list_months(connection: AsyncConnection, vpd: str, first: date, last: date, today: date) -> list[MonthStatus]:
+    """Return the months from ``first`` to ``last`` that have ended and that the bridge knows, newest first."""
+    entries = await ledger.list_entries(connection, vpd, first, last)
+    waiting = {month.day: month for month in await open_months.list_ended(connection, vpd, today)}
+    days = {*entries, *waiting, *await list_stored_days(connection, vpd)}
+    months = []
+    for day in sorted((day for day in days if first <= day <= last), reverse=True):
+        stored = next(iter(await load_month_ends(connection, vpd, day, day)), None)
+        months.append(await asyncio.to_thread(_describe_month, day, stored, entries.get(day, []), waiting.get(day)))
+    return months
+
+
+def _describe_month(
+    day: date, stored: MonthEnd | None, entries: list[MonthEntry], waiting: OpenMonth | None
+) -> MonthStatus:
+    state: MonthState = "left_out" if entries else "provisional"
+    percent = None
+    notes = describe_entries(day, entries, has_figures=True)
+    if stored:
+        figures = stored.decode()
+        total = add_counts(group.total for group in figures.groups)
+        state = "in_doubt" if entries and entries[-1].action == "recounted" else "closed"
+        percent = compute_percent(total.valid, total.required) if total.required else None
+        notes += figures.lacks
+    if waiting:
+        notes += waiting.waits
+    return MonthStatus(
+        day=day,
+        name=f"{day:%B %Y}",
+        state="counting" if waiting and waiting.order else state,
+        percent=percent,
+        notes=notes,
+        entries=entries,
+    )

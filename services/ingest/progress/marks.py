@@ -1,0 +1,111 @@
+"""Works out from a trust's files how far each of its sources is complete."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from datetime import date, datetime, timedelta
+from typing import Final
+
+from msgspec.structs import replace
+from sqlalchemy import text
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.ingest.attention import IS_REPLACED, list_unrelated_kinds
+from services.ingest.domain import FEED_STREAM, POSTS_STREAM, FeedKind
+from services.ingest.progress.feed_position import EXTRACTED_AT, load_position
+from shared.accounting import Fate
+from shared.common.clock import LONDON
+from shared.esr.faults import FileCode
+from shared.esr.specification.layout import ANSWER_STREAM
+from shared.events.month_ends import Source, SourceMark, SourcesApplied
+from shared.events.terms import NO_CAUSE
+
+RECENT: Final = timedelta(days=90)
+"""Older files raise no doubt, and an LMS that has sent no file for this long is not waited for."""
+
+_SOURCES: Final[dict[str, Source]] = {"esr": "esr", "posts": "posts", "trust": "non-staff", "lms": "lms-files"}
+
+
+@dataclass(frozen=True, slots=True)
+class TrustSources:
+    """What the table of files does not say about a trust's sources."""
+
+    vpd: str
+    kinds: Mapping[str, FeedKind]
+    polled_at: Sequence[datetime | None]
+    """For each LMS feed of training, when its last complete read began."""
+    has_unread: bool
+    settled_before: datetime
+    """A file that has arrived since may be the first of several."""
+
+
+async def load_marks(connection: AsyncConnection, sources: TrustSources, now: datetime) -> SourcesApplied:
+    """Return the marks of the sources that a trust uses, as an event without a revision."""
+    position = await load_position(connection, sources.vpd, sources.kinds)
+    params = {
+        "vpd": sources.vpd,
+        "since": now - RECENT,
+        "newest_on": position.newest_on if position else date.max,
+        "unrelated": list_unrelated_kinds(sources.vpd, sources.kinds),
+    }
+    marks: dict[Source, SourceMark] = {}
+    feed_file_no = 0
+    for row in await connection.execute(_FILES, params):
+        is_sent_by_lms = row.origin == "lms" and not sources.polled_at
+        up_to = row.last_applied if is_sent_by_lms else now
+        marks[_SOURCES[row.origin]] = SourceMark(
+            source=_SOURCES[row.origin],
+            up_to=_format_time(up_to),
+            is_busy=row.is_busy or (is_sent_by_lms and row.first_of_day > sources.settled_before),
+            rejected_files=row.rejected,
+            failed_records=row.failed or {},
+        )
+        feed_file_no = max(feed_file_no, row.feed_file_no or 0)
+    if position or sources.has_unread or "esr" in marks:
+        feed = marks.get("esr", SourceMark(source="esr"))
+        feed = replace(feed, up_to=_format_time(position.up_to if position else None))
+        marks["esr"] = replace(feed, is_busy=feed.is_busy or sources.has_unread)
+    if sources.polled_at:
+        marks["lms"] = SourceMark(source="lms", up_to=min(map(_format_time, sources.polled_at)))
+    return SourcesApplied(
+        vpd=sources.vpd,
+        cause=NO_CAUSE,
+        at=now.isoformat(),
+        revision=0,
+        marks=tuple(marks[source] for source in sorted(marks)),
+        feed_file_no=feed_file_no,
+        first_file_on=position.first_on.isoformat() if position else "",
+    )
+
+
+def _format_time(moment: datetime | None) -> str:
+    return moment.astimezone(LONDON).isoformat() if moment else ""
+
+
+_IS_DATED: Final = f"f.stream IN ('{FEED_STREAM}', '{POSTS_STREAM}')"
+
+# A file of a later night than the last one applied says nothing about the time before the mark.
+_FILES: Final = text(f"""
+WITH recent AS (
+    SELECT f.*, CASE WHEN {_IS_DATED} THEN {EXTRACTED_AT} END AS extracted_at FROM ingest.files f
+    WHERE f.vpd = :vpd AND f.received_at > :since AND f.stream <> '{ANSWER_STREAM}'
+        AND (f.origin <> 'esr' OR f.stream <> '' OR f.status = 'received')
+), files AS (
+    SELECT *, COALESCE(CAST(extracted_at AS date) > :newest_on, false) AS is_later FROM recent
+), days AS (
+    SELECT f.origin,
+        CAST(COALESCE(f.extracted_at - interval '1 day', f.received_at AT TIME ZONE 'Europe/London') AS date) AS day,
+        bool_or(f.status IN ('received', 'ready', 'splitting', 'split') OR f.status = 'checked' AND NOT f.is_later)
+            AS is_busy,
+        count(*) FILTER (WHERE NOT f.is_later AND (f.status = 'held' AND f.code <> '{FileCode.F017}'
+            OR f.status IN ('quarantined', 'refused') AND f.purged_at IS NULL AND NOT {IS_REPLACED})) AS rejected,
+        sum(CAST(f.fates ->> '{Fate.DEAD_LETTERED.value}' AS integer)) AS failed,
+        min(f.received_at) AS first_of_day,
+        max(f.received_at) FILTER (WHERE f.status = 'complete') AS last_applied,
+        max(f.number) FILTER (WHERE f.status = 'complete' AND {_IS_DATED}) AS feed_file_no
+    FROM files f GROUP BY 1, 2
+)
+SELECT origin, bool_or(is_busy) AS is_busy, CAST(sum(rejected) AS integer) AS rejected,
+    jsonb_object_agg(day, failed) FILTER (WHERE failed > 0) AS failed, max(first_of_day) AS first_of_day,
+    max(last_applied) AS last_applied, max(feed_file_no) AS feed_file_no
+FROM days GROUP BY origin
+""")  # noqa: S608 - made of constants

@@ -1,0 +1,126 @@
+"""A closed month does not depend on when the bridge ran, on outages, or on what happened after its last day."""
+
+import os
+import random
+from datetime import timedelta
+
+import pytest
+
+from shared.messaging.memory import Chaos
+from tests.e2e import feed
+from tests.e2e.months.trust import (
+    FIRE,
+    IG,
+    STRUCTURE,
+    MonthTrust,
+    day,
+    element,
+    morning,
+    organisation,
+    training,
+)
+from tests.support.embedded import keep_database_running
+
+FIRST, LAST = -3, 5
+WARDS = ("11", "21")
+LATER_SETTINGS = {
+    "mappings": [{"competence_id": IG, "certification": "OTHER"}],
+    "compliance": {"rules": [{"subject": "resuscitation"}], "target_percent": 50, "starter_grace_days": 60},
+}
+
+
+class History:
+    """Each night's files, and the true counts of day 0. Everyone needs fire safety, and division 10 needs IG too."""
+
+    def __init__(self, rng):
+        self.rng = rng
+        self.wards = {key: rng.choice(WARDS) for key in range(1, 15)}
+        self.hired = dict.fromkeys(self.wards, "2020-01-06")
+        self.trained = {(key, subject) for key in self.wards for subject in (FIRE, IG) if rng.random() < 0.4}
+        records = [*STRUCTURE, self.require("10")]
+        for key, ward in self.wards.items():
+            records += [feed.person(key), feed.assignment(key, organisation_id=ward)]
+        self.esr = {FIRST: records + [training(key, "2026-01-10", subject) for key, subject in sorted(self.trained)]}
+        self.lms = {FIRST: [(1, "2019-01-01")]}
+        for offset in range(FIRST, LAST):
+            self.pass_day(offset)
+            if offset == 0:
+                needs = {(key, FIRE) for key in self.wards}
+                needs |= {(key, IG) for key, ward in self.wards.items() if ward == "11"}
+                self.counts = (len(needs & self.trained), len(needs))
+
+    def require(self, division):
+        return element("9", IG, "2020-01-01", competency_type="REQUIREMENT", organisation_id=division)
+
+    def pass_day(self, offset):
+        rng = self.rng
+        today = str(day(offset))
+        # After the month, some changes are entered for a day within it.
+        dated = str(day(0)) if offset > 0 and rng.random() < 0.5 else today
+        mover, leaver, learner, *trainees = rng.sample([key for key in self.wards if self.hired[key] < dated], 5)
+        starter, subject = 100 + offset, rng.choice((FIRE, IG))
+        self.wards |= {mover: rng.choice(WARDS), starter: rng.choice(WARDS)}
+        self.hired[starter] = today
+        del self.wards[leaver]
+        self.trained |= {(learner, FIRE), (starter, IG), *((key, subject) for key in trainees)}
+        left = {"system_person_type": "EX_EMP", "actual_termination_date": str(day(offset - 1))}
+        records = [
+            feed.assignment(mover, effective_start=dated, organisation_id=self.wards[mover]),
+            feed.person(leaver, effective_start=today, hire_date=self.hired[leaver], **left),
+            feed.person(starter, effective_start=today, hire_date=today),
+            feed.assignment(starter, effective_start=today, organisation_id=self.wards[starter]),
+            training(starter, "2026-02-02", IG),
+            *(training(key, dated, subject) for key in trainees),
+        ]
+        if offset > 0:
+            division = rng.choice(("10", "20"))
+            records.append(rng.choice([organisation("11", division, f"Name {offset}"), self.require(division)]))
+        self.esr[offset + 1] = records
+        self.lms[offset + 1] = [(learner, today)]
+
+
+async def close_month(folder, history, runs, *, lms_back_on=0, chaos=None):
+    """Files arrive at 04:00, but the LMS sends none from day -1 until ``lms_back_on``."""
+    trust = MonthTrust(folder)
+    esr, lms = dict(history.esr), dict(history.lms)
+    with keep_database_running(folder):
+        for at in runs:
+            arrived = [offset for offset in history.esr if morning(offset) - timedelta(hours=2) <= at]
+            for offset in arrived:
+                if offset in esr:
+                    trust.send_esr(day(offset), esr.pop(offset))
+                if offset in lms and (offset < -1 or lms_back_on in arrived):
+                    trust.send_lms(f"lms-{day(offset)}", lms.pop(offset))
+            if chaos and at.date() > day(0):
+                trust.settings |= LATER_SETTINGS
+            async with trust.running(at, chaos=chaos):
+                if at == runs[-1]:
+                    pack = await trust.read_pack()
+    assert pack.basis == "stored", pack.caveats
+    return _drop_closing_day(pack.model_dump())
+
+
+def _drop_closing_day(value):
+    if not isinstance(value, dict):
+        return value
+    return {key: _drop_closing_day(item) for key, item in value.items() if key not in ("stored_on", "notes")}
+
+
+@pytest.mark.parametrize("seed", range(int(os.environ.get("MONTH_SEEDS", "3"))))
+async def test_a_closed_month_is_the_same_on_any_schedule(tmp_path, seed):
+    rng = random.Random(seed)
+    history = History(rng)
+    minutes = rng.sample(range(1, (LAST - FIRST) * 24 * 60), 2 * (seed % 3))
+    runs = [morning(FIRST), *(morning(FIRST) + timedelta(minutes=minute) for minute in sorted(minutes)), morning(LAST)]
+
+    punctual = await close_month(tmp_path / "punctual", history, [morning(FIRST), morning(1)])
+    disturbed = await close_month(
+        tmp_path / "disturbed",
+        history,
+        runs,
+        lms_back_on=rng.randint(-1, LAST),
+        chaos=Chaos(seed, duplicate=0.1, reorder=0.3),
+    )
+
+    assert (punctual["total"]["valid"], punctual["total"]["required"]) == history.counts
+    assert disturbed == punctual

@@ -1,0 +1,116 @@
+"""A small trust in a folder, whose bridge runs only when a test says so."""
+
+from contextlib import asynccontextmanager
+from datetime import date, datetime, timedelta
+
+from esrbridge.embedded import open_bridge
+from esrbridge.targets.local import FolderSession
+from services.competency.attention import find_issues
+from shared.common.clock import FixedClock
+from shared.config import BridgeConfig
+from shared.contracts import board, months
+from tests.e2e import feed, story
+
+VPD = "999"
+LAST_DAY = date(2026, 9, 30)
+FIRE, IG = "3100001", "3100009"
+NAMES = {FIRE: "NHS|CSTF|Fire Safety - 2 Years|", IG: "NHS|CSTF|Information Governance and Data Security - 1 Year|"}
+REASON = {"who": "sam", "why": "Agreed by the <committee>"}
+SETTINGS = {
+    "vpd": VPD,
+    "lms": {"driver": "files"},
+    "mappings": [{"competence_id": FIRE, "certification": "FIRE"}],
+    "compliance": {"rules": [{"subject": "fire_safety"}], "esr_requirements": "added"},
+}
+
+
+def organisation(key, parent="", name=""):
+    columns = {"organisation_id": key, "organisation_name": name or f"Unit {key}", "parent_organisation_id": parent}
+    return "ORA", columns | {"effective_from": "2020-01-01"}
+
+
+def definition(competence, years):
+    period = {"renewal_period_frequency": str(years), "renewal_period_units": "Year"}
+    return "CDA", {
+        "competence_id": competence,
+        "competence_name": NAMES[competence],
+        "date_from": "2020-01-01",
+    } | period
+
+
+def element(key, competence, day, **columns):
+    names = {"competency_name": NAMES[competence], "competence_id": competence}
+    return "CMA", {"competency_element_id": key, "date_from": str(day)} | names | columns
+
+
+def training(person_id, day, competence=FIRE):
+    """A person has one record of a competence, which a later day overwrites."""
+    return element(f"{person_id}{competence}", competence, day, person_id=str(person_id), competency_type="PERSONAL")
+
+
+STRUCTURE = [
+    organisation("1"), organisation("10", "1"), organisation("20", "1"), organisation("11", "10"),
+    organisation("21", "20"), definition(FIRE, 2), definition(IG, 1),
+]  # fmt: skip
+
+
+class MonthTrust:
+    def __init__(self, folder, **settings):
+        self.folder = folder
+        self.settings = SETTINGS | settings
+        self.file_days = []
+        self.session = None
+
+    def send_esr(self, day, records=()):
+        since = self.file_days[-1] if self.file_days else None
+        self.file_days.append(day)
+        number, full = len(self.file_days), since is None
+        content = feed.feed(VPD, day, number, list(records), full=full, since=since)
+        story.put(self.folder, VPD, feed.name(VPD, day, number, full=full), content)
+
+    def send_lms(self, name, completions, heading="completed_at"):
+        lines = [f"reference,user_idnumber,certification_idnumber,{heading}"]
+        lines += [f"R{person_id}-{day},{VPD}-{person_id},FIRE,{day}" for person_id, day in completions]
+        story.put(self.folder, VPD, f"{name}.csv", "\n".join([*lines, ""]).encode())
+
+    @asynccontextmanager
+    async def running(self, at, **options):
+        config = BridgeConfig.model_validate({"trusts": [self.settings]})
+        async with open_bridge(config, self.folder, FixedClock(at), **options) as bridge:
+            self.session = FolderSession(bridge, VPD, "sam")
+            await bridge.until_idle()
+            yield self
+
+    async def run(self, at=None):
+        if at:
+            self.session.source.clock.set(at)
+        await self.session.wait_until_idle()
+
+    async def call(self, operation, *path, **fields):
+        return await self.session.client.call(operation.at(VPD, *path), **fields)
+
+    async def decide(self, operation, month=LAST_DAY, **fields):
+        await self.call(operation, month=month, **REASON, **fields)
+        await self.run()
+        return await self.read_month()
+
+    async def read_month(self):
+        return next(month for month in await self.call(months.LIST_MONTHS) if month.day == LAST_DAY)
+
+    async def read_pack(self, **query):
+        return await self.call(board.GET_PACK, **({"day": LAST_DAY} | query))
+
+    async def list_issues(self):
+        bridge = self.session.source
+        async with bridge.components["competency"].work.reading() as connection:
+            issues = await find_issues(connection, bridge.config.trusts, bridge.clock.now())
+        return {issue.what.value for issue in issues if issue.what.value.startswith("month")}
+
+
+def day(offset):
+    """Day 0 is the month's last."""
+    return LAST_DAY + timedelta(days=offset)
+
+
+def morning(offset):
+    return datetime.fromisoformat(f"{day(offset)}T06:00")
