@@ -84,6 +84,11 @@ _COVERS_SAME_ROWS: Final = (
     f"OR o.records >= f.records AND o.received_at < f.received_at + interval '{CORRECTED_WITHIN}')"
 )
 
+IS_REJECTED: Final = "f.status IN ('quarantined', 'refused') AND f.purged_at IS NULL"
+LEAVES_GAP: Final = (
+    f"f.status = 'discarded' AND f.stream = '{FEED_STREAM}' AND f.code NOT IN ('{FileCode.F014}', '{FileCode.F017}')"
+)
+
 # The file was sent again, or a later full file supersedes it. An invalid file may have no number.
 IS_REPLACED: Final = f"""(EXISTS (SELECT FROM ingest.files o WHERE (o.vpd, o.name) = (f.vpd, f.name)
         AND o.status NOT IN ('quarantined', 'refused', 'discarded') AND f.code <> '{FileCode.F014}' AND
@@ -105,13 +110,11 @@ SELECT f.vpd, '{IssueKind.FILE_HELD}' AS what, f.code, count(*) AS number, min(f
 FROM ingest.files f WHERE f.{_IN_TRUSTS} AND f.status = 'held' GROUP BY f.vpd, f.code
 UNION ALL
 SELECT f.vpd, '{IssueKind.FILE_QUARANTINED}', f.code, count(*), min(f.received_at), max(f.received_at)
-FROM ingest.files f WHERE f.{_IN_TRUSTS} AND f.status IN ('quarantined', 'refused')
-    AND f.purged_at IS NULL AND NOT {IS_REPLACED}
+FROM ingest.files f WHERE f.{_IN_TRUSTS} AND {IS_REJECTED} AND NOT {IS_REPLACED}
 GROUP BY f.vpd, f.code
 UNION ALL
 SELECT f.vpd, '{IssueKind.FULL_FILE_NEEDED}', '', count(*), min(f.received_at), max(f.received_at)
-FROM ingest.files f WHERE f.{_IN_TRUSTS} AND f.status = 'discarded' AND f.stream = '{FEED_STREAM}'
-    AND f.code NOT IN ('{FileCode.F014}', '{FileCode.F017}') AND NOT {IS_REPLACED}
+FROM ingest.files f WHERE f.{_IN_TRUSTS} AND {LEAVES_GAP} AND NOT {IS_REPLACED}
     AND NOT EXISTS (SELECT FROM ingest.requests r WHERE r.vpd = f.vpd AND r.asked_at >= f.received_at
         AND r.as_at AT TIME ZONE 'Europe/London' > CAST(:now AS timestamptz) - interval '{FULL_FILE_DUE_AFTER}')
 GROUP BY f.vpd

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.ingest.attention import IS_REPLACED, list_unrelated_kinds
+from services.ingest.attention import IS_REJECTED, IS_REPLACED, LEAVES_GAP, list_unrelated_kinds
 from services.ingest.domain import FEED_STREAM, POSTS_STREAM, FeedKind
 from services.ingest.progress.feed_position import EXTRACTED_AT, load_position
 from shared.accounting import Fate
@@ -97,7 +97,7 @@ WITH recent AS (
         bool_or(f.status IN ('received', 'ready', 'splitting', 'split') OR f.status = 'checked' AND NOT f.is_later)
             AS is_busy,
         count(*) FILTER (WHERE NOT f.is_later AND (f.status = 'held' AND f.code <> '{FileCode.F017}'
-            OR f.status IN ('quarantined', 'refused') AND f.purged_at IS NULL AND NOT {IS_REPLACED})) AS rejected,
+            OR ({IS_REJECTED} OR {LEAVES_GAP}) AND NOT {IS_REPLACED})) AS rejected,
         sum(CAST(f.fates ->> '{Fate.DEAD_LETTERED.value}' AS integer)) AS failed,
         min(f.received_at) AS first_of_day,
         max(f.received_at) FILTER (WHERE f.status = 'complete') AS last_applied,

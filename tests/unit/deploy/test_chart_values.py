@@ -120,7 +120,7 @@ def can_connect(policies, source, target):
     return allowed("Egress", "to", source, target) and allowed("Ingress", "from", target, source)
 
 
-def test_only_the_console_and_the_month_end_may_call_other_services():
+def test_only_the_console_and_recalls_may_call_other_services():
     policies = of_kind("NetworkPolicy").values()
     labels = {name: pod["metadata"]["labels"] for name, pod in pods().items()}
     pairs = {
@@ -129,8 +129,8 @@ def test_only_the_console_and_the_month_end_may_call_other_services():
         for target in SERVICES
         if can_connect(policies, labels[source], labels[target])
     }
-    month_end = {("competency", service) for service in ("ingest", "people", "outbound")}
-    assert pairs == {("console", service) for service in SERVICES} | month_end
+    recalls = {("competency", service) for service in ("ingest", "outbound")}
+    assert pairs == {("console", service) for service in SERVICES} | recalls
 
 
 def test_the_chart_carries_every_alert_and_dashboard_of_the_project(tmp_path):

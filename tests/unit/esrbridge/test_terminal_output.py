@@ -54,6 +54,7 @@ ARGUMENTS = {
     "accounts merger import": ["numbers.csv"],
     "mappings import": ["empty.yaml"],
     "requirements import": ["empty.yaml"],
+    **{f"reports months {name}": ["2026-09"] for name in ("restate", "leave-out", "keep")},
     "dead edit": ["1", "--set", "a=b"],
     **{f"dead {name}": ["1"] for name in ("replay", "undo", "assign", "hold", "note", "link", "plan")},
     **{f"reconciliation {name}": ["1"] for name in ("accept", "repair", "undo")},

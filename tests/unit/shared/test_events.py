@@ -30,6 +30,8 @@ def strategy(kind: Any) -> st.SearchStrategy[Any]:
         return st.none() | strategy(get_args(kind)[0])
     if get_origin(kind) is tuple:
         return st.lists(strategy(get_args(kind)[0]), max_size=3).map(tuple)
+    if get_origin(kind) is dict:
+        return st.dictionaries(*map(strategy, get_args(kind)), max_size=3)
     assert issubclass(kind, msgspec.Struct), kind
     return st.builds(kind, **{field.name: strategy(field.type) for field in msgspec.structs.fields(kind)})
 
@@ -54,6 +56,8 @@ def sample_value(kind: Any, number: int) -> Any:
         return get_args(kind)[0]
     if get_origin(kind) is tuple:
         return [sample_value(get_args(kind)[0], number)]
+    if get_origin(kind) is dict:
+        return {"key": sample_value(get_args(kind)[1], number)}
     if issubclass(kind, msgspec.Struct):
         return sample_json(kind, optional=True)
     return {str: f"text {number}", int: number, bool: True}[kind]
