@@ -20,6 +20,14 @@ EntryAction = Literal["closed", "restated", "left_out", "recounted", "kept"]
 
 MonthState = Literal["provisional", "counting", "closed", "in_doubt", "left_out"]
 
+STATES: Final[dict[MonthState, str]] = {
+    "provisional": "provisional",
+    "counting": "being counted",
+    "closed": "closed",
+    "in_doubt": "in doubt after a recall",
+    "left_out": "left out",
+}
+
 _MONTH_FORMATS: Final = ("%Y-%m", "%m/%Y", "%B %Y", "%b %Y", "%Y-%m-%d", "%d/%m/%Y")
 
 
@@ -93,7 +101,7 @@ def parse_month(text: str) -> date:
 
 
 def _describe_month(month: Json) -> Iterator[str]:
-    yield f"{month['name']}: {month['state'].replace('_', ' ')}{_format_percent(month)}"
+    yield f"{month['name']} is {STATES[month['state']]}{_format_percent(month)}"
     for note in month["notes"]:
         yield f"  {note}"
     for entry in month["entries"]:

@@ -114,3 +114,17 @@ async def test_a_recall_holds_an_open_month_and_puts_a_closed_one_in_doubt(trust
         await trust.run()
         month = await trust.read_month()
         assert (month.state, month.percent, month.notes, await trust.list_issues()) == ("closed", 50, [], set())
+
+
+async def test_a_month_that_cannot_be_recorded_delays_later_files_only_briefly(trust, monkeypatch):
+    async def fail(*_):
+        raise ValueError
+
+    monkeypatch.setattr("services.competency.closing.counting.record_training", fail)
+    async with trust.running(morning(0)):
+        trust.send_esr(day(1))
+        trust.send_esr(day(2), feed.staff([5]))
+        for minutes, headcount in ((0, 4), (15, 5)):
+            await trust.run(morning(2) + timedelta(minutes=minutes))
+            assert (await trust.read_pack(day=day(2))).headcount.total == headcount
+        assert trust.session.source.waiting_for

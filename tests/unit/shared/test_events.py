@@ -56,11 +56,9 @@ def sample_value(kind: Any, number: int) -> Any:
         return get_args(kind)[0]
     if get_origin(kind) is tuple:
         return [sample_value(get_args(kind)[0], number)]
-    if get_origin(kind) is dict:
-        return {"key": sample_value(get_args(kind)[1], number)}
     if issubclass(kind, msgspec.Struct):
         return sample_json(kind, optional=True)
-    return {str: f"text {number}", int: number, bool: True}[kind]
+    return {str: f"text {number}", int: number, bool: True, dict[str, int]: {"key": number}}[kind]
 
 
 MANDATORY = {

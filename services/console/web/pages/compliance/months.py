@@ -8,13 +8,7 @@ from services.console.web.context import PageError, PageRequest
 from services.console.web.page_helpers import fetch, form_field, submit_action
 from shared.contracts import months as contract
 
-STATES: Final[dict[contract.MonthState, str]] = {
-    "provisional": "Provisional",
-    "counting": "Being counted",
-    "closed": "Closed",
-    "in_doubt": "Changed by a recall",
-    "left_out": "Left out",
-}
+STATES: Final = {state: words.capitalize() for state, words in contract.STATES.items()}
 
 
 async def show_months(context: PageRequest) -> Response:
