@@ -531,6 +531,61 @@ groups:
           summary: "Trust {{ $labels.vpd }}: a draft of the training requirements needs approval ({{ $value }} in total)"
           description: "Preview it, then apply or discard it."
           runbook_url: docs/runbook.md#requirementsdraftwaits
+      - alert: RequirementsJump
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="requirements-jump"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: the number of training requirements has jumped ({{ $value }} in total)"
+          description: "Correct the cause in ESR, the LMS or the rules. If the change is right, acknowledge this issue."
+          runbook_url: docs/runbook.md#requirementsjump
+      - alert: RuleUnmatched
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="rule-unmatched"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: a requirement rule, or one of its values, no longer matches anybody ({{ $value }} in total)"
+          description: "Correct the rule. If nobody should match it for now, acknowledge this issue."
+          runbook_url: docs/runbook.md#ruleunmatched
+      - alert: RuleNameReused
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="rule-name-reused"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: ESR has given a name that a requirement rule uses to something else ({{ $value }} in total)"
+          description: "Put the ID of the right one in the rule. If the rule is right, acknowledge this issue."
+          runbook_url: docs/runbook.md#rulenamereused
+      - alert: RequirementsEmpty
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="requirements-empty"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: ESR's latest full file has no training requirements ({{ $value }} in total)"
+          description: "Ask the ESR team for a complete file. To keep the earlier requirements, acknowledge this issue."
+          runbook_url: docs/runbook.md#requirementsempty
+      - alert: RequirementUnusable
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="requirement-unusable"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: a training requirement from ESR cannot be applied ({{ $value }} in total)"
+          description: "Have it corrected in ESR, or add a rule in its place and acknowledge this issue."
+          runbook_url: docs/runbook.md#requirementunusable
       - alert: MissingInEsr
         expr: >-
           max by (vpd) (esrbridge_attention{what="missing-in-esr"}

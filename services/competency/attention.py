@@ -77,6 +77,9 @@ UNION ALL
 SELECT v.vpd, '{IssueKind.REQUIREMENTS_DRAFT}', 1, v.at
 FROM competency.requirement_versions v WHERE v.vpd = ANY(CAST(:vpd AS text[])) AND v.state = 'draft'
 UNION ALL
+SELECT f.vpd, f.kind, count(*), max(f.found_at)
+FROM competency.requirement_findings f WHERE f.vpd = ANY(CAST(:vpd AS text[])) GROUP BY f.vpd, f.kind
+UNION ALL
 SELECT t.vpd, '{IssueKind.NOTHING_MAPPED}', 1, NULL
 FROM unnest(CAST(:vpd AS text[])) AS t(vpd)
 LEFT JOIN competency.mapping_state s ON s.vpd = t.vpd

@@ -29,6 +29,7 @@ from services.competency.store import PersonKey
 from services.competency.translation.catalogue import competence_names
 from services.competency.uploads.verifier import UploadVerifier
 from services.competency.versioning.store import MAPPINGS, REQUIREMENTS
+from services.competency.watch import store as watch
 from shared import events, records
 from shared.accounting import Fate
 from shared.config import BridgeConfig
@@ -109,9 +110,11 @@ class CompetencyHandlers:
                 reinstated = await reinstatement.reject_removals(connection, self._facts, rejections)
             affected = dict.fromkeys(reinstated, NO_CAUSE) | affected
         org_units = [item for item in received if isinstance(item, events.HierarchyChanged)]
-        if organisations := [item for item in org_units if item.kind == "organisation"]:
+        if org_units:
+            organisations = [item for item in org_units if item.kind == "organisation"]
             async with self._work.engine.begin() as connection:
                 await compliance.upsert_organisations(connection, organisations)
+                await compliance.remember_unit_names(connection, org_units, self._work.clock.today())
         if people:
             async with self._work.engine.begin() as connection:
                 await store.upsert_people(connection, people)
@@ -126,6 +129,7 @@ class CompetencyHandlers:
             mappings = await self.deriver.lock_mappings(uow, {vpd for vpd, _ in affected}) if affected else {}
             await self.deriver.derive_people(uow, mappings, affected)
             await self.uploads.on_events(uow, received)
+            await watch.record_files(uow.connection, received, self._work.clock.today())
             await self.comparer.on_events(uow, messages, received)
         await save_reports(self._work.engine, received)
 

@@ -13,6 +13,7 @@ from services.competency.republish import build_publishers
 from services.competency.schema import METADATA
 from services.competency.subject_access import PERSONAL_DATA, erase_people
 from services.competency.uploads import store as uploads
+from services.competency.watch.watcher import RequirementWatcher
 from shared.db.conditions import any_of
 from shared.messaging.consumer import Consumer
 from shared.platform.bundles import unchanged_filter
@@ -61,6 +62,7 @@ def build(context: Context) -> Component:
         return add_export_route(router, NAME, context.reader, PERSONAL_DATA)
 
     eraser = Eraser(context.work, PERSONAL_DATA, erase_people)
+    watcher = RequirementWatcher(context.work, context.config)
     screen = MessageScreen(context.work, eraser)
     give_up, lanes = context.work.dead_letter, context.lanes
     bundles = unchanged_filter.UnchangedRecordFilter(NAME, context.work)
@@ -113,6 +115,7 @@ def build(context: Context) -> Component:
                 when=any_of(competency.comparer.barrier.has_closed, comparisons.HAS_PENDING),
             ),
             BackgroundTask("uploads", competency.uploads.run, when=uploads.HAS_DUE),
+            BackgroundTask("requirements", watcher.run, seldom=True, checks_deadlines=True, when=watcher.get_condition),
             BackgroundTask(
                 runner.JOB,
                 scheduler.run,

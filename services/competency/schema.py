@@ -213,6 +213,44 @@ ORGANISATIONS: Final = Table(
     Column("parent_id", Text, nullable=False),
 )
 
+ORG_UNIT_NAMES: Final = Table(
+    "org_unit_names",
+    METADATA,
+    *(Column(name, Text, primary_key=True) for name in ("vpd", "kind", "key", "name")),
+    Column("revision", BigInteger, nullable=False),
+    Column("seen_on", Date, nullable=False),
+)
+"""Every name that an organisation or position has had, because a rule may still use an old one."""
+
+REQUIREMENT_WATCH: Final = Table(
+    "requirement_watch",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("feed_day", Date, nullable=False),
+    Column("inputs", Text),
+    Column("census", JSONB),
+)
+"""The last count of each trust's requirements, and a text that identifies what it was counted from."""
+
+FULL_FILES: Final = Table(
+    "full_files",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("file_no", BigInteger, primary_key=True, autoincrement=False),
+    Column("file", Text, nullable=False),
+)
+"""Every full file from ESR. ``comparisons`` has only those that say when they were made."""
+
+REQUIREMENT_FINDINGS: Final = Table(
+    "requirement_findings",
+    METADATA,
+    *(Column(name, Text, primary_key=True) for name in ("vpd", "kind", "key")),
+    Column("message", Text, nullable=False),
+    Column("found_at", DateTime(timezone=True), nullable=False),
+    Column("affects_from", Date),
+    Column("expected", JSONB),
+)
+
 HOLDINGS: Final = Table(
     "holdings",
     METADATA,

@@ -124,7 +124,9 @@ async def load_definitions(connection: AsyncConnection, vpd: str) -> dict[str, D
     definitions = {}
     for row in rows:
         earlier_names = sorted(set(row.names) - current_names)
-        definitions[row.key] = msgspec.convert(row.data | {"earlier_names": earlier_names}, Definition)
+        lost_names = sorted(current_names.intersection(row.names) - {row.data["competence_name"]})
+        names = {"earlier_names": earlier_names, "lost_names": lost_names}
+        definitions[row.key] = msgspec.convert(row.data | names, Definition)
     return definitions
 
 

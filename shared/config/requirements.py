@@ -3,6 +3,7 @@
 from shared.codes import Code
 from shared.config.compliance import RequirementSet
 from shared.config.documents import parse_json, parse_yaml
+from shared.errors import DecisionError
 
 
 class RequirementCode(Code):
@@ -47,11 +48,22 @@ class RequirementCode(Code):
         "a rule selects people by something that is known for nobody, such as wards",
         "A staff list from ESR can supply them (see docs/staff-list.md).",
     )
+    QW12 = ("QW12", "ESR has renamed something that a rule names", "Use the new name or the ID of the one you mean.")
+    QW13 = (
+        "QW13",
+        "the active requirements have changed without approval",
+        "Correct the cause, or acknowledge the issue to accept the change.",
+    )
 
 
 def requirements_from_yaml(text: str) -> RequirementSet:
     """Parse requirements from YAML. Raises DecisionError with line and key."""
-    return parse_yaml(RequirementSet, text, "requirements")
+    requirements = parse_yaml(RequirementSet, text, "requirements")
+    if not requirements.model_fields_set:
+        raise DecisionError(
+            "the file has no requirements. Check that it was saved. To remove all rules, write 'rules: []'"
+        )
+    return requirements
 
 
 def requirements_from_json(data: object, *, stored: bool = False) -> RequirementSet:

@@ -919,6 +919,84 @@ class IssueKind(StrEnum):
         or discard it.
         """,
     )
+    REQUIREMENTS_JUMP = Declaration(
+        "requirements-jump",
+        since="0.4.0",
+        meaning="the number of training requirements has jumped",
+        advice="Correct the cause in ESR, the LMS or the rules. If the change is right, acknowledge this issue.",
+        page="requirements",
+        section="requirements",
+        command=Command("requirements check"),
+        alert=Alert("RequirementsJump"),
+        topic=Topic.TRAINING,
+        runbook="""
+        `esrbridge requirements check TARGET` gives the numbers. Look for a reorganisation, an edit of `bridge.yaml`, or
+        requirements that were added or ended at their source. Correct that, or [accept
+        it](requirements.md#changes-that-need-attention).
+        """,
+    )
+    RULE_UNMATCHED = Declaration(
+        "rule-unmatched",
+        since="0.4.0",
+        meaning="a requirement rule, or one of its values, no longer matches anybody",
+        advice="Correct the rule. If nobody should match it for now, acknowledge this issue.",
+        page="requirements",
+        section="requirements",
+        command=Command("requirements check"),
+        alert=Alert("RuleUnmatched"),
+        topic=Topic.TRAINING,
+        runbook="""
+        `esrbridge requirements check TARGET` names the rule. Its people may have moved to a new ward, or their job role
+        may have a new name, so that they need nothing now. Correct the rule. If the post is only vacant, [accept
+        it](requirements.md#changes-that-need-attention).
+        """,
+    )
+    RULE_NAME_REUSED = Declaration(
+        "rule-name-reused",
+        since="0.4.0",
+        meaning="ESR has given a name that a requirement rule uses to something else",
+        advice="Put the ID of the right one in the rule. If the rule is right, acknowledge this issue.",
+        page="requirements",
+        section="requirements",
+        command=Command("requirements check"),
+        alert=Alert("RuleNameReused"),
+        topic=Topic.TRAINING,
+        runbook="""
+        `esrbridge requirements check TARGET` says what the rule applies to now. Replace the name with the ID of the
+        organisation, position or competence that you mean, or [accept it](requirements.md#changes-that-need-attention).
+        """,
+    )
+    REQUIREMENTS_EMPTY = Declaration(
+        "requirements-empty",
+        since="0.4.0",
+        meaning="ESR's latest full file has no training requirements",
+        advice="Ask the ESR team for a complete file. To keep the earlier requirements, acknowledge this issue.",
+        page="requirements",
+        section="requirements",
+        command=Command("requirements check"),
+        alert=Alert("RequirementsEmpty"),
+        topic=Topic.TRAINING,
+        runbook="""
+        The earlier requirements still apply. Ask for a full file that has them, or [accept
+        it](requirements.md#changes-that-need-attention). If the trust no longer keeps requirements in ESR, set
+        `esr_requirements: ignored`.
+        """,
+    )
+    REQUIREMENT_UNUSABLE = Declaration(
+        "requirement-unusable",
+        since="0.4.0",
+        meaning="a training requirement from ESR cannot be applied",
+        advice="Have it corrected in ESR, or add a rule in its place and acknowledge this issue.",
+        page="requirements",
+        section="requirements",
+        command=Command("requirements check"),
+        alert=Alert("RequirementUnusable"),
+        topic=Topic.TRAINING,
+        runbook="""
+        `esrbridge requirements check TARGET` lists these as QW07 and QW08, each with what to do. If you add a rule in
+        its place and it stays in ESR, acknowledge the issue.
+        """,
+    )
     MISSING_IN_ESR = Declaration(
         "missing-in-esr",
         meaning="a completion that ESR confirmed is missing from its latest full file",

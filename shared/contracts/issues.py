@@ -12,10 +12,24 @@ from shared.contracts.issue_kinds import IssueKind, Severity
 from shared.errors import LmsUnavailableError
 from shared.esr.faults import FileCode
 
-__all__ = ["ADVANCE_KINDS", "URGENT_KINDS", "Issue", "IssueCause", "IssueKind", "has_current_issues", "merge_issues"]
+__all__ = [
+    "ACCEPTABLE_KINDS",
+    "ADVANCE_KINDS",
+    "URGENT_KINDS",
+    "Issue",
+    "IssueCause",
+    "IssueKind",
+    "has_current_issues",
+    "merge_issues",
+]
 
 URGENT_KINDS: Final = tuple(kind for kind in IssueKind if kind.is_urgent)
 ADVANCE_KINDS: Final = tuple(kind for kind in IssueKind if kind.declaration.severity is Severity.ADVANCE)
+
+ACCEPTABLE_KINDS: Final = frozenset(
+    {IssueKind.REQUIREMENTS_JUMP, IssueKind.RULE_UNMATCHED, IssueKind.RULE_NAME_REUSED, IssueKind.REQUIREMENTS_EMPTY}
+)
+"""Changes to the requirements that a month waits for. Acknowledging one accepts the change, which ends the issue."""
 
 OPERATOR_DECISION_CODES: Final = frozenset({FileCode.F017.value, FileCode.F018.value, FileCode.F023.value})
 """Codes of held files that need an operator's decision. Other held files are waiting for another file."""

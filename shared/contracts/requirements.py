@@ -3,10 +3,11 @@
 from collections.abc import Iterator
 from typing import Annotated, Any, Final
 
-from pydantic import Field
+from pydantic import AwareDatetime, Field
 
 from shared.contracts.base import MAX_BIGINT, TRUST, NoParameters, RequestModel, ResponseModel
 from shared.contracts.command import Command, Option, Table
+from shared.contracts.issues import IssueKind
 from shared.contracts.mappings import (
     APPLIED_TEXT,
     DISCARDED_TEXT,
@@ -41,6 +42,19 @@ class CheckQuery(RequestModel):
     version: int | None = Field(
         default=None, ge=0, le=MAX_BIGINT, description="Defaults to the draft, or else the active version."
     )
+
+
+class AcceptChangesRequest(RequestModel):
+    """The kind of issue that was acknowledged, and the time of its newest item."""
+
+    what: IssueKind
+    latest: AwareDatetime
+
+
+class AcceptedChanges(ResponseModel):
+    """How many changes were accepted."""
+
+    accepted: int
 
 
 class RequirementsDraft(Draft):
@@ -172,6 +186,9 @@ LIST_CHOICES: Final = Operation(
 )
 PREVIEW_DRAFT: Final = Operation(
     "competency", "GET", f"{_PATH}/preview", NoParameters, RequirementPreview, slow=True, right=Right.SEE
+)
+ACCEPT_CHANGES: Final = Operation(
+    "competency", "POST", f"{_PATH}/accept", AcceptChangesRequest, AcceptedChanges, since="0.4.0"
 )
 SAVE_DRAFT: Final = Operation(
     "competency",

@@ -56,6 +56,11 @@ STOP_STATES = {
     "training: copied under a mapping that has since changed": "mapping-replaced",
     "training: mapped in a draft only": "mapping-draft",
     "training: required in a draft only": "requirements-draft",
+    "training: required of far more or fewer people": "requirements-jump",
+    "training: required by a rule that has lost its people": "rule-unmatched",
+    "training: required by a name that something else has taken": "rule-name-reused",
+    "training: required by ESR, but not in its full file": "requirements-empty",
+    "training: required by ESR of people who cannot be found": "requirement-unusable",
     "training: refused by the LMS": "learning-refused",  # retried daily
     "training: refused because its account is suspended or missing": "retried",  # with the account
     "training: for an account whose own training is not known yet": "retried",  # after the next read, or a day

@@ -12,13 +12,14 @@ from esrbridge.embedded import as_role
 from esrbridge.reports.issues import CHECKS, list_issues
 from services.competency.renewal.renewal_warnings import NOT_SHOWN_WARNING
 from services.competency.translation.decision import Verdict
+from services.competency.watch.store import accept_findings
 from services.console.issues.acknowledgements import acknowledge, load_all, split_acknowledged
 from services.outbound.model.completions import CompletionState
 from services.outbound.store.to_esr import case_store
 from shared.accounting import GROUPS
 from shared.config import TrustConfig
 from shared.contracts.choices import DeadLetterState, FileStatus
-from shared.contracts.issues import IssueKind
+from shared.contracts.issues import ACCEPTABLE_KINDS, IssueKind
 from shared.db.conditions import check_conditions
 from shared.db.engine import TrustReader, make_engine
 from shared.db.releases import SERVICES
@@ -146,6 +147,21 @@ EXAMPLES = {
     ],
     "training: mapped in a draft only": [[("competency.mapping_versions", {"state": "draft"})]],
     "training: required in a draft only": [[("competency.requirement_versions", {"state": "draft"})]],
+    "training: required of far more or fewer people": [
+        [("competency.requirement_findings", {"kind": "requirements-jump"})]
+    ],
+    "training: required by a rule that has lost its people": [
+        [("competency.requirement_findings", {"kind": "rule-unmatched"})]
+    ],
+    "training: required by a name that something else has taken": [
+        [("competency.requirement_findings", {"kind": "rule-name-reused"})]
+    ],
+    "training: required by ESR, but not in its full file": [
+        [("competency.requirement_findings", {"kind": "requirements-empty"})]
+    ],
+    "training: required by ESR of people who cannot be found": [
+        [("competency.requirement_findings", {"kind": "requirement-unusable"})]
+    ],
     "training: refused by the LMS": [[("outbound.deliveries", {"state": "refused", "code": "unknown-certification"})]],
     "training: refused because its account is suspended or missing": [
         [("outbound.deliveries", {"state": "refused", "code": "account-suspended"})]
@@ -310,6 +326,8 @@ async def test_state_needs_attention_as_documented_until_acknowledged(store: Sto
         for issue in await store.list_issues():
             async with store.admin.begin() as connection:
                 await acknowledge(connection, [issue], issue.what, None, "a.nother", "accepted", NOW)
+                if issue.what in ACCEPTABLE_KINDS:
+                    await accept_findings(connection, VPD, issue.what, issue.latest)
             assert await store.list_issues() == []
 
 

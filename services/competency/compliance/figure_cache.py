@@ -54,7 +54,7 @@ _ROW_VERSIONS: Final = text(
     " UNION ALL ".join(
         f"SELECT '{table}', count(*), sum(hashtextextended(CAST(xmin AS text), hashtid(ctid))) "  # noqa: S608 - constants
         f"FROM competency.{table} WHERE vpd = :vpd"
-        for table in ("staff", "holdings", "organisations")
+        for table in ("staff", "holdings", "organisations", "org_unit_names")
     )
 )
 """A checksum of each row's transaction and position. Any write changes it, whichever process or release made it."""

@@ -86,7 +86,8 @@ async def build_requirements(
     required = recorded.esr_requirements if recorded else await store.load_esr_requirements(connection, vpd)
     definitions = await load_definitions(connection, vpd)
     organisations = recorded.organisations if recorded else await store.load_organisations(connection, vpd)
-    return Requirements(settings, required, definitions, day, organisations)
+    names = await store.load_unit_names(connection, vpd, settings.rules, day)
+    return Requirements(settings, required, definitions, day, organisations, names)
 
 
 async def load_individuals(

@@ -19,6 +19,7 @@ from services.competency.compliance.staff import EVERYONE, make_trait
 from services.competency.compliance.status import NEVER_EXPIRES
 from services.competency.compliance.subjects import Parts, SubjectCatalogue
 from services.competency.compliance.targets import Target, make_level_key
+from services.competency.compliance.unit_names import UnitNames
 from services.competency.translation.catalogue import Definition
 from shared.config.compliance import ComplianceSettings
 
@@ -119,17 +120,18 @@ class Requirements:
         definitions: Mapping[str, Definition],
         day: date,
         organisations: OrganisationTree | None = None,
+        names: UnitNames | None = None,
     ) -> None:
         """Combine ESR's requirements and the trust's rules according to the trust's settings."""
         self.settings = settings
         self.definitions = definitions
         self.organisations = organisations or OrganisationTree()
         self.subjects = SubjectCatalogue(settings, definitions)
-        self.expander = TraitExpander(self.organisations)
+        self.expander = TraitExpander(self.organisations, names)
         is_esr_used = settings.esr_requirements != "ignored"
         self.from_esr = [requirement for requirement in required if is_esr_used and requirement.applies_on(day)]
-        rules = () if settings.esr_requirements == "only" else settings.effective_rules
-        ruled = [(self.subjects.resolve_rule(rule), list_conditions(rule)) for rule in rules]
+        self.rules = () if settings.esr_requirements == "only" else settings.effective_rules
+        ruled = [(self.subjects.resolve_rule(rule), list_conditions(rule)) for rule in self.rules]
         simple = [TraitRequirement(trait, target) for target, lists in ruled if len(lists) == 1 for trait in lists[0]]
         self.needs = sorted({*self._list_esr_needs(), *simple})
         self.targets = sorted({need.target for need in self.needs} | {target for target, _ in ruled})

@@ -1,17 +1,22 @@
 """Queries that maintain the compliance read model: staff details, organisations and holdings."""
 
 from collections.abc import Iterable, Mapping, Sequence
+from datetime import date
 from typing import Any, Final
 
 import msgspec
 from sqlalchemy import Table, TextClause, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.competency.compliance.audiences import UNIT_KINDS, list_named_traits
 from services.competency.compliance.holdings import Holding
 from services.competency.compliance.organisations import Organisation, OrganisationTree
 from services.competency.compliance.requirements import EsrRequirement
 from services.competency.compliance.staff import to_staff
-from services.competency.schema import ORGANISATIONS, STAFF
+from services.competency.compliance.unit_names import UnitName, UnitNames
+from services.competency.schema import ORG_UNIT_NAMES, ORGANISATIONS, STAFF
+from shared.config.compliance import ComplianceRule
+from shared.db.bulk import build_bulk_insert, execute_bulk
 from shared.events import HierarchyChanged, Person
 
 PersonKey = tuple[str, str]
@@ -44,6 +49,30 @@ async def load_organisations(connection: AsyncConnection, vpd: str) -> Organisat
     columns = ORGANISATIONS.c
     query = select(columns.organisation_id, columns.name, columns.parent_id).where(columns.vpd == vpd)
     return OrganisationTree(Organisation(*row) for row in await connection.execute(query))
+
+
+async def remember_unit_names(connection: AsyncConnection, changes: Iterable[HierarchyChanged], today: date) -> None:
+    """Store the names of organisations and positions, beside those that they had before."""
+    revisions = {
+        (event.vpd, event.kind, event.key.lower(), event.name): event.revision
+        for event in sorted(changes, key=lambda event: event.revision)
+        if event.name
+    }
+    rows = [(*key, revision) for key, revision in sorted(revisions.items())]
+    await execute_bulk(connection, _REMEMBER_NAMES, _NAME_COLUMNS, rows, seen_on=today)
+
+
+async def load_unit_names(
+    connection: AsyncConnection, vpd: str, rules: Sequence[ComplianceRule], day: date
+) -> UnitNames:
+    """Return what the rules' names of organisations and positions stand for on ``day``."""
+    kinds = {kind for field, kind in UNIT_KINDS.items() for rule in rules if getattr(rule, field)}
+    if not kinds:
+        return UnitNames()
+    columns = ORG_UNIT_NAMES.c
+    query = select(*(columns[name] for name in UnitName._fields)).where(columns.vpd == vpd, columns.kind.in_(kinds))
+    rows = (await connection.execute(query)).all()
+    return UnitNames(map(UnitName._make, rows), list_named_traits(rules), day)
 
 
 async def replace_holdings(connection: AsyncConnection, holdings: Mapping[PersonKey, Sequence[Holding]]) -> None:
@@ -84,6 +113,16 @@ WHERE stored.revision <= excluded.revision
 
 _UPSERT_STAFF: Final = _build_upsert(STAFF)
 _UPSERT_ORGANISATIONS: Final = _build_upsert(ORGANISATIONS)
+
+_NAME_COLUMNS: Final = ("vpd", "kind", "key", "name", "revision")
+_REMEMBER_NAMES: Final = build_bulk_insert(
+    ORG_UNIT_NAMES,
+    _NAME_COLUMNS,
+    scalars=("seen_on",),
+    on_conflict="update",
+    keep=("seen_on",),
+    update_if="held.revision < excluded.revision",
+)
 
 _REPLACE_HOLDINGS: Final = text("""
 WITH said AS (

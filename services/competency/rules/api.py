@@ -52,6 +52,11 @@ def add_requirement_routes(router: APIRouter, reader: TrustReader, commands: Req
         """List the training that can be required, and the staff groups, roles, organisations and positions."""
         return await commands.list_choices(vpd)
 
+    @handle(router, contract.ACCEPT_CHANGES)
+    async def accept_requirement_changes(vpd: Vpd, body: contract.AcceptChangesRequest) -> contract.AcceptedChanges:
+        """Accept changes that need attention. The console calls this when their issue is acknowledged."""
+        return contract.AcceptedChanges(accepted=await commands.accept(vpd, body.what, body.latest))
+
     _add_draft_routes(router, commands)
 
 

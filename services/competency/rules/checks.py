@@ -5,6 +5,7 @@ from collections.abc import Iterator, Sequence
 
 from services.competency.compliance.audiences import list_conditions, list_value_traits
 from services.competency.compliance.post_gaps import list_rule_facts
+from services.competency.compliance.renames import list_used_names
 from services.competency.compliance.requirements import Requirements
 from services.competency.compliance.rule_warnings import RuleWarning, find_unresolved_esr_requirements
 from services.competency.compliance.targets import parse_patient_group
@@ -61,6 +62,9 @@ def find_warnings(
         found = [*_check_audience(rule, effect, population), *_check_training(rule, requirements)]
         name = f"Rule {effect.number} ({effect.requirement})"
         warnings += [RuleWarning(code, f"{name} {text}.", (effect.number,)) for code, text in found]
+    for used in list_used_names(requirements):
+        if used.holders.renamed:
+            warnings.append(RuleWarning(RequirementCode.QW12, used.describe_rename(), used.rules))
     return [*warnings, *_check_subjects(requirements), *find_unresolved_esr_requirements(requirements)]
 
 

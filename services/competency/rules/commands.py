@@ -1,7 +1,7 @@
 """Operator commands for requirements: check, preview and pick lists, on top of the commands for versions."""
 
 import asyncio
-from datetime import date
+from datetime import date, datetime
 
 from services.competency.compliance.loading import build_requirements, load_holdings, load_individuals
 from services.competency.compliance.requirements import Requirements
@@ -14,11 +14,13 @@ from services.competency.rules.preview import RequirementComparison, compare_req
 from services.competency.versioning.commands import VersionCommands
 from services.competency.versioning.requirements import load_version
 from services.competency.versioning.store import BRIDGE_YAML, REQUIREMENTS, ActiveVersion
+from services.competency.watch import store as watch
 from shared.common.json_types import Json
 from shared.config import BridgeConfig
 from shared.config.compliance import ComplianceSettings, RequirementSet
 from shared.config.requirements import RequirementCode
 from shared.contracts import requirements as contract
+from shared.contracts.issues import ACCEPTABLE_KINDS, IssueKind
 from shared.contracts.mappings import AppliedVersion
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
@@ -60,11 +62,21 @@ class RequirementCommands(VersionCommands[RequirementSet]):
             individuals = await load_individuals(uow.connection, vpd)
             is_active = number == (await self.versions.get_active(uow.connection, vpd)).version
             configured = await self._load(uow, vpd, BRIDGE_YAML)
+            findings = await watch.load_findings(uow.connection, vpd)
         report = await asyncio.to_thread(_check, number, requirements, individuals)
         if is_active and configured.to_json() not in ({}, requirements.settings.to_json()):
             message = f"The requirements in bridge.yaml are not used, because version {number} is active."
             report.warnings.append(_describe_warning(RuleWarning(RequirementCode.QW10, message)))
+        for finding in findings:
+            if finding.kind in ACCEPTABLE_KINDS:
+                message = finding.message if is_active else f"In the active version: {finding.message}"
+                report.warnings.append(_describe_warning(RuleWarning(RequirementCode.QW13, message)))
         return report
+
+    async def accept(self, vpd: str, kind: IssueKind, latest: datetime) -> int:
+        """Accept the changes of one kind that were found by ``latest``, and return their number."""
+        async with self._work.engine.begin() as connection:
+            return await watch.accept_findings(connection, vpd, kind, latest)
 
     async def list_choices(self, vpd: str) -> contract.RequirementChoices:
         """Return the pick lists, with the subjects of the draft or else of the active version."""

@@ -38,6 +38,8 @@ class Definition(msgspec.Struct, frozen=True, kw_only=True):
     renewal_period_units: str = ""
     earlier_names: tuple[str, ...] = ()
     """Names that ESR gave it before, and that no definition has now. Achievements and mappings may still use them."""
+    lost_names: tuple[str, ...] = ()
+    """Its earlier names that another competence has now."""
 
     @property
     def names(self) -> tuple[str, ...]:

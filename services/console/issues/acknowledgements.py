@@ -16,9 +16,10 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.console.schema import ACKNOWLEDGEMENTS, AUDIT_EVENTS
 from shared.common.metrics.snapshot import ACKNOWLEDGED, GaugeReading
 from shared.config import TrustConfig
-from shared.contracts.issues import Issue, IssueCause, IssueKind, merge_issues
+from shared.contracts.issues import ACCEPTABLE_KINDS, Issue, IssueCause, IssueKind, merge_issues
 from shared.db.conditions import has_rows
 from shared.errors import DecisionError
+from shared.network.service_client import ServiceClient, ServiceError
 
 
 @dataclass(frozen=True, slots=True)
@@ -116,10 +117,27 @@ async def acknowledge(
     created = [Acknowledgement(m.vpd, what, m.code, m.number, m.latest, who, why, now) for m in matching]
     for acknowledgement in created:
         await _audit(connection, acknowledgement, "acknowledge", who, why)
+        if what in ACCEPTABLE_KINDS:  # see accept_changes
+            continue
         row = asdict(acknowledgement)
         upsert = postgresql.insert(ACKNOWLEDGEMENTS).values(row)
         await connection.execute(upsert.on_conflict_do_update(ACKNOWLEDGEMENTS.primary_key, set_=row))
     return created
+
+
+async def accept_changes(client: ServiceClient, created: Iterable[Acknowledgement]) -> None:
+    """End the issues for which acknowledging is a decision. Raises DecisionError.
+
+    Call it in the transaction of ``acknowledge``, so that a failure leaves no audit entry of an acknowledgement.
+    """
+    from shared.contracts.requirements import ACCEPT_CHANGES  # noqa: PLC0415 - a quiet night needs no API models
+
+    for item in created:
+        if item.what in ACCEPTABLE_KINDS:
+            try:
+                await client.call(ACCEPT_CHANGES.at(item.vpd), what=item.what, latest=item.latest or item.at)
+            except ServiceError:
+                raise DecisionError("the competency service did not respond. Try again in a few minutes") from None
 
 
 async def withdraw(
@@ -129,6 +147,8 @@ async def withdraw(
 
     Raises DecisionError if none match.
     """
+    if what in ACCEPTABLE_KINDS:
+        raise DecisionError("accepting a change to the requirements cannot be undone. Correct the requirements instead")
     stored = (await load_all(connection)).values()
     matching = [item for item in stored if (item.vpd, item.what) == (vpd, what) and code in (None, item.code)]
     if not matching:

@@ -59,6 +59,7 @@ def make_attention_router(context: Context, client: ServiceClient, read_own_issu
             created = await acknowledgements.acknowledge(
                 connection, issues, decision.what, decision.code, decision.who, decision.why, now, decision.number
             )
+            await acknowledgements.accept_changes(client, created)
         return contract.Acknowledged(acknowledged=[_describe_acknowledged(item) for item in created])
 
     @handle(router, contract.UNACKNOWLEDGE_ISSUE)

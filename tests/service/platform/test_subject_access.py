@@ -42,6 +42,7 @@ IMPERSONAL_TABLES: Final = {
         "mapping_versions", "mapping_state", "mapping_actions", "missing", "comparisons", "listings", "told", "gates",
         "waiting", "heard", "organisations", "month_ends", "figure_imports", "recalls", "competence_names",
         "requirement_versions", "requirement_state", "requirement_actions",
+        "org_unit_names", "full_files", "requirement_watch", "requirement_findings",
     },
     "outbound": {
         "gates", "waiting", "heard", "outfiles", "counters", "delivered", "hierarchy", "guards", "policies", "sites",

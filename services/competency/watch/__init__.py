@@ -1,0 +1,1 @@
+"""Watches the requirements for changes that nobody decided."""
