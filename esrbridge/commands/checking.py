@@ -48,7 +48,7 @@ def check(
     from esrbridge.folder import CONFIG
     from esrbridge.settings.agreements import find_warnings
     from esrbridge.settings.profiles import check_profiles, write_samples
-    from esrbridge.settings.requirements import find_rule_warnings
+    from esrbridge.settings.requirements import find_rule_warnings, find_target_warnings
     from esrbridge.settings.upgrade_preview import preview_upgrade
     from esrbridge.settings.validation import find_token_warnings, validate_settings
     from shared.config.loading import read_settings
@@ -58,6 +58,7 @@ def check(
         trusts, errors = validate_settings(file, secrets=secrets)
         reading = read_settings(file)
         warnings = [*find_warnings(reading), *find_rule_warnings(reading), *find_token_warnings(reading)]
+        warnings += find_target_warnings(reading)
         changes = preview_upgrade(reading, is_requested=upgrade)
         profiles = list(check_profiles(reading, with_built_in=samples is not None))
         sample_count = write_samples(profiles, samples) if samples else 0

@@ -37,7 +37,12 @@ async def import_earlier_months(client: ServiceClient, vpd: str, today: date, se
             board.ImportRow(line=age, month=day, percents=percents, requirements_changed=age == _CHANGE_MONTHS_AGO)
         )
     await client.call(
-        board.IMPORT_FIGURES.at(vpd), who="demo", why="Give the charts a history", source=SOURCE, rows=rows
+        board.IMPORT_FIGURES.at(vpd),
+        who="demo",
+        why="Give the charts a history",
+        source=SOURCE,
+        rows=[*rows],
+        keep_zeros=True,
     )
 
 

@@ -1,7 +1,11 @@
-"""Warns about training rules in ``bridge.yaml`` that ESR's requirements may replace without the trust knowing."""
+"""Warns about training rules and targets in ``bridge.yaml`` that may not do what was meant."""
 
+from collections.abc import Iterator
+
+from shared.config.compliance import split_target_key
 from shared.config.loading import LoadedSettings
 from shared.config.validation_errors import SettingsError
+from shared.formats.cstf import SUBJECT_TITLES
 
 
 def find_rule_warnings(reading: LoadedSettings) -> list[SettingsError]:
@@ -18,3 +22,26 @@ def find_rule_warnings(reading: LoadedSettings) -> list[SettingsError]:
         and section.trust.compliance.rules
         and "esr_requirements" not in section.trust.compliance.model_fields_set
     ]
+
+
+def find_target_warnings(reading: LoadedSettings) -> Iterator[SettingsError]:
+    """Yield a warning for each target that is a fraction, or whose subject is not known."""
+    for section in reading.sections:
+        if section.trust is None:
+            continue
+        settings = section.trust.compliance
+        if 0 < settings.target_percent <= 1:
+            yield section.describe_problem(
+                ("compliance", "target_percent"),
+                f"this is a target of {settings.target_percent:g}%, which is nearly always met",
+                f"Write {100 * settings.target_percent:g} if you mean {100 * settings.target_percent:g}%.",
+            )
+        subjects = [*SUBJECT_TITLES, *(subject.key for subject in settings.subjects)]
+        for key in settings.targets:
+            is_competence = "|" in key or key.isdecimal()
+            if not is_competence and split_target_key(key)[0] not in subjects:
+                yield section.describe_problem(
+                    ("compliance", "targets", key),
+                    "this is not the key of a subject",
+                    f"Unless the subject was added in the console, use one of: {', '.join(subjects)}.",
+                )

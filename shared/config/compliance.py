@@ -2,7 +2,7 @@
 
 from typing import Annotated, Any, Final, Literal, Self
 
-from pydantic import BaseModel, ConfigDict, Field, StringConstraints, model_validator
+from pydantic import BaseModel, ConfigDict, Field, StringConstraints, field_validator, model_validator
 
 from shared.formats.cstf import SUBJECTS
 
@@ -158,6 +158,8 @@ class ComplianceSettings(RequirementSet):
 
     target_percent: float = Field(default=85, ge=0, le=100)
     """The target share of valid requirements, shown as a line in charts."""
+    targets: dict[str, Annotated[float, Field(ge=0, le=100)]] = {}
+    """Other targets, by subject key, level (such as ``resuscitation:2``), or competence name or ID."""
     exclude_absent: bool = False
     """Whether people on extended leave are left out of the figures."""
     starter_grace_days: int = Field(default=0, ge=0, le=366)
@@ -165,6 +167,19 @@ class ComplianceSettings(RequirementSet):
     duration_minutes: dict[str, Annotated[int, Field(ge=1, le=6000)]] = {}
     """How long training takes, by subject key or competence name. Used to estimate the hours saved."""
 
+    @field_validator("targets")
+    @classmethod
+    def _refuse_fractions(cls, targets: dict[str, float]) -> dict[str, float]:
+        if any(0 < percent <= 1 for percent in targets.values()):
+            raise ValueError("write each target as a percentage, such as 95, not as a fraction")
+        return targets
+
     def with_requirements(self, requirements: RequirementSet) -> Self:
         """Return these report settings with other requirements."""
         return self.model_copy(update={name: getattr(requirements, name) for name in RequirementSet.model_fields})
+
+
+def split_target_key(key: str) -> tuple[str, str]:
+    """Return the subject and the level in a key of ``targets``."""
+    subject, _, level = key.casefold().partition(":")
+    return subject.strip(), level.strip()

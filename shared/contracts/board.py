@@ -2,10 +2,12 @@
 
 from collections.abc import Sequence
 from datetime import date
+from operator import not_
 from typing import Annotated, Final, Literal
 
 from pydantic import Field, StringConstraints
 
+from shared.common.percentages import count_shortfall
 from shared.contracts.base import (
     STORABLE,
     TRUST,
@@ -30,13 +32,27 @@ from shared.errors import DecisionError
 
 OVERALL: Final = ""
 """The key of the figure for all subjects together."""
-OVERALL_HEADINGS: Final = ("Overall", "Overall compliance", "All subjects", "All", "Total", "Trust", "Compliance")
+OVERALL_HEADINGS: Final = (
+    "Overall",
+    "Overall compliance",
+    "All subjects",
+    "All",
+    "Total",
+    "Trust",
+    "Compliance",
+    "Trust total",
+    "Trust overall",
+    "Trust compliance",
+    "Grand total",
+    "Mandatory training",
+    "Statutory and mandatory training",
+)
 """What a spreadsheet may call that figure."""
 EARLIEST_MONTH: Final = date(2000, 1, 1)
 MAX_IMPORTED_MONTHS: Final = 600
 MAX_IMPORTED_COLUMNS: Final = 200
 MAX_SOURCE_CHARACTERS: Final = 200
-_MAX_ERRORS_SHOWN: Final = 10
+MAX_HEADING_CHARACTERS: Final = 700
 
 Variation = Literal["unknown", "common_cause", "improvement", "concern"]
 Assurance = Literal["unknown", "met", "missed", "by_chance"]
@@ -57,6 +73,12 @@ class ChartPoint(ResponseModel):
     reason: str = Field(description="The rule by which the point is a signal.")
     starts_limits: bool = Field(description="The requirements changed, so new limits start here.")
 
+    def meets(self, target: float) -> bool:
+        """Return whether the counts reach a target percentage, or else the imported figure."""
+        if self.valid is None or self.required is None:
+            return self.percent >= target
+        return not count_shortfall(self.valid, self.required, target)
+
 
 class ChartSeries(ResponseModel):
     """An XmR chart, and what its latest point and limits say. ``key`` is empty for all subjects together."""
@@ -68,6 +90,7 @@ class ChartSeries(ResponseModel):
     assurance: Assurance
     is_provisional: bool
     statement: str
+    target_percent: float | None = None
 
 
 class ComplianceHistory(ResponseModel):
@@ -129,31 +152,51 @@ class BoardPack(ComplianceReport):
     wards: list[ComplianceRow]
     starters: list[StarterMonth]
 
+    def get_target(self, key: str) -> float:
+        """Return the target of a subject or level."""
+        return self.rules.targets.get(key, self.target_percent) if self.rules else self.target_percent
+
+
+_Heading = Annotated[str, Field(max_length=MAX_HEADING_CHARACTERS, pattern=STORABLE)]
+
 
 class ImportRow(RequestModel):
     """A row of a spreadsheet, with a percentage for each heading: ``Overall``, a subject, or a subject and level."""
 
     line: int = Field(ge=1, description="The row's number, for error messages.")
-    month: date = Field(ge=EARLIEST_MONTH, description="Any day of the month.")
-    percents: dict[Annotated[str, Field(max_length=700, pattern=STORABLE)], Annotated[float, Field(ge=0, le=100)]] = (
-        Field(min_length=1, max_length=MAX_IMPORTED_COLUMNS)
+    place: str = Field(
+        default="",
+        max_length=500,
+        pattern=STORABLE,
+        description="Its sheet or column, if a row's number is not enough.",
+        exclude_if=not_,
     )
+    month: date = Field(ge=EARLIEST_MONTH, description="Any day of the month.")
+    percents: dict[_Heading, Annotated[float, Field(ge=0, le=100)]] = Field(max_length=MAX_IMPORTED_COLUMNS)
     requirements_changed: bool = False
     source: str = Field(
         default="", max_length=MAX_SOURCE_CHARACTERS, pattern=STORABLE, description="Overrides the request's."
     )
 
 
+class ImportProblems(RequestModel):
+    """What could not be read in a spreadsheet, and all its headings. The refusal lists these with any others."""
+
+    problems: list[str] = Field(min_length=1)
+    headings: list[_Heading] = Field(max_length=MAX_IMPORTED_COLUMNS)
+
+
 class ImportRequest(StrictReason):
     """Monthly figures for the whole trust."""
 
-    rows: list[ImportRow] = Field(max_length=MAX_IMPORTED_MONTHS)
+    rows: list[ImportRow | ImportProblems] = Field(max_length=MAX_IMPORTED_MONTHS)
     source: Annotated[
         str, StringConstraints(strip_whitespace=True, min_length=1, max_length=MAX_SOURCE_CHARACTERS, pattern=STORABLE)
     ] = Field(default="the trust's earlier reports", description="Where the figures come from. Reports show it.")
     replace: bool = Field(
         default=False, description="Use only these figures, instead of adding to those imported before."
     )
+    keep_zeros: bool = Field(default=False, description="Figures of 0% are real, and not months without data.")
 
 
 class ImportResult(ResponseModel):
@@ -194,8 +237,7 @@ class FigureImports(ResponseModel):
 
 def refuse_import(errors: Sequence[str]) -> DecisionError:
     """Return the error for a spreadsheet with these problems."""
-    more = f"; and {len(errors) - _MAX_ERRORS_SHOWN} more" if len(errors) > _MAX_ERRORS_SHOWN else ""
-    return DecisionError(f"nothing was imported: {'; '.join(errors[:_MAX_ERRORS_SHOWN])}{more}")
+    return DecisionError(f"nothing was imported: {'; '.join(errors)}")
 
 
 _PATH: Final = f"{TRUST}/compliance"
@@ -227,5 +269,5 @@ IMPORT_FIGURES: Final = Operation(
     ImportResult,
     Audit("compliance: import figures", "earlier months"),
     right=Right.DRAFT,
-    since="0.3.0",
+    since="0.4.0",
 )

@@ -5,6 +5,7 @@ from typing import Annotated, Final, Literal
 
 from pydantic import Field
 
+from shared.common.percentages import count_shortfall
 from shared.contracts.base import STORABLE, TRUST, RequestModel, ResponseModel
 from shared.contracts.choices import MAX_COMPLIANCE_ROWS, ComplianceGrouping, ComplianceStatus, MatrixGrouping
 from shared.contracts.operation import Audit, Operation
@@ -115,6 +116,7 @@ class ReportRules(ResponseModel):
     exclude_absent: bool
     starter_grace_days: int
     target_percent: int | float
+    targets: dict[str, float] = Field(default_factory=dict, description="Of the subjects and levels with their own.")
     esr_requirements: str
     higher_levels: bool
     unresolved_esr_requirements: int = 0
@@ -168,6 +170,10 @@ class ComplianceRow(ResponseModel):
     rolls_up: bool = Field(default=False, description="The row includes organisations beneath this one.")
     direct: bool = Field(default=False, description="The organisations beneath this one have rows of their own.")
 
+    def meets(self, target: float) -> bool:
+        """Return whether the counts reach a target percentage."""
+        return not count_shortfall(self.valid, self.required, target)
+
 
 class ComplianceStatistics(ComplianceReport):
     """Statistics by group, and in total."""
@@ -183,6 +189,10 @@ class MatrixCell(ResponseModel):
     required: int
     valid: int
     percent: float
+
+    def meets(self, target: float) -> bool:
+        """Return whether the counts reach a target percentage."""
+        return not count_shortfall(self.valid, self.required, target)
 
 
 class MatrixRow(ComplianceRow):

@@ -1,12 +1,11 @@
 """The monthly pack as tables. The page shows these same tables, so each of its numbers is in the workbook."""
 
-import math
 from collections.abc import Iterator, Sequence
-from fractions import Fraction
 from typing import Final
 
 from shared.common.clock import format_day
 from shared.common.counts import format_count
+from shared.common.percentages import count_shortfall
 from shared.contracts.board import Assurance, BoardPack, ChartPoint, ChartSeries, Variation
 from shared.contracts.compliance import ComplianceMatrix, ComplianceRow
 from shared.contracts.post_gaps import describe_missing
@@ -34,14 +33,22 @@ STARTERS_NOTE: Final = (
 )
 
 
+class LowPercent(float):
+    """A percentage whose counts are below their target, so that the page marks it."""
+
+    is_low = True
+
+
 def build_sheets(pack: BoardPack) -> list[Sheet]:
     """Return the workbook's sheets."""
     counts = _tabulate_counts(pack)
     tables = [
         tabulate_subjects(pack),
-        _explain_if_empty(pack, tabulate_matrix("By division", pack.divisions), pack.divisions.rows, "organisations"),
         _explain_if_empty(
-            pack, tabulate_matrix("By staff group", pack.staff_groups), pack.staff_groups.rows, "staff_groups"
+            pack, tabulate_matrix(pack, "By division", pack.divisions), pack.divisions.rows, "organisations"
+        ),
+        _explain_if_empty(
+            pack, tabulate_matrix(pack, "By staff group", pack.staff_groups), pack.staff_groups.rows, "staff_groups"
         ),
         _explain_if_empty(pack, counts, counts.rows, "organisations", "staff_groups"),
         _explain_if_empty(pack, tabulate_wards(pack), pack.wards, "organisations"),
@@ -90,12 +97,12 @@ def describe_left_out(pack: BoardPack) -> str:
 
 def list_highlights(pack: BoardPack) -> list[str]:
     """Return what the later pages say, in a few sentences."""
-    total, below = pack.total, sum(row.percent < pack.target_percent for row in pack.wards)
+    total, below = pack.total, len(list_wards_below(pack))
     lowest_first = sorted(pack.levels, key=lambda row: row.percent)
     names = {
         "Concern": [series.name for series in pack.subjects if series.variation == "concern"],
         "Improvement": [series.name for series in pack.subjects if series.variation == "improvement"],
-        "Below the target": [row.name for row in lowest_first if row.percent < pack.target_percent],
+        "Below the target": [row.name for row in lowest_first if not row.meets(pack.get_target(row.key))],
     }
     lines = [f"{label}: {_join_names(found)}." for label, found in names.items() if found]
     if pack.wards:
@@ -111,11 +118,9 @@ def list_highlights(pack: BoardPack) -> list[str]:
     return lines
 
 
-def count_shortfall(row: ComplianceRow, target: float) -> int:
-    """Return how many more requirements would have to be valid to reach the target, as the rounded figure shows it."""
-    if row.percent >= target:
-        return 0
-    return max(1, math.ceil(row.required * Fraction(str(target)) / 100) - row.valid)
+def list_wards_below(pack: BoardPack) -> list[ComplianceRow]:
+    """Return the organisations that do not meet the target."""
+    return [row for row in pack.wards if not row.meets(pack.target_percent)]
 
 
 def describe_limits(point: ChartPoint) -> str:
@@ -139,32 +144,39 @@ def tabulate_subjects(pack: BoardPack) -> Sheet:
                 row.valid,
                 row.expired,
                 row.never,
-                row.percent,
-                *_judge(series, pack.target_percent),
+                _mark_percent(row.valid, row.required, pack.get_target(row.key)),
+                *_judge(series, pack.get_target(series.key)),
+                pack.get_target(row.key),
             ]
         )
     headings = ["Subject and level", "Required", "Valid", "Expired", "Never met", "Valid, %", "Variation", "Target"]
-    return Sheet("Subjects", headings, rows)
+    return Sheet("Subjects", [*headings, "Target, %"], rows)
 
 
-def tabulate_matrix(title: str, matrix: ComplianceMatrix) -> Sheet:
+def tabulate_matrix(pack: BoardPack, title: str, matrix: ComplianceMatrix) -> Sheet:
     """Return a column of percentages for each division or staff group."""
-    levels = [
-        [
-            format_competence_name(level.name),
-            *(cell.percent if (cell := row.cells[index]) else None for row in matrix.rows),
-        ]
-        for index, level in enumerate(matrix.subjects)
-    ]
-    totals = [[ALL_SUBJECTS, *(row.percent for row in matrix.rows)], [PEOPLE, *(row.people for row in matrix.rows)]]
+    levels: list[list[object]] = []
+    for index, level in enumerate(matrix.subjects):
+        cells, target = [row.cells[index] for row in matrix.rows], pack.get_target(level.key)
+        percents = [_mark_percent(cell.valid, cell.required, target) if cell else None for cell in cells]
+        levels.append([format_competence_name(level.name), *percents])
+    overall = [_mark_percent(row.valid, row.required, pack.target_percent) for row in matrix.rows]
+    totals: list[list[object]] = [[ALL_SUBJECTS, *overall], [PEOPLE, *(row.people for row in matrix.rows)]]
     return Sheet(title, ["Valid, %", *map(name_row, matrix.rows)], [*levels, *totals])
 
 
 def tabulate_wards(pack: BoardPack) -> Sheet:
     """Return every organisation, the furthest below the target first."""
     rows = [
-        [name_row(row), row.people, row.required, row.valid, row.percent, count_shortfall(row, pack.target_percent)]
-        for row in pack.wards
+        [
+            name_row(row),
+            row.people,
+            row.required,
+            row.valid,
+            _mark_percent(row.valid, row.required, pack.target_percent),
+            count_shortfall(row.valid, row.required, pack.target_percent),
+        ]
+        for row in sorted(pack.wards, key=lambda row: row.meets(pack.target_percent))
     ]
     return Sheet("Wards", ["Ward or team", "People", "Required", "Valid", "Valid, %", "More needed for target"], rows)
 
@@ -178,7 +190,7 @@ def tabulate_expiries(pack: BoardPack) -> Sheet:
             row.due_60,
             row.due_90,
             row.valid - row.compliant,
-            round(100 * row.compliant / row.required, 1) if row.required else None,
+            _mark_percent(row.compliant, row.required, pack.get_target(row.key)),
         ]
         for row in (*pack.levels, pack.total)
     ]
@@ -219,7 +231,7 @@ def _explain_if_empty(pack: BoardPack, table: Sheet, groups: Sequence[object], *
 
 def _list_summary(pack: BoardPack) -> list[Sequence[object]]:
     count, total = pack.headcount, pack.total
-    below = sum(row.percent < pack.target_percent for row in pack.wards)
+    below = len(list_wards_below(pack))
     lacks_wards = "organisations" in pack.post_gaps.missing and not pack.wards
     return [
         ("Figures for", name_owner(pack)),
@@ -236,7 +248,7 @@ def _list_summary(pack: BoardPack) -> list[Sequence[object]]:
         ("Valid requirements", total.valid),
         ("Valid, %", total.percent if total.required else None),
         ("Target, %", pack.target_percent),
-        ("More needed for target", count_shortfall(total, pack.target_percent)),
+        ("More needed for target", count_shortfall(total.valid, total.required, pack.target_percent)),
         ("Wards and teams", "Not known" if lacks_wards else len(pack.wards)),
         ("Wards and teams below the target", "Not known" if lacks_wards else below),
         ("Variation and assurance", pack.overall.statement),
@@ -258,8 +270,11 @@ def _tabulate_counts(pack: BoardPack) -> Sheet:
 
 
 def _tabulate_charts(pack: BoardPack) -> Sheet:
-    rows = [[name, *_judge(series, pack.target_percent), series.statement] for name, series in _list_series(pack)]
-    return Sheet("Charts", ["Chart", "Variation", "Target", "Statement"], rows)
+    rows = [
+        [name, *_judge(series, pack.get_target(series.key)), series.statement, pack.get_target(series.key)]
+        for name, series in _list_series(pack)
+    ]
+    return Sheet("Charts", ["Chart", "Variation", "Target", "Statement", "Target, %"], rows)
 
 
 def _tabulate_points(pack: BoardPack) -> Sheet:
@@ -290,9 +305,16 @@ def _list_series(pack: BoardPack) -> Iterator[tuple[str, ChartSeries]]:
     return ((format_competence_name(series.name), series) for series in (pack.overall, *pack.subjects))
 
 
+def _mark_percent(valid: int, required: int, target: float) -> float | None:
+    if not required:
+        return None
+    percent = round(100 * valid / required, 1)
+    return LowPercent(percent) if count_shortfall(valid, required, target) else percent
+
+
 def _judge(series: ChartSeries, target: float) -> list[str]:
     assurance = ASSURANCES[series.assurance]
-    if series.points and series.assurance == ("missed" if series.points[-1].percent >= target else "met"):
+    if series.points and series.assurance == ("missed" if series.points[-1].meets(target) else "met"):
         assurance = f"{series.assurance.capitalize()} until the latest month"
     caution = " (provisional)" * (series.is_provisional and series.assurance != "unknown")
     return [VARIATIONS[series.variation], assurance + caution]

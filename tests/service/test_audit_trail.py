@@ -31,7 +31,12 @@ from tests.support.responses import OPERATIONS
 
 CONFIG = BridgeConfig.model_validate({"trusts": [{"vpd": "991"}]})
 REASON = {"who": "anna", "why": "ticket 7"}
-UNAUDITED_POSTS = {"ingest.SEND_COMPLETIONS", "ingest.SEND_NON_STAFF", "approvals.ADMIT_ERASURES"}
+UNAUDITED_POSTS = {
+    "requirements.ACCEPT_CHANGES",  # the console audits the acknowledgement
+    "ingest.SEND_COMPLETIONS",
+    "ingest.SEND_NON_STAFF",
+    "approvals.ADMIT_ERASURES",
+}
 """Data from an LMS, a trust's list or the retention step, not an operator's action. Each has its own record."""
 UNAUDITED_POSTS |= {"recalls.LIST_SENT", "recalls.LIST_COPIES", "recalls.LIST_FILE_NUMBERS"}  # reads between services
 

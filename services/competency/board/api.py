@@ -15,11 +15,10 @@ from services.competency.closing.reports import load_verification
 from services.competency.compliance import month_ends
 from services.competency.compliance.api import to_scope
 from services.competency.compliance.loading import count_people, load_requirements, load_started
-from services.competency.compliance.reporting.figures import Figures
+from services.competency.compliance.reporting.figures import Figures, extract_rules
 from services.competency.compliance.reporting.notes import choose_basis
 from services.competency.compliance.reporting.scope import ComplianceScope
 from services.competency.starters.loading import count_starters
-from services.competency.versioning.requirements import load_settings
 from shared.contracts import board as contract
 from shared.contracts.compliance import ComplianceFilter, Heading
 from shared.contracts.pack_sheets import build_sheets
@@ -39,12 +38,12 @@ def add_board_routes(router: APIRouter, context: Context) -> None:
         async with reader.trust(vpd) as connection:
             history = await load_history(connection, vpd, scope, clock.today())
             stored = await month_ends.load_month_ends(connection, vpd, scope.day, scope.day)
-            settings = (
-                stored[0].decode_settings() if stored else await load_settings(connection, vpd, config, scope.day)
-            )
-        series = build_series(
-            history.months, scope.subject or contract.OVERALL, "Valid training", settings.target_percent
-        )
+            if stored:
+                rules = (await asyncio.to_thread(stored[0].decode)).rules
+            else:
+                rules = extract_rules(await load_requirements(connection, vpd, config, scope.day))
+        key = scope.subject or contract.OVERALL
+        series = build_series(history.months, key, "Valid training", rules.targets.get(key, rules.target_percent))
         return contract.ComplianceHistory(series=series, notes=[*history.notes, *history.own_notes])
 
     @handle(router, contract.LIST_MONTH_ENDS)

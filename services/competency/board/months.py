@@ -1,33 +1,28 @@
-"""Reduces stored month ends to the figures of one scope, and finds where the requirements changed. No I/O."""
+"""Reduces stored month ends to the figures of one scope. No I/O."""
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from datetime import date
-from itertools import chain
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
 import msgspec
 
+from services.competency.board.changes import Coverage, find_changed_charts
 from services.competency.board.series import Month, MonthFigure
-from services.competency.compliance.audiences import list_conditions
 from services.competency.compliance.organisations import OrganisationTree
 from services.competency.compliance.reporting.figures import (
     Counts,
     Figures,
+    Group,
     StarterCounts,
     add_counts,
     compute_percent,
     select_groups,
 )
 from services.competency.compliance.reporting.scope import ComplianceScope
-from services.competency.compliance.subjects import SubjectCatalogue
-from services.competency.compliance.targets import split_level_key
 from services.competency.translation.catalogue import Definition
 from shared.config.compliance import ComplianceSettings
 from shared.contracts.board import OVERALL, StarterMonth
-
-MIN_CHANGED_SHARE: Final = 0.01
-"""ESR's requirements change for single posts all the time, so one that comes or goes counts only from this share."""
 
 
 class StoredMonth(NamedTuple):
@@ -42,19 +37,23 @@ def summarise_months(
     stored: Iterable[StoredMonth], scope: ComplianceScope, definitions: Mapping[str, Definition]
 ) -> Iterator[tuple[Month, StarterMonth | None]]:
     """Yield each month's figures and starters. ``stored`` is in order, and at most two are held at a time."""
-    before: StoredMonth | None = None
+    names = {name: item.competence_name for item in definitions.values() for name in item.earlier_names}
+    before: Coverage | None = None
     for month in stored:
-        changed = set[str]()
-        if before is not None:
-            changed = _compare_rules(before.settings, month.settings, definitions)
-            changed |= _compare_subjects(before.figures, month.figures)
+        groups = select_groups(month.figures, OrganisationTree(month.figures.organisations), scope)
+        totals = _add_by_key(groups, names)
+        coverage = Coverage(month.figures, month.settings, groups, totals, names)
+        changed = find_changed_charts(before, coverage, definitions) if before else set()
         figures = {
             key: MonthFigure(compute_percent(counts.valid, counts.required), counts.valid, counts.required)
-            for key, counts in _add_by_key(month.figures, scope).items()
+            for key, counts in totals.items()
             if counts.required
         }
+        # A competence's key is its name, and a pack asks for the one of its own month.
+        figures |= {old: figures[new] for old, new in names.items() if new in figures}
+        changed |= {old for old, new in names.items() if new in changed}
         yield Month(month.day, "stored", figures, changed), total_starters(month.figures, scope, month.day)
-        before = month
+        before = coverage
 
 
 def total_starters(figures: Figures, scope: ComplianceScope, day: date) -> StarterMonth | None:
@@ -81,45 +80,10 @@ def total_starters(figures: Figures, scope: ComplianceScope, day: date) -> Start
     )
 
 
-def _add_by_key(figures: Figures, scope: ComplianceScope) -> dict[str, Counts]:
+def _add_by_key(groups: Iterable[Group], names: Mapping[str, str]) -> dict[str, Counts]:
     parts: dict[str, list[Counts]] = defaultdict(list)
-    for group in select_groups(figures, OrganisationTree(figures.organisations), scope):
+    for group in groups:
         parts[OVERALL].append(group.total)
         for key, counts in (group.subjects | group.levels).items():
-            parts[key].append(counts)
+            parts[names.get(key, key)].append(counts)
     return {key: add_counts(counts) for key, counts in parts.items()}
-
-
-def _compare_rules(
-    before: ComplianceSettings, after: ComplianceSettings, definitions: Mapping[str, Definition]
-) -> set[str]:
-    """Return the subjects whose rules differ. Their order, titles and the target do not change what is measured."""
-    if before == after:
-        return set()
-    return {subject for subject, _ in _list_terms(before, definitions) ^ _list_terms(after, definitions)}
-
-
-def _list_terms(settings: ComplianceSettings, definitions: Mapping[str, Definition]) -> set[tuple[str, object]]:
-    """Return everything that decides what is counted, each with the subject that it affects."""
-    general = (settings.esr_requirements, settings.higher_levels, settings.exclude_absent, settings.starter_grace_days)
-    terms: set[tuple[str, object]] = {(OVERALL, general)}
-    terms.update((subject.key, level) for subject in settings.subjects for level in subject.levels)
-    catalogue = SubjectCatalogue(settings, definitions)
-    for rule in () if settings.esr_requirements == "only" else settings.effective_rules:
-        target = catalogue.resolve_rule(rule)
-        terms.add((target.subject, (target, frozenset(map(frozenset, list_conditions(rule))))))
-    return terms
-
-
-def _compare_subjects(before: Figures, after: Figures) -> set[str]:
-    """Return the subjects of which a sizeable part is required in only one of two months."""
-    changed = set()
-    for figures, other in ((before, after), (after, before)):
-        keys = figures.subject_titles.keys() - other.subject_titles.keys()
-        totals = _add_by_key(figures, ComplianceScope(date.min)) if keys else {}
-        levels = set(chain.from_iterable(group.levels for group in figures.groups)) if keys else set()
-        for key in keys & totals.keys():
-            is_comparable = other.has_levels or key not in levels
-            if is_comparable and totals[key].required >= MIN_CHANGED_SHARE * totals[OVERALL].required:
-                changed.add(split_level_key(key)[0] if key in levels else key)
-    return changed

@@ -31,7 +31,8 @@ def build_pack(
     tables, target = FigureTables(figures, scope, basis, stored_on), figures.rules.target_percent
     by_level, total = tables.build_statistics("level"), tables.total
     subjects = {row.key: row.name for row in tables.build_statistics("subject").rows}
-    titles = _list_charts(subjects, {row.key: row.name for row in by_level.rows})
+    targets = figures.rules.targets
+    titles = _list_charts(subjects, {row.key: row.name for row in by_level.rows}, targets)
     if basis != "stored" and (so_far := total_starters(figures, scope, scope.day)):
         starters = [*starters, so_far]
     verification = Verification.model_validate(figures.verification) if figures.verification else None
@@ -55,7 +56,7 @@ def build_pack(
         verification=verification,
         verification_statement=describe_verification(verification),
         overall=build_series(months, OVERALL, "All subjects", target),
-        subjects=[build_series(months, key, name, target) for key, name in titles.items()],
+        subjects=[build_series(months, key, name, targets.get(key, target)) for key, name in titles.items()],
         chart_notes=chart_notes,
         levels=by_level.rows,
         divisions=tables.build_matrix("division", levels=True),
@@ -65,10 +66,13 @@ def build_pack(
     )
 
 
-def _list_charts(subjects: Mapping[str, str], levels: Mapping[str, str]) -> dict[str, str]:
-    """Return the title of each subject, followed by its levels if it has several."""
+def _list_charts(
+    subjects: Mapping[str, str], levels: Mapping[str, str], targets: Mapping[str, float]
+) -> dict[str, str]:
+    """Return the title of each subject, followed by its levels if it has several or one has another target."""
     titles: dict[str, str] = {}
     for subject, title in subjects.items():
         own = {key: name for key, name in levels.items() if key not in subjects and split_level_key(key)[0] == subject}
-        titles |= {subject: title} | (own if len(own) > 1 else {})
+        has_other_target = any(targets.get(key) != targets.get(subject) for key in own)
+        titles |= {subject: title} | (own if len(own) > 1 or has_other_target else {})
     return titles

@@ -6,9 +6,8 @@ from datetime import date
 from typing import Final, Literal, NamedTuple
 
 from services.competency.board.xmr import MIN_FIRM_POINTS, Process, Rule, Signal, analyse_process
-from services.competency.compliance.targets import split_level_key
 from shared.common.counts import format_count
-from shared.contracts.board import OVERALL, Assurance, ChartPoint, ChartSeries, Variation
+from shared.contracts.board import Assurance, ChartPoint, ChartSeries, Variation
 
 _RULES: Final[dict[Rule, tuple[str, str]]] = {
     "outside_limits": ("below the lower limit", "above the upper limit"),
@@ -41,13 +40,11 @@ class Month:
     basis: Literal["stored", "imported"]
     figures: Mapping[str, MonthFigure]
     changed: Collection[str] = ()
-    """The subjects whose requirements differ from the month before. ``OVERALL`` stands for all of them."""
+    """The keys of the charts that measure something else than before. In an imported month, any stands for all."""
 
     def has_changed(self, key: str) -> bool:
         """Whether a series measures something else from this month on."""
-        if key == OVERALL:
-            return bool(self.changed)
-        return any(name in self.changed for name in (OVERALL, key, split_level_key(key)[0]))
+        return bool(self.changed) if self.basis == "imported" else key in self.changed
 
 
 def build_series(months: Sequence[Month], key: str, name: str, target: float) -> ChartSeries:
@@ -69,13 +66,14 @@ def build_series(months: Sequence[Month], key: str, name: str, target: float) ->
             for month, signal in zip(period, process.signals, strict=True)
         ]
         variation, assurance, statement = _interpret(
-            process, points[-1].percent, target, has_changed=len(points) > len(period)
+            process, points[-len(period) :], target, has_changed=len(points) > len(period)
         )
         is_provisional = len(period) < MIN_FIRM_POINTS
     return ChartSeries(
         key=key,
         name=name,
         points=points,
+        target_percent=target,
         variation=variation,
         assurance=assurance,
         is_provisional=is_provisional,
@@ -102,14 +100,15 @@ def _name_signal(signal: Signal) -> Literal["improvement", "concern"]:
 
 
 def _interpret(
-    process: Process, latest: float, target: float, *, has_changed: bool
+    process: Process, points: Sequence[ChartPoint], target: float, *, has_changed: bool
 ) -> tuple[Variation, Assurance, str]:
     """Say what the latest point shows, and whether the process can be expected to meet the target."""
     count, since = len(process.signals), " since the requirements changed" * has_changed
     if count == 1:
         return "unknown", "unknown", f"There is only one month{since}, so there are no limits yet."
     variation: Variation = "common_cause"
-    assurance: Assurance = "met" if process.mean >= target else "missed"
+    are_met = [point.meets(target) for point in points]
+    assurance: Assurance = "met" if all(are_met) else "by_chance" if any(are_met) else "missed"
     words = f"The figure has been the same every month{since}."
     if process.lower is not None and process.upper is not None:
         assurance = "met" if target < process.lower else "missed" if target > process.upper else "by_chance"
@@ -119,6 +118,6 @@ def _interpret(
         words = f"{variation.capitalize()}: the latest month is {_RULES[signal.rule][signal.is_up]}."
     caution = f"Provisional, from only {format_count(count, 'month')}{since}. " * (count < MIN_FIRM_POINTS)
     outlook = _ASSURANCES[assurance]
-    if assurance == ("missed" if latest >= target else "met"):  # the limits describe a process that has just changed
+    if assurance == ("missed" if are_met[-1] else "met"):  # the limits describe a process that has just changed
         outlook = f"The target was consistently {assurance} before, but not in the latest month."
     return variation, assurance, f"{caution}{words} {outlook}"

@@ -1,7 +1,7 @@
 """The limits and special-cause signals of an XmR chart, by the rules of NHS England's Making Data Count. No I/O.
 
-The results equal those of NHSRplotthedots 0.2.2 (see docs/compliance.md), including which rule names a point that meets
-several.
+The results equal those of NHSRplotthedots 0.2.2 (see docs/board-pack.md), including which rule names a point that meets
+several. They differ only for figures that barely vary, where its limits have little or no width.
 """
 
 from collections.abc import Sequence
@@ -41,7 +41,9 @@ def analyse_process(values: Sequence[float]) -> Process:
     if not any(ranges):
         return Process(centre, None, None, [None] * len(values))
     largest = SCREENING_FACTOR * mean(ranges)
-    typical = mean([item for item in ranges if item < largest])
+    screened = [item for item in ranges if item < largest]
+    # Rounding hides smaller changes, and narrower limits would make a signal of every step in the last digit.
+    typical = max(mean(screened if any(screened) else ranges), _find_precision(values) / 2)
     lower, upper = centre - LIMIT_FACTOR * typical, centre + LIMIT_FACTOR * typical
     outer_third = 2 * (LIMIT_FACTOR / 3) * typical
     is_near = [
@@ -65,6 +67,14 @@ def analyse_process(values: Sequence[float]) -> Process:
         return Signal("shift", sides[index] > 0) if index in shifted else None
 
     return Process(centre, lower, upper, [find_signal(index) for index in range(len(values))])
+
+
+def _find_precision(values: Sequence[float]) -> float:
+    """Return the step to which the values were rounded."""
+    for digits in (0, 1):
+        if all(value == round(value, digits) for value in values):
+            return 0.1**digits
+    return 0.01
 
 
 def _find_runs(signs: Sequence[int], length: int) -> list[int]:

@@ -23,6 +23,7 @@ from services.competency.compliance.reporting.figures import add_counts, compute
 from services.competency.compliance.reporting.history import DayCount, count_days
 from services.competency.compliance.reporting.notes import Basis, choose_basis
 from services.competency.compliance.reporting.scope import ComplianceScope, select_members
+from services.competency.compliance.subject_targets import resolve_targets
 from services.competency.renewal.periods import Period, PeriodUnit
 from shared.config.compliance import ComplianceSettings
 from shared.contracts.compliance import ComplianceMonth, ComplianceTrend
@@ -54,7 +55,7 @@ async def compute_trend(
     points |= await asyncio.to_thread(_list_stored_points, stored, scope)
     return ComplianceTrend(
         day=scope.day,
-        target_percent=settings.target_percent,
+        target_percent=resolve_targets(requirements).get(scope.subject or "", settings.target_percent),
         months=[point for point in points.values() if point.required],
     )
 

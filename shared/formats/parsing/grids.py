@@ -20,6 +20,7 @@ _OTHER_FORMATS: Final = (b"%pdf", b"<htm", b"<!do", b"<?xm", b"<tab", b"mime")
 class TextGrid:
     """The rows of delimited text."""
 
+    name = ""
     counts_from_1904 = False
 
     def __init__(self, file: BinaryIO, delimiter: str) -> None:
@@ -53,6 +54,7 @@ class SheetGrid:
 
     def __init__(self, sheet: Sheet) -> None:
         self._sheet = sheet
+        self.name = sheet.name
         self.counts_from_1904 = sheet.counts_from_1904
 
     def read_rows(self, after: Row | None = None) -> Iterator[Row]:

@@ -55,6 +55,7 @@ class Sheet:
     """A sheet's non-blank rows, stored in compressed blocks. ``width`` extends to the last used column."""
 
     def __init__(self, max_text_bytes: int) -> None:
+        self.name = ""
         self.width = 0
         self.row_count = 0
         self.hidden_columns: set[tuple[int, int]] = set()
@@ -181,8 +182,9 @@ def _read_book(content: bytes, top_rows: int = 0) -> tuple[Sheet, ...]:
             converter = ValueConverter(package, contents, MAX_TEXT_BYTES)
             sheets: list[Sheet] = []
             bytes_left, columns = MAX_TEXT_BYTES, 0
-            for part in contents.visible_sheets:
+            for name, part in contents.visible_sheets:
                 sheets.append(_read_sheet(package, part, converter, bytes_left, top_rows))
+                sheets[-1].name = name
                 sheets[-1].counts_from_1904 = contents.counts_from_1904
                 bytes_left -= sheets[-1].text_bytes
                 columns += sheets[-1].width + 1

@@ -136,6 +136,20 @@ def test_rules_that_esr_may_replace_are_a_warning_until_the_trust_has_chosen(tmp
     assert (result.exit_code, result.stdout.count("compliance.rules: these rules do not apply")) == (0, warnings)
 
 
+@pytest.mark.parametrize(
+    ("compliance", "is_valid", "words"),
+    [
+        ({"target_percent": 0.9}, True, "Write 90 if you mean 90%"),
+        ({"targets": {"fire_safty": 90}}, True, "not the key of a subject"),
+        ({"targets": {"fire_safety": 0.9}}, False, "not as a fraction"),
+    ],
+)
+def test_a_mistyped_target_is_reported(tmp_path, compliance, is_valid, words):
+    (tmp_path / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [{"vpd": "991", "compliance": compliance}]}))
+    result = check(tmp_path)
+    assert (result.exit_code == 0, words in result.output) == (is_valid, True)
+
+
 UPGRADED = """\
 trusts:
   - vpd: "991"

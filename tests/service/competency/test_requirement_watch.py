@@ -1,11 +1,14 @@
 """Rules follow renames, and a change to the requirements that nobody decided needs attention."""
 
 from datetime import date, timedelta
+from importlib import import_module
+from pkgutil import iter_modules
 
 import pytest
 
 from services.competency.attention import find_issues
 from services.competency.compliance.loading import build_requirements
+from services.competency.migrations import versions
 from services.competency.rules.commands import RequirementCommands
 from services.competency.watch import store
 from services.competency.watch.watcher import RequirementWatcher
@@ -108,6 +111,19 @@ async def test_a_position_keeps_its_old_title_and_a_shared_title_is_not_backdate
         async with trust.rig.reader.trust(VPD) as connection:
             requirements = await build_requirements(connection, VPD, trust.rig.settings, day)
         assert "".join(key for key in "1234" if requirements.for_traits([f"position:{key}"])) == expected
+
+
+async def test_names_from_before_the_upgrade_are_followed(trust):
+    trust.configure(FIRE_RULE | {"positions": ["Porter"], "organisations": ["Stores"], "match": "all"})
+    await trust.name("W1", "Stores")
+    await trust.employ([1], position_id="7", position_name="407|Porter|X|")
+    [name] = [module.name for module in iter_modules(versions.__path__) if module.name.endswith("requirement_watch")]
+    async with trust.rig.work.engine.begin() as connection:
+        await connection.exec_driver_sql("DELETE FROM competency.org_unit_names")
+        await connection.exec_driver_sql(import_module(f"{versions.__name__}.{name}").COPY_NAMES)
+    await trust.name("W1", "Logistics")
+    await trust.employ([1], position_id="7", position_name="407|Orderly|X|")
+    assert await trust.rig.statuses() == ["1 Fire safety: never"]
 
 
 async def test_a_renamed_competence_is_no_jump_but_a_reused_name_is_reported(trust):

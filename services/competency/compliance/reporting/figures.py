@@ -20,6 +20,7 @@ from services.competency.compliance.requirements import Requirement, Requirement
 from services.competency.compliance.rule_warnings import find_unresolved_esr_requirements
 from services.competency.compliance.staff import Individual
 from services.competency.compliance.status import STATUS_FILTERS, STATUSES, status_on
+from services.competency.compliance.subject_targets import resolve_targets
 from services.competency.compliance.targets import split_level_key
 from shared.common.clock import format_day
 from shared.common.counts import format_count
@@ -105,6 +106,8 @@ class ReportRules(msgspec.Struct, frozen=True):
     esr_requirements: str
     higher_levels: bool
     unresolved_esr_requirements: int = 0
+    targets: dict[str, float] = {}
+    """Of the subjects and levels that have their own."""
 
 
 class Figures(msgspec.Struct, frozen=True):
@@ -154,6 +157,7 @@ def extract_rules(requirements: Requirements) -> ReportRules:
         settings.esr_requirements,
         settings.higher_levels,
         len(find_unresolved_esr_requirements(requirements)),
+        targets=resolve_targets(requirements),
     )
 
 

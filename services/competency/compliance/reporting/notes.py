@@ -13,6 +13,7 @@ from shared.common.clock import format_day
 from shared.common.counts import format_count
 from shared.contracts import compliance as contract
 from shared.contracts.post_gaps import PostGaps
+from shared.formats.cstf import format_competence_name
 
 Basis = Literal["current", "stored", "recalculated", "forecast"]
 
@@ -62,6 +63,7 @@ def describe_report(
             *_describe_scope(scope, tree, subject_name),
             *["Nobody needs this subject. Check its key."] * (scope.subject not in (None, *subject_titles)),
             *_describe_rules(rules, total, gaps),
+            *_describe_targets(rules, subject_titles),
         ],
         organisation_path=organisations,
         subject_name=subject_name,
@@ -99,6 +101,18 @@ def _describe_scope(scope: ComplianceScope, tree: OrganisationTree, subject_name
     if scope.within is not None:
         names = ", ".join(sorted(tree.name(key) or key for key in scope.within))
         yield f"Limited to people with an assignment in or beneath: {names or 'no organisation'}."
+
+
+def _describe_targets(rules: ReportRules, titles: Mapping[str, str]) -> Iterator[str]:
+    own = []
+    for key, percent in sorted(rules.targets.items()):
+        subject = key.partition(":")[0]
+        if key not in titles:
+            yield f"The target for '{key}' is not used, because no requirement has that key."
+        elif key == subject or percent != rules.targets.get(subject):
+            own.append(f"{percent:g}% for {format_competence_name(titles[key])}")
+    if own:
+        yield f"The target is {'; '.join(own)}; and otherwise {rules.target_percent:g}%."
 
 
 def _describe_rules(rules: ReportRules, total: Counts, gaps: PostGaps) -> Iterator[str]:

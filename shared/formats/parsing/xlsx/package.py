@@ -41,7 +41,8 @@ class PartHandler:
 class Contents:
     """The names of a workbook's parts. The name is empty if the part is missing."""
 
-    visible_sheets: tuple[str, ...]
+    visible_sheets: tuple[tuple[str, str], ...]
+    """The name on each one's tab, and its part."""
     strings: str
     styles: str
     counts_from_1904: bool
@@ -71,7 +72,8 @@ class Package:
             if name == "workbookPr":
                 counts_from_1904 |= attributes.get("date1904") in ("1", "true")
             elif attributes.get("state", "visible") == "visible":
-                sheets += [by_id[value] for key, value in attributes.items() if key.endswith(":id") and value]
+                parts = [by_id[value] for key, value in attributes.items() if key.endswith(":id") and value]
+                sheets += [(attributes.get("name", ""), part) for part in parts]
         strings, styles = (by_type.get(kind, f"xl/{kind}.xml") for kind in ("sharedStrings", "styles"))
         return Contents(tuple(sheets), self._name_if_present(strings), self._name_if_present(styles), counts_from_1904)
 

@@ -91,6 +91,17 @@ async def test_statistics_are_shown_as_a_labelled_chart_and_a_table(site: Consol
     assert f'href="{PEOPLE}?status=lacking&amp;subject=fire_safety">2 people lack this training' in body
 
 
+async def test_a_subject_is_compared_with_its_own_target(site: ConsoleRig) -> None:
+    rules = {
+        "exclude_absent": False, "starter_grace_days": 0, "target_percent": 75, "targets": {"fire_safety": 95},
+        "esr_requirements": "added", "higher_levels": False, "absent_people": 0, "left_out_absent": 0,
+        "left_out_starters": 0,
+    }  # fmt: skip
+    site.responses["competency/compliance"] = FIGURES | {"rules": rules}
+    body = await get_text(site, PAGE)
+    assert ("Fire safety (target 95%)" in body, "is below target" in body) == (True, True)
+
+
 async def test_statistics_are_queried_by_date_grouping_and_filters(site: ConsoleRig) -> None:
     query = "by=staff-group&day=2026-06-01&subject=fire_safety&organisation=100234&staff_group=Estates"
     site.responses[f"competency/compliance?{query}"] = FIGURES | {"day": "2026-06-01"}
@@ -120,7 +131,10 @@ async def test_empty_state_when_no_training_is_required(site: ConsoleRig) -> Non
 
 
 async def test_page_shows_target_worst_groups_first_and_monthly_trend(site: ConsoleRig) -> None:
-    rows = [ROW | COUNTS | {"name": f"Ward {n}", "key": str(n), "percent": 80.0 + n} for n in range(20)]
+    rows = [
+        ROW | COUNTS | {"name": f"Ward {n}", "key": str(n), "required": 100, "valid": 80 + n, "percent": 80.0 + n}
+        for n in range(20)
+    ]
     site.responses["competency/compliance"] = FIGURES | {"rows": rows[::-1]}
     body = await get_text(site, f"{PAGE}?by=organisation")
     assert ('<svg class="app-chart"' in body, "5 of 20 organisations are below target" in body) == (False, True)

@@ -11,6 +11,7 @@ from services.competency.board.series import Month, MonthFigure, build_series
 from services.competency.board.xmr import analyse_process
 from services.competency.compliance.reporting.figures import Counts, Figures, Group, ReportRules
 from services.competency.compliance.reporting.scope import ComplianceScope
+from services.competency.translation.catalogue import Definition
 from services.console.web.pages.compliance.plot import build_plot
 from shared.config.compliance import ComplianceSettings
 
@@ -26,7 +27,6 @@ STEADY = [86, 88, 87, 86, 88, 87, 86, 88, 87, 86, 88, 87, 87]
         ("71 71 72 72 74 75 76 76 76 76 78 78", 74.583333, 72.890606, 76.276061, "oooo.SNNNNOO"),
         ("71.9 70.6 69.2 67.8 66.4 67.8 69.3 70.8 72.1 73.4 75.1 76.4", 70.9, 67.151818, 74.648182, ".ssnoTTTTTOO"),
         ("87 86 84 83 82 81 80 79 78 79 80 81", 81.666667, 78.764848, 84.568485, "OOttttttonss"),
-        ("81 81 81 81 81 81 81 81 82 81 81 81 81", 81.076923, 81.076923, 81.076923, "ooooooooOoooo"),
     ],
 )
 def test_limits_and_signals_equal_those_of_nhsrplotthedots(values, mean, lower, upper, signals):
@@ -36,6 +36,14 @@ def test_limits_and_signals_equal_those_of_nhsrplotthedots(values, mean, lower, 
     assert (process[:3], "".join(letters)) == (pytest.approx((mean, lower, upper), abs=1e-6), signals)
 
 
+@pytest.mark.parametrize("step", [1, 0.1])
+@pytest.mark.parametrize("steps", ["0000111110000011", "00011000011000"])
+def test_a_step_in_the_last_digit_is_no_signal(steps, step):
+    process = analyse_process([round(92 + step * int(digit), 1) for digit in steps])
+    assert process.lower < 92 < 92 + step < process.upper
+    assert not any(process.signals)
+
+
 def chart(values, target=85, changes=(), key=""):
     """Chart a figure for each month from January 2024. None leaves a month out."""
     months = [
@@ -43,7 +51,7 @@ def chart(values, target=85, changes=(), key=""):
             date(2024 + index // 12, index % 12 + 1, 28),
             "stored",
             {} if value is None else {key: MonthFigure(value)},
-            ["fire_safety"] * (index in changes),
+            ["", "fire_safety", "fire_safety:2"] * (index in changes),
         )
         for index, value in enumerate(values)
     ]
@@ -82,33 +90,64 @@ def test_new_limits_start_for_the_subject_whose_requirements_changed(key, is_new
 RULES = [{"subject": "fire_safety"}, {"subject": "resuscitation", "level": "2", "staff_groups": ["Nursing", "Medical"]}]
 
 
-def stored(required=None, *, has_levels=True, **settings):
-    counts = {key: Counts(number) for key, number in (required or {"fire_safety": 100}).items()}
-    levels = {key: item for key, item in counts.items() if ":" in key}
-    subjects = {key: item for key, item in counts.items() if key not in levels}
-    group = Group("", (), "", Counts(sum(item.required for item in subjects.values())), subjects, levels)
-    figures = Figures(ReportRules(False, 0, 85, "first", False), [group], [], {key: key for key in counts}, has_levels)
+FIRE, RESUS, RESUS_2 = "fire_safety", "resuscitation", "resuscitation:2"
+EDITED = [RULES[0], RULES[1] | {"positions": ["Porter"]}]
+
+
+def team(people, *keys, ward="A", is_absent=False):
+    counts = Counts(left_out_absent=people) if is_absent else Counts(people, people=people)
+    subjects = {key.partition(":")[0]: counts for key in keys}
+    return Group(ward, (), "", counts, subjects, {key: counts for key in keys if ":" in key})
+
+
+def stored(*groups, has_levels=True, **settings):
+    groups = list(groups or (team(900, FIRE), team(100, FIRE, RESUS_2)))
+    titles = {key: key for group in groups for key in (*group.subjects, *group.levels)}
+    figures = Figures(ReportRules(False, 0, 85, "first", False), groups, [], titles, has_levels)
     return StoredMonth(date(2026, 3, 31), figures, ComplianceSettings.model_validate({"rules": RULES} | settings))
 
 
+def find_changed(before, after, definitions=None, **filters):
+    _, (month, _) = summarise_months([before, after], ComplianceScope(after.day, **filters), definitions or {})
+    return {key for key in month.figures if month.has_changed(key)}
+
+
 @pytest.mark.parametrize(
-    ("before", "after", "changed"),
+    ("after", "changed"),
     [
-        (stored(), stored(target_percent=90, duration_minutes={"fire_safety": 5}), set()),
-        (stored(), stored(rules=[RULES[1] | {"staff_groups": ["medical", "Nursing"]}, RULES[0]]), set()),
-        (stored(), stored(rules=[RULES[0], RULES[1] | {"level": "3"}]), {"resuscitation"}),
-        (stored(), stored(rules=[RULES[0], RULES[1] | {"staff_groups": ["Nursing"]}]), {"resuscitation"}),
-        (stored(), stored(exclude_absent=True), {""}),
-        (stored(), stored({"fire_safety": 100, "lifting": 1}), set()),
-        (stored(), stored({"fire_safety": 100, "lifting": 2}), {"lifting"}),
-        (stored({"fire_safety": 100, "lifting": 2}), stored(), {"lifting"}),
-        (stored(), stored({"fire_safety": 100, "fire_safety:2": 50}), {"fire_safety"}),
-        (stored(has_levels=False), stored({"fire_safety": 100, "fire_safety:2": 50}), set()),
+        (stored(target_percent=90, duration_minutes={FIRE: 5}), set()),
+        (stored(rules=EDITED), set()),
+        (stored(esr_requirements="added", exclude_absent=True), set()),
+        (stored(team(1800, FIRE), team(200, FIRE, RESUS_2), rules=EDITED), set()),
+        (stored(team(900, FIRE, ward="B"), team(100, FIRE, RESUS_2, ward="C"), rules=EDITED), set()),
+        (stored(team(890, FIRE), team(110, FIRE, RESUS_2)), set()),
+        (stored(team(890, FIRE), team(110, FIRE, RESUS_2), rules=EDITED), {RESUS, RESUS_2}),
+        (stored(team(890, FIRE), team(110, FIRE, RESUS_2), esr_requirements="added"), {RESUS, RESUS_2}),
+        (stored(team(500, FIRE), team(500, FIRE, RESUS_2)), {"", RESUS, RESUS_2}),
+        (stored(team(900, FIRE), team(100, FIRE, "resuscitation:3")), {"", RESUS, "resuscitation:3"}),
+        (stored(rules=[RULES[0], RULES[1] | {"topic": "Adult"}]), {"", RESUS, RESUS_2}),
+        (stored(higher_levels=True), {"", RESUS, RESUS_2}),
+        (stored(team(880, FIRE), team(20, FIRE, "lifting"), team(100, FIRE, RESUS_2)), {"lifting"}),
+        (stored(team(1000, FIRE)), {""}),
+        (stored(team(900, FIRE, is_absent=True), team(100, FIRE, RESUS_2), exclude_absent=True), {"", FIRE}),
     ],
 )
-def test_only_a_change_to_what_is_measured_counts(before, after, changed):
-    months = [month for month, _ in summarise_months([before, after], ComplianceScope(after.day), {})]
-    assert [month.changed for month in months] == [set(), changed]
+def test_limits_restart_only_for_a_sizeable_share_of_a_chart(after, changed):
+    assert find_changed(stored(), after) == changed
+
+
+def test_a_rule_that_moves_to_another_ward_restarts_only_the_charts_that_it_touches():
+    same = team(10, FIRE, RESUS_2, ward="C")
+    before = stored(team(10, FIRE, RESUS_2), team(10, FIRE, ward="B"), same)
+    after = stored(team(10, FIRE), team(10, FIRE, RESUS_2, ward="B"), same, rules=EDITED)
+    assert find_changed(before, after) == {"", RESUS, RESUS_2}
+    assert find_changed(before, after, organisation="C") == set()
+
+
+def test_counting_levels_or_renaming_a_competence_is_no_change():
+    assert find_changed(stored(team(900, FIRE), team(100, FIRE, RESUS), has_levels=False), stored()) == set()
+    renamed = Definition(competence_id="9", competence_name="Hoists", date_from=date.min, earlier_names=("Lifting",))
+    assert find_changed(stored(team(50, "Lifting")), stored(team(50, "Hoists")), {"9": renamed}) == set()
 
 
 @given(

@@ -51,6 +51,7 @@ class Bar:
     """The percentages that are valid, due to expire, and lacking."""
     filters: Mapping[str, str]
     """The filters that list the row's people."""
+    target: float
 
 
 async def show(context: PageRequest) -> Response:
@@ -60,19 +61,22 @@ async def show(context: PageRequest) -> Response:
         fetch_compliance(context, compliance.GET_STATISTICS, by=query.by, **query.params),
         _fetch_history(context, query),
     )
-    target = get_target(context, statistics)
-    rows = _sort_lowest_first(statistics.rows)
+    target = get_target(context, statistics, query.subject)
+    bars = [
+        _build_bar(row, query, get_target(context, statistics, row.key) if query.by in ("subject", "level") else target)
+        for row in _sort_lowest_first(statistics.rows)
+    ]
     return context.page(
         "compliance/board.html",
         422 if problem else 200,
         trust=context.trust,
-        bars=[_build_bar(row, query) for row in rows],
-        shown=len(rows) if context.query_param("show") == "all" else VISIBLE_BARS,
+        bars=bars,
+        shown=len(bars) if context.query_param("show") == "all" else VISIBLE_BARS,
         report=statistics,
         name_row=name_row,
         total=statistics.total,
         target=target,
-        below=sum(row.percent < target for row in rows),
+        below=sum(not bar.row.meets(bar.target) for bar in bars),
         history=history,
         plot=build_plot(history.series, target, *CHART_SIZE) if history else None,
         day=statistics.day,
@@ -100,10 +104,10 @@ def _sort_lowest_first(rows: Sequence[compliance.ComplianceRow]) -> list[complia
     return sorted(rows, key=lambda row: (row.percent, row.name.casefold()))
 
 
-def _build_bar(row: compliance.ComplianceRow, query: ComplianceQuery) -> Bar:
+def _build_bar(row: compliance.ComplianceRow, query: ComplianceQuery, target: float) -> Bar:
     counts = (row.compliant, row.due_30 + row.due_60 + row.due_90, row.expired + row.never)
     shares = [round(100 * count / row.required, 2) if row.required else 0.0 for count in counts]
-    return Bar(row, shares, query.narrow_to(row))
+    return Bar(row, shares, query.narrow_to(row), target)
 
 
 async def _fetch_history(context: PageRequest, query: ComplianceQuery) -> board.ComplianceHistory | None:

@@ -14,7 +14,7 @@ from services.console.web.page_helpers import fetch, fetch_optional, form_field,
 from services.console.web.pages.compliance import pack_layout
 from services.console.web.pages.compliance.query import ComplianceQuery, fetch_compliance, parse_query
 from shared.common.clock import format_day
-from shared.contracts import board, figures_sheet, pack_sheets
+from shared.contracts import board, figure_reader, figures_sheet, pack_sheets
 from shared.errors import DecisionError
 
 
@@ -71,11 +71,13 @@ async def upload(context: PageRequest) -> Response:
     if not content.strip():
         return await show_imports(context, 422, ("file", "Select a spreadsheet"))
     try:
-        rows = await asyncio.to_thread(figures_sheet.read_rows, content)
+        rows = await asyncio.to_thread(figure_reader.read_rows, content)
     except DecisionError as error:
         return await show_imports(context, 422, ("file", error.sentence[:1].upper() + error.sentence[1:]))
     fields: dict[str, Any] = {"rows": rows, "replace": form_field(context, "replace") == "yes"}
     fields |= {"source": source} if (source := form_field(context, "source", 200)) else {}
+    if form_field(context, "keep_zeros") == "yes":
+        fields["keep_zeros"] = True
     field = "file" if form_field(context, "why") else "why"
     return await submit_action(
         context, board.IMPORT_FIGURES, field, show_imports, context.path("compliance", "imports"), **fields

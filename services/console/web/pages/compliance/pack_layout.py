@@ -4,6 +4,7 @@ from typing import Any, Final
 
 from services.console.web.pages.compliance.plot import build_plot
 from services.console.web.templates import WEB_DIR, create_environment
+from shared.common.percentages import count_shortfall
 from shared.contracts import pack_sheets as sheets
 from shared.contracts.board import BoardPack
 from shared.formats.spreadsheets import Sheet
@@ -19,21 +20,27 @@ STARTER_MONTHS_SHOWN: Final = 13
 def lay_out(pack: BoardPack) -> dict[str, Any]:
     """Return the variables of ``pack_body.html``."""
     target = pack.target_percent
-    below = sum(row.percent < target for row in pack.wards)
+    below = len(sheets.list_wards_below(pack))
     matrices = (("By division", pack.divisions), ("By staff group", pack.staff_groups))
     return {
         "pack": pack,
         "owner": sheets.name_owner(pack),
         "period": sheets.name_period(pack),
-        "shortfall": sheets.count_shortfall(pack.total, target),
+        "shortfall": count_shortfall(pack.total.valid, pack.total.required, target),
         "left_out": sheets.describe_left_out(pack),
         "highlights": sheets.list_highlights(pack),
         "overall": build_plot(pack.overall, target, *LARGE_CHART),
-        "charts": [(series, plot) for series in pack.subjects if (plot := build_plot(series, target, *SMALL_CHART))],
+        "charts": [
+            (series, plot)
+            for series in pack.subjects
+            if (plot := build_plot(series, pack.get_target(series.key), *SMALL_CHART))
+        ],
         "subjects": sheets.tabulate_subjects(pack),
         "expiries": sheets.tabulate_expiries(pack),
         "matrices": [
-            (title, _split_columns(sheets.tabulate_matrix(title, matrix))) for title, matrix in matrices if matrix.rows
+            (title, _split_columns(sheets.tabulate_matrix(pack, title, matrix)))
+            for title, matrix in matrices
+            if matrix.rows
         ],
         "wards": _cut_rows(sheets.tabulate_wards(pack), min(below, WARDS_SHOWN)),
         "wards_below": below,

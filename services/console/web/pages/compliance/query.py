@@ -158,9 +158,10 @@ def describe_filters(query: ComplianceQuery, report: ComplianceReport) -> list[t
     return [(label, "none" if name == UNASSIGNED else name) for label, name in filters if name]
 
 
-def get_target(context: PageRequest, report: ComplianceReport) -> float:
-    """Return the target, which for a stored month end is the one in force then."""
-    return (report.rules or context.trust.compliance).target_percent
+def get_target(context: PageRequest, report: ComplianceReport, subject: str) -> float:
+    """Return a subject's or level's target, which for a stored month end is the one in force then."""
+    rules = report.rules or context.trust.compliance
+    return rules.targets.get(subject, rules.target_percent)
 
 
 def join_organisations(organisations: Sequence[str] | None) -> str | None:
