@@ -131,7 +131,8 @@ class Bridge:
             ):
                 pass
             await runner.run(clean_ups)
-            waits = [code for part in self.components.values() for job in part.jobs for code in job.waiting().values()]
+            tasks = [task for part in parts for task in (*part.jobs, *part.when_idle)]
+            waits = [code for task in tasks for code in task.waiting().values()]
             self.waiting_for = next(iter(waits), "")
             record_run(self.folder, self.clock)
         finally:

@@ -280,6 +280,7 @@ OPEN_MONTHS: Final = Table(
     Column("mappings", JSONB),
     Column("is_planning", Boolean, nullable=False, server_default=false()),
     Column("is_cut_off", Boolean, nullable=False, server_default=false(), comment="later files need not wait"),
+    Column("had_rule_doubt", Boolean, nullable=False, server_default=false()),
     Column("waits", JSONB, nullable=False, server_default="[]"),
     Column("waiting_since", DateTime(timezone=True), comment="when it was first in doubt"),
     Column("order", JSONB),

@@ -49,6 +49,8 @@ class OpenMonth(msgspec.Struct, frozen=True):
     mappings: Json | None
     is_planning: bool
     is_cut_off: bool
+    had_rule_doubt: bool
+    """If so, its rules may have been wrong, and it is counted with those that cleared the doubt."""
     waits: list[str]
     waiting_since: datetime | None
     order: Order | None

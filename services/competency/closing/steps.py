@@ -19,6 +19,7 @@ from services.competency.compliance.month_ends import MonthEnd
 from services.competency.compliance.reporting.figures import add_counts
 from services.competency.compliance.store import load_esr_requirements
 from services.competency.schema import MONTH_PEOPLE
+from services.competency.watch import store as watch
 from shared.config import BridgeConfig
 from shared.db.unit_of_work import UnitOfWork
 from shared.events import MonthStaffRequested, SourcesApplied
@@ -61,7 +62,7 @@ class MonthStep:
 
     async def _record(self, applied: SourcesApplied) -> bool:
         month = self._month
-        gaps = await self._list_gaps(applied, waits.ESR_SOURCES) + await self._list_doubts()
+        gaps = await self._list_gaps(applied, waits.ESR_SOURCES) + await self._list_rule_doubts()
         if blocking := self._select_blocking(gaps):
             if month.is_cut_off or waits.APPLYING in blocking or not waits.has_esr_file(applied, month.day):
                 return await self._wait(blocking)
@@ -163,12 +164,20 @@ class MonthStep:
             staff = await self._connection.scalar(_STAFF, {"vpd": self._month.vpd})
         return waits.list_gaps(applied, sources, self._month.day, staff)
 
-    async def _list_doubts(self) -> list[Gap]:
-        return []
+    async def _list_rule_doubts(self) -> list[Gap]:
+        month = self._month
+        if not await watch.is_checked(self._connection, month.vpd):
+            return [waits.APPLYING]
+        doubts = await watch.list_doubts(self._connection, month.vpd, month.day)
+        if doubts and not month.had_rule_doubt:
+            await open_months.update_month(self._connection, month, had_rule_doubt=True)
+        return [Gap("doubt", sentence) for sentence in doubts]
 
     async def _list_lms_doubts(self, terms: MonthTerms) -> list[Gap]:
         month = self._month
         gaps = []
+        if terms.has_corrected_rules:
+            gaps.append(Gap("note", "Its requirements were in doubt, so it follows the rules as corrected afterwards."))
         if await self._connection.scalar(_HAS_WAITING_RECALL, {"vpd": month.vpd, "day": month.day.isoformat()}):
             gaps.append(Gap("doubt", "A recall of training had not been decided."))
         return gaps

@@ -23,13 +23,18 @@ class MonthTerms(NamedTuple):
 
     settings: ComplianceSettings
     mappings: MappingSet
+    has_corrected_rules: bool = False
 
 
 async def load_terms(connection: AsyncConnection, config: BridgeConfig, month: OpenMonth, today: date) -> MonthTerms:
     """Return the terms of the month's last day. A count on request has today's mappings, which correct the past too."""
     if month.order is None:
         settings = await _load_past_settings(connection, config, month)
-        return MonthTerms(settings, await _load_past_mappings(connection, config, month))
+        mappings = await _load_past_mappings(connection, config, month)
+        if not month.had_rule_doubt:
+            return MonthTerms(settings, mappings)
+        corrected = settings.with_requirements(await load_settings(connection, month.vpd, config, today))
+        return MonthTerms(corrected, mappings, corrected.to_json() != settings.to_json())
     if month.order.has_current_rules:
         settings = await load_settings(connection, month.vpd, config, today)
     elif stored := await load_last_in_force(connection, month.vpd, month.day):

@@ -50,7 +50,9 @@ class Census(msgspec.Struct, frozen=True, kw_only=True):
     lacking: set[str]
     """What the trust has not set up yet. The arrival of any of it is a first load."""
     undated: str
-    """A checksum of the inputs that have no history, so that a change to them affects past days too."""
+    """A checksum of ESR's requirements. They have no history, so a change to them affects past days too."""
+    rules: str = ""
+    """A checksum of the rules. A month keeps its own, so a change to them affects no earlier day."""
     day: date
     """The first day that a later change in ESR is expected to affect."""
     version: int = 0
@@ -81,7 +83,8 @@ def take_census(requirements: Requirements, individuals: Sequence[Individual], d
         names=names,
         unusable=[warning.message for warning in find_unresolved_esr_requirements(requirements)],
         lacking=lacking,
-        undated=compute_checksum([requirements.settings.to_json(), requirements.from_esr]),
+        undated=compute_checksum(requirements.from_esr),
+        rules=compute_checksum(requirements.settings.to_json()),
         day=day,
     )
 

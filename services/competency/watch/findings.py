@@ -54,6 +54,8 @@ def _list_new_findings(before: Census | None, unapproved: Census, after: Census,
     if before is None:
         return
     first_day = before.day if before.undated == unapproved.undated else None
+    if before.rules != unapproved.rules:
+        first_day = now.date()
     for key in _find_lost_selectors(before, unapproved):
         yield Finding(IssueKind.RULE_UNMATCHED, key, "", now, first_day)
     for key in _find_reused_names(before, unapproved):

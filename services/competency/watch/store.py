@@ -17,8 +17,6 @@ from shared.db.bulk import build_bulk_insert, execute_bulk
 from shared.esr.specification.layout import FEED_STREAM
 from shared.events import Event, FileCompleted
 
-NOT_CHECKED: Final = "The requirements have not been checked since they last changed."
-
 DATA_VERSION: Final = """concat(
     (SELECT sum(g.upto) FROM competency.gates g WHERE g.vpd = w.vpd AND g.stream <> 'lms'), '/',
     (SELECT nullif(s.version, 0) FROM competency.requirement_state s WHERE s.vpd = w.vpd), '/')"""
@@ -36,15 +34,17 @@ class WatchState(NamedTuple):
 
 async def list_doubts(connection: AsyncConnection, vpd: str, day: date) -> list[str]:
     """Return a sentence for each finding that nobody has accepted and that may affect the figures of ``day``."""
-    doubts = [
+    return [
         finding.message
         for finding in await load_findings(connection, vpd)
         if finding.kind in ACCEPTABLE_KINDS and (finding.affects_from or day) <= day
     ]
+
+
+async def is_checked(connection: AsyncConnection, vpd: str) -> bool:
+    """Return whether the findings are up to date. A trust's first check can find no change, so it is not waited for."""
     state = await load_state(connection, vpd)
-    if state and state.inputs and not state.inputs.startswith(state.data_version):
-        doubts.append(NOT_CHECKED)
-    return doubts
+    return state is None or state.inputs is None or state.inputs.startswith(state.data_version)
 
 
 async def record_files(connection: AsyncConnection, received: Iterable[Event], today: date) -> None:

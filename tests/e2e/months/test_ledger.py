@@ -128,3 +128,20 @@ async def test_a_month_that_cannot_be_recorded_delays_later_files_only_briefly(t
             await trust.run(morning(2) + timedelta(minutes=minutes))
             assert (await trust.read_pack(day=day(2))).headcount.total == headcount
         assert trust.session.source.waiting_for
+
+
+async def test_a_month_waits_for_a_rule_that_stopped_matching_and_then_follows_its_correction(tmp_path):
+    def require_of(*categories):
+        return {"rules": [{"subject": "fire_safety", "assignment_categories": categories}]}
+
+    trust = MonthTrust(tmp_path, compliance=require_of("Permanent", "Bank"))
+    posts = [feed.assignment(1, assignment_category="Permanent"), feed.assignment(2, assignment_category="Bank")]
+    trust.send_esr(day(0), [*STRUCTURE, feed.person(1), feed.person(2), *posts, training(1, "2026-01-10")])
+    async with trust.running(morning(0)):
+        trust.send_esr(day(1), [feed.assignment(2, assignment_category="Locum")])
+        await trust.run(morning(1))
+        assert "no longer matches anybody" in (await trust.read_month()).notes[0]
+    trust.settings |= {"compliance": require_of("Permanent", "Locum")}
+    async with trust.running(morning(2)):
+        month = await trust.read_month()
+        assert (month.percent, "as corrected afterwards" in month.notes[0]) == (50, True)

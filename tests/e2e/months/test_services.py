@@ -37,10 +37,10 @@ async def test_a_backlog_pauses_at_the_month_end_and_then_goes_on(database, pass
         for name in ("ingest", "people", "competency"):
             options = {"database": database, "password": passwords[name], "broker": rabbitmq_url, "files": tmp_path}
             service = await stack.enter_async_context(running(name, **options, config=config))
-        await eventually(lambda: read(PROGRESS.c.cut_off), until=lambda days: days == [last_day])
+        await eventually(lambda: read(PROGRESS.c.cut_off), lambda days: days == [last_day])
 
         trust.send_esr(last_day + timedelta(days=1), [training(2, last_day)])
         trust.send_esr(last_day + timedelta(days=2), [training(3, last_day)])
 
         assert await eventually(read_percent) == 50
-        await eventually(lambda: read(FILES.c.status), until=lambda statuses: statuses == ["complete"] * 3)
+        await eventually(lambda: read(FILES.c.status), lambda statuses: statuses == ["complete"] * 3)

@@ -206,7 +206,8 @@ async def test_a_file_is_checked_only_when_complete_and_an_unusable_requirement_
     await trust.complete_file()
     await trust.rig.deliver_records(required("R1", FIRE, job_id="77"))
     assert await trust.watcher.run() == 0
-    assert await trust.list_doubts() == [store.NOT_CHECKED]
+    async with trust.rig.reader.trust(VPD) as connection:
+        assert not await store.is_checked(connection, VPD)
     assert await trust.run_night() == ["requirement-unusable"]
     assert await trust.list_doubts() == []
     await trust.rig.deliver_records(required("R1", FIRE, job_id="77", date_to="2026-01-01"))

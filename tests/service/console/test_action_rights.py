@@ -251,6 +251,7 @@ def make_arguments(name, command, url, folder):
     """Return a command line with a value for each required parameter."""
     arguments = [*name.split(), "--trust", "991"]
     samples = {
+        "month": "2026-01",
         "target": url,
         "step": "retention",
         "kind": "file-late",

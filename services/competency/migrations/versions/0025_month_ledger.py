@@ -23,6 +23,7 @@ def upgrade() -> None:
         sa.Column(
             "is_cut_off", sa.Boolean, nullable=False, server_default=sa.false(), comment="later files need not wait"
         ),
+        sa.Column("had_rule_doubt", sa.Boolean, nullable=False, server_default=sa.false()),
         sa.Column("waits", JSONB, nullable=False, server_default="[]"),
         sa.Column("waiting_since", sa.DateTime(timezone=True), comment="when it was first in doubt"),
         sa.Column("order", JSONB),

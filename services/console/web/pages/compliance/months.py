@@ -1,5 +1,8 @@
 """The ledger of months, and an approver's decisions on one."""
 
+import re
+from contextlib import suppress
+from datetime import date
 from typing import Final
 
 from starlette.responses import Response
@@ -7,8 +10,12 @@ from starlette.responses import Response
 from services.console.web.context import PageError, PageRequest
 from services.console.web.page_helpers import fetch, form_field, submit_action
 from shared.contracts import months as contract
+from shared.contracts.board import EARLIEST_MONTH
 
 STATES: Final = {state: words.capitalize() for state, words in contract.STATES.items()}
+
+_ENTRY_CHOICE: Final = re.compile(r"entry-([1-9][0-9]{0,5})")
+_NOT_FOUND: Final = "This month was not found."
 
 
 async def show_months(context: PageRequest) -> Response:
@@ -27,23 +34,29 @@ async def show_month(context: PageRequest, status: int = 200, problem: tuple[str
 
 async def decide(context: PageRequest) -> Response:
     """Restate a month, leave it out, or use one of its figures."""
-    month = await _fetch_month(context)
+    day = _parse_day(context)
     choice = form_field(context, "decision")
-    done = context.path("compliance", "month", day=month.day.isoformat())
-    entries = {f"entry-{entry.number}": entry.number for entry in month.entries}
+    done = context.path("compliance", "month", day=day.isoformat())
     if choice in ("restate", "restate-current"):
-        fields = {"month": month.day, "current_rules": choice == "restate-current"}
+        fields = {"month": day, "current_rules": choice == "restate-current"}
         return await submit_action(context, contract.RESTATE_MONTH, "why", show_month, done, **fields)
     if choice == "leave-out":
-        return await submit_action(context, contract.LEAVE_OUT_MONTH, "why", show_month, done, month=month.day)
-    if choice in entries:
-        fields = {"month": month.day, "entry": entries[choice]}
+        return await submit_action(context, contract.LEAVE_OUT_MONTH, "why", show_month, done, month=day)
+    if entry := _ENTRY_CHOICE.fullmatch(choice):
+        fields = {"month": day, "entry": int(entry[1])}
         return await submit_action(context, contract.KEEP_MONTH, "why", show_month, done, **fields)
     return await show_month(context, 422, ("decision", "Select what to do with this month"))
 
 
 async def _fetch_month(context: PageRequest) -> contract.MonthStatus:
     for month in await fetch(context, contract.LIST_MONTHS.at(context.vpd)):
-        if month.day.isoformat() == context.query_param("day"):
+        if month.day == _parse_day(context):
             return month
-    raise PageError(404, "This month was not found.")
+    raise PageError(404, _NOT_FOUND)
+
+
+def _parse_day(context: PageRequest) -> date:
+    with suppress(ValueError):
+        if (day := date.fromisoformat(context.query_param("day"))) >= EARLIEST_MONTH:
+            return day
+    raise PageError(404, _NOT_FOUND)
