@@ -110,15 +110,19 @@ def _drop_closing_day(value):
 async def test_a_closed_month_is_the_same_on_any_schedule(tmp_path, seed):
     rng = random.Random(seed)
     history = History(rng)
-    minutes = rng.sample(range(1, (LAST - FIRST) * 24 * 60), 2 * (seed % 3))
+    minutes = rng.sample(range(1, (LAST - FIRST) * 24 * 60), seed % 3 + seed // 3)
     runs = [morning(FIRST), *(morning(FIRST) + timedelta(minutes=minute) for minute in sorted(minutes)), morning(LAST)]
+
+    lms_back_on = rng.randint(-1, LAST) if seed % 3 != 1 else LAST  # so that ESR's later files come first
+    if seed % 3 == 1:
+        runs = sorted({*runs, morning(LAST - 1)})
 
     punctual = await close_month(tmp_path / "punctual", history, [morning(FIRST), morning(1)])
     disturbed = await close_month(
         tmp_path / "disturbed",
         history,
         runs,
-        lms_back_on=rng.randint(-1, LAST),
+        lms_back_on=lms_back_on,
         chaos=Chaos(seed, duplicate=0.1, reorder=0.3),
     )
 

@@ -153,7 +153,7 @@ async def test_a_jump_stays_until_it_is_corrected_or_accepted(trust):
 
     trust.configure(FIRE_RULE, {"competence_id": LIFTING})
     assert await trust.run_night() == ["requirements-jump"]
-    assert await trust.list_doubts(date(2026, 2, 28)), "bridge.yaml applies to every month that is still open"
+    assert not await trust.list_doubts(date(2026, 2, 28)), "an earlier month keeps its own bridge.yaml"
     now = trust.rig.work.clock.now()
     assert await trust.commands.accept(VPD, IssueKind.REQUIREMENTS_JUMP, now - timedelta(hours=1)) == 0
     assert await trust.commands.accept(VPD, IssueKind.REQUIREMENTS_JUMP, now) == 1
