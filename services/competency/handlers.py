@@ -14,6 +14,7 @@ from services.competency import esr_confirmations, lms_certifications, queue, re
 from services.competency.comparison.comparer import FullFileComparer
 from services.competency.compliance import store as compliance
 from services.competency.deriver import DecisionDeriver, Mappings
+from services.competency.lms_assignments import store as lms_assignments
 from services.competency.mappings.commands import MappingCommands
 from services.competency.record_parsing import (
     add_named_deletions,
@@ -97,6 +98,7 @@ class CompetencyHandlers:
         received = [events.decode(message.type, message.body) for message in messages if message.type in events.TYPES]
         if lists := [item for item in received if isinstance(item, events.CertificationsListed)]:
             await self._on_certifications_listed(lists)
+        await self._save_lms_assignments(received)
         for event in received:
             if isinstance(event, events.PersonEvent):
                 key = (event.vpd, event.person.person_id)
@@ -171,6 +173,21 @@ class CompetencyHandlers:
                 taken = await queue.claim(uow.connection, waiting)
                 await self.deriver.derive_people(uow, mappings, dict.fromkeys(taken, NO_CAUSE))
         return configured + len(trusts) + len(waiting)
+
+    async def prune(self, vpd: str) -> None:
+        """Delete data that a trust no longer needs."""
+        await self._work.prune_counters(vpd)
+        async with self._work.engine.begin() as connection:
+            await lms_assignments.prune_history(connection, vpd, self._work.clock.today())
+
+    async def _save_lms_assignments(self, received: Sequence[events.Event]) -> None:
+        read_events = [event for event in received if isinstance(event, lms_assignments.ReadEvent)]
+        if not read_events:
+            return
+        async with self._work.engine.begin() as connection:
+            await lms_assignments.save_events(connection, read_events)
+        async with self._work.engine.begin() as connection:
+            await lms_assignments.mark_arrived(connection, read_events)
 
     async def _queue_shared_updates(self) -> None:
         async with self._work.reading() as connection:

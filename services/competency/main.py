@@ -66,7 +66,7 @@ def build(context: Context) -> Component:
         context.work,
         context.config.trusts,
         [
-            create_new_day_task(competency.tick, context.work.prune_counters),
+            create_new_day_task(competency.tick, competency.prune),
             create_month_end_task(context.work, context.config, client),
         ],
         METADATA,

@@ -152,6 +152,28 @@ LISTINGS: Final = Table(
     Column("certifications", JSONB, nullable=False),
 )
 
+LMS_ASSIGNMENTS: Final = Table(
+    "lms_assignments",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("user_id", BigInteger, primary_key=True),
+    Column("person_id", Text, primary_key=True),
+    Column("number", BigInteger, primary_key=True),
+    Column("content", JSON, nullable=False),
+)
+"""Each ``AssignmentsChanged``."""
+
+LMS_ASSIGNMENT_READS: Final = Table(
+    "lms_assignment_reads",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("number", BigInteger, primary_key=True),
+    Column("read_at", DateTime(timezone=True), nullable=False),
+    Column("checksum", BigInteger, nullable=False),
+    Column("has_arrived", Boolean, nullable=False, server_default="false"),
+)
+"""Each ``AssignmentsRead``, and whether all changes up to it are stored."""
+
 UPLOADS: Final = Table(
     "uploads",
     METADATA,

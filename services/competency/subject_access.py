@@ -5,6 +5,7 @@ from typing import Final
 from sqlalchemy import ColumnElement, select
 
 from services.competency import store
+from services.competency.lms_assignments.store import HISTORY_DAYS
 from services.competency.schema import (
     ANSWERS,
     DECISIONS,
@@ -12,6 +13,7 @@ from services.competency.schema import (
     DIFFERENCES,
     FACTS,
     HOLDINGS,
+    LMS_ASSIGNMENTS,
     PEOPLE,
     RECALLED_RECORDS,
     REDERIVE_QUEUE,
@@ -30,6 +32,7 @@ from shared.platform.subject_access import (
     DataSubject,
     PersonalDataTable,
     by_deleted_key,
+    by_lms_account,
     by_owner,
     by_person,
 )
@@ -55,6 +58,12 @@ PERSONAL_DATA: Final = (
     ),
     PersonalDataTable(
         HOLDINGS, "the person's achievements and their expiry dates", KEPT_WHILE_CURRENT, by_person(HOLDINGS)
+    ),
+    PersonalDataTable(
+        LMS_ASSIGNMENTS,
+        "the training that the LMS has assigned to the person",
+        f"while it is current, and for {HISTORY_DAYS} days after that",
+        by_lms_account(LMS_ASSIGNMENTS),
     ),
     PersonalDataTable(
         ANSWERS, "ESR's confirmations of the completions sent to it", KEPT_INDEFINITELY, by_person(ANSWERS)

@@ -3,6 +3,7 @@
 from typing import Final
 
 from sqlalchemy import (
+    JSON,
     BigInteger,
     Boolean,
     Column,
@@ -286,6 +287,29 @@ TOTARA_READS: Final = Table(
     Column("listing", BigInteger, nullable=False, server_default="0", comment="number of the last list"),
     Column("certifications", JSONB, nullable=False, server_default="[]", comment="the last list of the site's"),
 )
+
+LMS_ASSIGNMENTS: Final = Table(
+    "lms_assignments",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("user_id", BigInteger, primary_key=True),
+    Column("person_id", Text, primary_key=True),
+    Column("number", BigInteger, nullable=False),
+    Column("content", JSON, nullable=False),
+)
+"""The last ``AssignmentsChanged`` of each account and person."""
+
+LMS_ASSIGNMENT_READS: Final = Table(
+    "lms_assignment_reads",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("number", BigInteger, nullable=False),
+    Column("read_at", DateTime(timezone=True), nullable=False),
+    Column("last_user_id", BigInteger, comment="how far the read has got; null once it is complete"),
+    Column("since", DateTime(timezone=True), comment="when the previous complete read began"),
+    Column("is_requested", Boolean, nullable=False, comment="read again without waiting for the next day"),
+)
+"""Each trust's latest read of assignments."""
 
 MOODLE_READS: Final = Table(
     "moodle_reads",

@@ -2,8 +2,15 @@
 
 from typing import Final
 
-from services.ingest.schema import MENTIONS, MOODLE_COMPLETIONS, REPORTED, ROSTER
-from shared.platform.subject_access import KEPT_INDEFINITELY, PersonalDataTable, by_idnumber, by_person
+from services.ingest.schema import LMS_ASSIGNMENTS, MENTIONS, MOODLE_COMPLETIONS, REPORTED, ROSTER
+from shared.platform.subject_access import (
+    KEPT_INDEFINITELY,
+    KEPT_WHILE_CURRENT,
+    PersonalDataTable,
+    by_idnumber,
+    by_lms_account,
+    by_person,
+)
 
 PERSONAL_DATA: Final = (
     PersonalDataTable(ROSTER, "the last ESR file that included the person", KEPT_INDEFINITELY, by_person(ROSTER)),
@@ -18,6 +25,9 @@ PERSONAL_DATA: Final = (
         "rows from LMS reports, stored only as a digest",
         "until the row no longer appears in the LMS report",
         by_idnumber(REPORTED),
+    ),
+    PersonalDataTable(
+        LMS_ASSIGNMENTS, "the assignments last read from the LMS", KEPT_WHILE_CURRENT, by_lms_account(LMS_ASSIGNMENTS)
     ),
     PersonalDataTable(
         MOODLE_COMPLETIONS, "course completions read from Moodle", KEPT_INDEFINITELY, by_idnumber(MOODLE_COMPLETIONS)

@@ -36,6 +36,8 @@ from shared.events.confirmations import (
 )
 from shared.events.ingest import (
     ArchivePurged,
+    AssignmentsChanged,
+    AssignmentsRead,
     CertificationsListed,
     FeedSilent,
     FileCompleted,
@@ -50,6 +52,7 @@ from shared.events.ingest import (
     FileSplit,
     FilesRead,
     FullFilesSurplus,
+    ListedAssignment,
     ListedCertification,
     PeopleAbsent,
     SnapshotRequested,
@@ -99,6 +102,8 @@ __all__ = [
     "ApplicantOffered",
     "ApplicantWithdrawn",
     "ArchivePurged",
+    "AssignmentsChanged",
+    "AssignmentsRead",
     "Cause",
     "CertificationCompleted",
     "CertificationDelivered",
@@ -143,6 +148,7 @@ __all__ = [
     "HierarchyChanged",
     "Job",
     "Leaving",
+    "ListedAssignment",
     "ListedCertification",
     "LmsCompletion",
     "MappingMissing",

@@ -26,6 +26,8 @@ from shared.events.confirmations import (
 )
 from shared.events.ingest import (
     ArchivePurged,
+    AssignmentsChanged,
+    AssignmentsRead,
     CertificationsListed,
     FeedSilent,
     FileCompleted,
@@ -89,6 +91,8 @@ _EVENTS_BY_SERVICE: Final = {
         SnapshotRequested,
         ArchivePurged,
         CertificationsListed,
+        AssignmentsChanged,
+        AssignmentsRead,
     ),
     "people": (
         ApplicantOffered,

@@ -1,5 +1,7 @@
 """Events published by ``ingest``: file progress and anomalies."""
 
+from datetime import date, datetime
+
 import msgspec
 
 from shared.events.terms import Event
@@ -129,6 +131,55 @@ class CertificationsListed(Event, frozen=True, kw_only=True):
     number: int
     """Incremented whenever the list changes."""
     certifications: tuple[ListedCertification, ...]
+
+
+class ListedAssignment(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
+    """An account's assignment to a certification in Totara, or its enrolment in a course in Moodle."""
+
+    id: int
+    """The LMS's internal ID of the certification or course."""
+    certification: str
+    """Its ID number, which may be empty."""
+    title: str
+    assigned_on: date | None = None
+    due_on: date | None = None
+    """After a first completion this is the expiry. Moodle has no due dates."""
+    status: str = "assigned"
+    """The LMS's own verdict: ``assigned``, ``certified`` (also while the renewal window is open) or ``expired``."""
+    completed_on: date | None = None
+    expires_on: date | None = None
+    """As the LMS shows it, including any extension."""
+    is_bridge_made: bool = False
+    """Whether only the bridge made it, to record training."""
+    is_dismissed: bool = False
+    """Whether an administrator answered Totara's exception with "Do not assign"."""
+
+
+class AssignmentsChanged(Event, frozen=True, kw_only=True):
+    """All assignments of an LMS account, published when a read finds that any of them has changed."""
+
+    number: int
+    """The number of the read."""
+    user_id: int
+    person_id: str
+    """Empty if the account is not linked to a person. When it changes, the earlier person gets an empty list."""
+    name: str = ""
+    """Only for an account without a person."""
+    is_suspended: bool = False
+    assignments: tuple[ListedAssignment, ...] = ()
+    ended_on: dict[int, date] = msgspec.field(default_factory=dict)
+    """The days on which assignments have ended or been dismissed since the previous read, by ``id``, if known."""
+    deleted_on: date | None = None
+
+
+class AssignmentsRead(Event, frozen=True, kw_only=True):
+    """The LMS's assignments have been read to the end. Published once a day."""
+
+    number: int
+    read_at: datetime
+    """When the read began."""
+    checksum: int
+    """The sum of the last ``AssignmentsChanged.number`` of each user and person. A lower sum means missing events."""
 
 
 class ArchivePurged(Event, frozen=True, kw_only=True):

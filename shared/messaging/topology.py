@@ -111,6 +111,8 @@ QUEUES: Final = (
             "confirmations.*",
             "ingest.FileCompleted",
             "ingest.CertificationsListed",
+            "ingest.AssignmentsChanged",
+            "ingest.AssignmentsRead",
             "outbound.CertificationDelivered",
             "outbound.WithdrawalRejected",
             "outbound.RecordSuperseded",

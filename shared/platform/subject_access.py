@@ -71,3 +71,14 @@ def by_deleted_key(deletions: Table, facts: Table) -> Callable[[DataSubject], Co
 def by_idnumber(table: Table) -> Callable[[DataSubject], ColumnElement[bool]]:
     """Find rows by the person's LMS idnumber."""
     return lambda subject: one_of(table.c.user_idnumber, subject.idnumbers)
+
+
+def by_lms_account(table: Table) -> Callable[[DataSubject], ColumnElement[bool]]:
+    """Find a person's rows, and those of their LMS accounts from a time when they were linked to nobody."""
+
+    def condition(subject: DataSubject) -> ColumnElement[bool]:
+        own = table.alias()
+        user_ids = select(own.c.user_id).where(own.c.vpd == subject.vpd, one_of(own.c.person_id, subject.person_ids))
+        return table.c.user_id.in_(user_ids) & one_of(table.c.person_id, (*subject.person_ids, ""))
+
+    return condition

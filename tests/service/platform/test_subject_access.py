@@ -40,7 +40,7 @@ IMPERSONAL_TABLES: Final = {
     "competency": {
         "mapping_versions", "mapping_state", "mapping_actions", "missing", "comparisons", "listings", "told", "gates",
         "waiting", "heard", "organisations", "month_ends", "figure_imports", "recalls", "competence_names",
-        "requirement_versions", "requirement_state", "requirement_actions",
+        "requirement_versions", "requirement_state", "requirement_actions", "lms_assignment_reads",
     },
     "outbound": {
         "gates", "waiting", "heard", "outfiles", "counters", "delivered", "hierarchy", "guards", "policies", "sites",
@@ -49,7 +49,7 @@ IMPERSONAL_TABLES: Final = {
     "confirmations": {"sent_files", "cmc_files", "files_read"},
     "ingest": {
         "files", "line_codes", "answers", "requests", "actions", "feeds", "alarms", "collected", "moodle_reads",
-        "totara_reads", "feed_findings", "column_choices",
+        "totara_reads", "feed_findings", "column_choices", "lms_assignment_reads",
     },
 }  # fmt: skip
 """Tables of org units, files, rules and counters. ``outfiles`` keeps whole files for a time, like the archive.

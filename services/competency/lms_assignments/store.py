@@ -1,0 +1,125 @@
+"""Stores each version of an account's assignments under the number of its read, so that order does not matter."""
+
+from collections.abc import Sequence
+from datetime import date, datetime, timedelta
+from typing import Final
+
+import msgspec
+from sqlalchemy import delete, func, select, text
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.competency.lms_assignments.history import LmsAssignment, UnreadPeriod, list_assignments, list_at_end
+from services.competency.schema import LMS_ASSIGNMENT_READS as READS
+from services.competency.schema import LMS_ASSIGNMENTS
+from shared.common.clock import LONDON
+from shared.db.bulk import build_bulk_insert, execute_in_key_order, to_json
+from shared.events import AssignmentsChanged, AssignmentsRead
+
+HISTORY_DAYS: Final = 800
+"""A month can be restated for two years."""
+
+ReadEvent = AssignmentsChanged | AssignmentsRead
+
+_DECODER: Final = msgspec.json.Decoder(AssignmentsChanged)
+_READ_DAY: Final = func.date(func.timezone(LONDON.key, READS.c.read_at))
+
+
+async def load_assignments(connection: AsyncConnection, vpd: str, day: date) -> list[LmsAssignment]:
+    """Return the assignments at the end of a day. The answer is final once a later day's read has arrived."""
+    reads = select(
+        func.max(READS.c.number).filter(day >= _READ_DAY),
+        func.max(_READ_DAY).filter(day >= _READ_DAY),
+        func.min(READS.c.number).filter(day < _READ_DAY),
+    ).where(READS.c.vpd == vpd, READS.c.has_arrived)
+    last_number, last_day, next_number = (await connection.execute(reads)).one()
+    before = await _load_accounts(connection, vpd, 0, last_number or 0)
+    changed = await _load_accounts(connection, vpd, last_number or 0, next_number or 0)
+    period = UnreadPeriod(last_day or date.min, day)
+    assignments: list[LmsAssignment] = []
+    for user_id in sorted(before.keys() | changed.keys()):
+        if user_id in changed:
+            assignments += list_at_end(period, before.get(user_id), changed[user_id])
+        else:
+            assignments += list_assignments(before[user_id])
+    return assignments
+
+
+async def load_read_at(connection: AsyncConnection, vpd: str) -> datetime | None:
+    """Return when the newest read that has wholly arrived began."""
+    query = select(func.max(READS.c.read_at)).where(READS.c.vpd == vpd, READS.c.has_arrived)
+    read_at: datetime | None = await connection.scalar(query)
+    return read_at
+
+
+async def save_events(connection: AsyncConnection, received: Sequence[ReadEvent]) -> None:
+    """Store changed accounts and the ends of reads. Nothing counts until ``mark_arrived`` finds its read whole."""
+    versions: dict[object, tuple[object, ...]] = {}
+    reads: dict[object, tuple[object, ...]] = {}
+    for event in received:
+        if isinstance(event, AssignmentsChanged):
+            versions[event.vpd, event.user_id, event.person_id, event.number] = (to_json(event),)
+        else:
+            reads[event.vpd, event.number] = (event.read_at, event.checksum)
+    await execute_in_key_order(connection, _UPSERT_VERSIONS, _VERSION_COLUMNS, versions)
+    await execute_in_key_order(connection, _UPSERT_READS, _READ_COLUMNS, reads)
+
+
+async def mark_arrived(connection: AsyncConnection, received: Sequence[ReadEvent]) -> None:
+    """Mark the reads that these events complete. Commit the events first, so that the last replica sees them all."""
+    for vpd in sorted({event.vpd for event in received}):
+        oldest = min(event.number for event in received if event.vpd == vpd)
+        await connection.execute(_MARK_ARRIVED, {"vpd": vpd, "oldest": oldest})
+
+
+async def prune_history(connection: AsyncConnection, vpd: str, today: date) -> None:
+    """Delete the versions that were replaced more than ``HISTORY_DAYS`` ago."""
+    is_old = today - timedelta(days=HISTORY_DAYS) > _READ_DAY
+    query = select(func.max(READS.c.number)).where(READS.c.vpd == vpd, READS.c.has_arrived, is_old)
+    number = await connection.scalar(query)
+    if number:
+        await connection.execute(_DELETE_REPLACED, {"vpd": vpd, "number": number})
+        await connection.execute(delete(READS).where(READS.c.vpd == vpd, READS.c.number < number))
+
+
+async def _load_accounts(
+    connection: AsyncConnection, vpd: str, after: int, up_to: int
+) -> dict[int, AssignmentsChanged]:
+    """Return the last version of each account that changed in a range of reads."""
+    if up_to <= after:
+        return {}
+    accounts: dict[int, AssignmentsChanged] = {}
+    for content in await connection.scalars(_LAST_VERSIONS, {"vpd": vpd, "after": after, "up_to": up_to}):
+        account = _DECODER.decode(content)
+        # An account that has changed hands also has an empty version for its earlier person.
+        if account.assignments or account.user_id not in accounts:
+            accounts[account.user_id] = account
+    return accounts
+
+
+_VERSION_COLUMNS: Final = ("vpd", "user_id", "person_id", "number", "content")
+_READ_COLUMNS: Final = ("vpd", "number", "read_at", "checksum")
+_UPSERT_VERSIONS: Final = build_bulk_insert(LMS_ASSIGNMENTS, _VERSION_COLUMNS, on_conflict="update")
+_UPSERT_READS: Final = build_bulk_insert(READS, _READ_COLUMNS, on_conflict="update")
+
+_LAST_VERSIONS: Final = text("""
+SELECT (SELECT CAST(a.content AS text) FROM competency.lms_assignments a
+    WHERE (a.vpd, a.user_id, a.person_id, a.number) = (:vpd, newest.user_id, newest.person_id, newest.number))
+FROM (SELECT user_id, person_id, max(number) AS number FROM competency.lms_assignments
+    WHERE vpd = :vpd AND number > :after AND number <= :up_to GROUP BY user_id, person_id) newest
+ORDER BY newest.number DESC
+""")
+
+# The sum is higher than the checksum while an erasure has reached ingest but not this service.
+_MARK_ARRIVED: Final = text("""
+UPDATE competency.lms_assignment_reads r SET has_arrived = true
+WHERE r.vpd = :vpd AND r.number >= :oldest AND NOT r.has_arrived AND r.checksum <= (
+    SELECT COALESCE(sum(number), 0) FROM (SELECT max(a.number) AS number FROM competency.lms_assignments a
+        WHERE a.vpd = r.vpd AND a.number <= r.number GROUP BY a.user_id, a.person_id) newest)
+""")
+
+_DELETE_REPLACED: Final = text("""
+DELETE FROM competency.lms_assignments old WHERE old.vpd = :vpd AND old.number < :number AND EXISTS (
+    SELECT FROM competency.lms_assignments a
+    WHERE (a.vpd, a.user_id, a.person_id) = (old.vpd, old.user_id, old.person_id)
+        AND a.number > old.number AND a.number <= :number)
+""")
