@@ -26,6 +26,9 @@ create table if not exists course (
     aggregation integer not null, tracks_completion integer not null, has_manual_enrolment integer not null);
 create table if not exists enrolment (
     course integer not null, user integer not null, method text not null, primary key (course, user, method));
+alter table enrolment add column created integer not null default 0;
+create table if not exists unenrolment (
+    course integer not null, user integer not null, time integer not null, primary key (user, course));
 create index if not exists enrolment_user on enrolment (user);
 create table if not exists visit (course integer not null, user integer not null, primary key (course, user));
 create table if not exists activity (
@@ -135,7 +138,9 @@ class Courses:
     def enrol(self, course: int, user: int = NO_USER, method: str = "manual", *, welcomes: bool = False) -> None:
         """Enrol a user, with or without a welcome message. Without a user, only the enrolment method is added."""
         with database.transaction(self._state) as db:
-            cursor = db.execute("insert or ignore into enrolment values (?, ?, ?)", (course, user, method))
+            cursor = db.execute(
+                "insert or ignore into enrolment values (?, ?, ?, ?)", (course, user, method, int(self._clock()))
+            )
             if welcomes and cursor.rowcount:
                 mail.send(db, user, mail.WELCOME)
 
@@ -148,6 +153,7 @@ class Courses:
         """Remove all of a user's enrolments. Completions are kept but hidden."""
         with database.transaction(self._state) as db:
             db.execute("delete from enrolment where course = ? and user = ?", (course, user))
+            db.execute("replace into unenrolment values (?, ?, ?)", (course, user, int(self._clock())))
 
     def complete_activity(self, course: int, user: int, activity: int = 1, *, at: int = 0) -> None:
         """Complete an activity now, or ``at`` a time. It counts immediately for an enrolled user."""

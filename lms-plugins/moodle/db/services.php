@@ -154,6 +154,13 @@ $functions = [
         'type' => 'read',
         'capabilities' => 'local/esrbridge:exchange',
     ],
+    'local_esrbridge_list_requirements' => [
+        'classname' => local_esrbridge\external\training::class,
+        'methodname' => 'list_requirements',
+        'description' => 'Returns a page of users with their enrolments.',
+        'type' => 'read',
+        'capabilities' => 'local/esrbridge:exchange, moodle/user:viewalldetails',
+    ],
     'local_esrbridge_get_changes' => [
         'classname' => local_esrbridge\external\training::class,
         'methodname' => 'get_changes',

@@ -62,6 +62,10 @@ function xmldb_local_esrbridge_upgrade(int $oldversion): bool {
         local_esrbridge\archived_files::keep_all();
         upgrade_plugin_savepoint(true, 2026123100, 'local', 'esrbridge');
     }
+    if ($oldversion < 2026123101) {
+        local_esrbridge_upgrade_services('get_changes', ['list_requirements']);
+        upgrade_plugin_savepoint(true, 2026123101, 'local', 'esrbridge');
+    }
     return true;
 }
 

@@ -32,6 +32,7 @@ final class operations {
         'record_completions' => [completions::class, 'record'],
         'withdraw_completions' => [completions::class, 'withdraw'],
         'assignment_list' => [own_assignments::class, 'list_page'],
+        'requirement_list' => [requirements::class, 'list_page'],
         'remove_assignments' => [own_assignments::class, 'remove'],
         'add_evidence' => [evidence::class, 'add'],
         'withdraw_evidence' => [evidence::class, 'withdraw'],

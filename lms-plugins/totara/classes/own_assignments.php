@@ -72,6 +72,24 @@ final class own_assignments {
         });
     }
 
+    /**
+     * Completes the plugin's table, and returns condition().
+     */
+    public static function prepare_condition(): string {
+        self::load_libraries();
+        self::infer_unrecorded();
+        return self::condition();
+    }
+
+    /**
+     * Returns SQL that is true if the assignment a, of the plugin's row made, is still the bridge's.
+     */
+    private static function condition(): string {
+        // MySQL can give a deleted assignment's id to another, so the CASE checks whose it is.
+        $type = 'CASE WHEN a.programid = made.programid AND a.assignmenttypeid = made.userid THEN a.assignmenttype END';
+        return "COALESCE(a.completiontime, 0) <= 0 AND a.completionevent = 0 AND $type = " . ASSIGNTYPE_INDIVIDUAL;
+    }
+
     private static function remove_row(array $row, ?\stdClass $user): array {
         if (!$user) {
             return operations::outcome('refused', 'unknown-account');
@@ -109,11 +127,8 @@ final class own_assignments {
                   JOIN {prog} p ON p.id = made.programid
                   JOIN {user} u ON u.id = made.userid AND u.deleted = 0
              LEFT JOIN {certif_completion} c ON c.certifid = p.certifid AND c.userid = u.id
-                 WHERE $where AND p.idnumber <> '' AND COALESCE(a.completiontime, 0) <= 0 AND a.completionevent = 0
-                       AND CASE WHEN a.programid = p.id AND a.assignmenttypeid = u.id THEN a.assignmenttype END = ?
-              ORDER BY made.id";
-        // MySQL can give a deleted assignment's id to another, so the CASE checks whose it is.
-        $params[] = ASSIGNTYPE_INDIVIDUAL;
+                 WHERE $where AND p.idnumber <> '' AND " . self::condition() . '
+              ORDER BY made.id';
         return $DB->get_records_sql($sql, $params, 0, self::ROWS_PER_PAGE);
     }
 

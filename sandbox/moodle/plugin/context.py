@@ -36,6 +36,7 @@ create table if not exists plugin_evidence (
     expires integer not null, primary key (user, reference));
 create table if not exists plugin_enrolment (
     user integer not null, course integer not null, primary key (user, course));
+alter table plugin_enrolment add column created integer not null default 0;
 create table if not exists recompletion_archive (
     user integer not null, course integer not null, completed integer not null, primary key (user, course, completed));
 """

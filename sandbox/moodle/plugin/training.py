@@ -109,8 +109,9 @@ def _record_day(ledger: Ledger, row: Json, *, enrolled: set[tuple[int, int]], is
     enrolled.add(key)
     if not is_preview:
         if enrols:
-            db.execute("insert into enrolment values (?, ?, 'manual')", key)
-            db.execute("insert or ignore into plugin_enrolment (course, user) values (?, ?)", key)
+            values = (*key, ledger.context.tick() // 1_000_000)
+            db.execute("insert into enrolment values (?, ?, 'manual', ?)", values)
+            db.execute("replace into plugin_enrolment (course, user, created) values (?, ?, ?)", values)
         apply_ledger(ledger)
     return build_outcome("certified" if ledger.choose_valid() is record else "history") | {"enrols": enrols}
 

@@ -30,6 +30,9 @@ create table if not exists certif_visit (assignmentid integer primary key, time 
 create table if not exists certif_shared_course (certifid integer not null, otherid integer not null);
 create table if not exists certif_exception (
     id integer primary key autoincrement, userid integer not null, certifid integer not null);
+alter table certif_exception add column is_dismissed integer not null default 0;
+-- The completion log's entries for unassignments and dismissed exceptions
+create table if not exists certif_end (userid integer not null, certifid integer not null, time integer not null);
 create table if not exists certif_completion (
     id integer primary key autoincrement, userid integer not null, certifid integer not null, state text not null,
     completed integer not null default 0, opens integer not null default 0, expires integer not null default 0,
@@ -220,6 +223,7 @@ def has_duplicate_course(db: sqlite3.Connection, userid: int, certifid: int) -> 
 
 def unassign(db: sqlite3.Connection, userid: int, certifid: int, now: int) -> None:
     """Unassign a user. Their record moves to the history, marked ``unassigned``, unless they were only assigned."""
+    state.insert(db, "certif_end", {"userid": userid, "certifid": certifid, "time": now})
     old = get_record(db, userid, certifid)
     if old.state != ASSIGNED:
         row = history_row(userid, certifid, old, now)

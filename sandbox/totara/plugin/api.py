@@ -13,7 +13,7 @@ from sandbox.totara import state
 from sandbox.totara.certifications import state as certs
 from sandbox.totara.certifications.rules import METHODS, UnusableSettingsError, shift_timestamp
 from sandbox.totara.engine import RefusedError
-from sandbox.totara.plugin import feed, jobs, links, listing, own_assignments, tables
+from sandbox.totara.plugin import feed, jobs, links, listing, own_assignments, requirements, tables
 from sandbox.totara.plugin.comparison import Comparison
 from sandbox.totara.plugin.records import RecordingOptions
 from sandbox.totara.plugin.writes import UserWriter, build_outcome
@@ -32,7 +32,7 @@ _VERSIONS: Final = {
     3: "2026122601",
     4: "2026122900",
     5: "2026122902",
-    6: "2026123100",
+    6: "2026123101",
 }
 _FIRST_PROTOCOL: Final = {
     **dict.fromkeys(("changes", "account_list", "training_list"), 2),
@@ -40,7 +40,7 @@ _FIRST_PROTOCOL: Final = {
     **dict.fromkeys(("adopt_jobs", "restore_jobs", "send_login_messages", "preview_completions"), 3),
     "health": 4,
     "deleted_accounts": 5,
-    **dict.fromkeys(("assignment_list", "remove_assignments"), 6),
+    **dict.fromkeys(("assignment_list", "remove_assignments", "requirement_list"), 6),
 }
 
 Handler = Callable[[Comparison, Json], Json]
@@ -102,6 +102,7 @@ class SandboxPlugin:
             "preview_completions": partial(_preview_completions, self._settings),
             "assignment_list": own_assignments.list_page,
             "remove_assignments": partial(_process_rows, own_assignments.remove),
+            "requirement_list": requirements.list_page,
             "training_list": listing.list_training,
             "standings": partial(feed.read_page, with_removals=False),
             "changes": partial(feed.read_page, with_removals=True),

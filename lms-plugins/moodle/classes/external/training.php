@@ -25,6 +25,7 @@ use local_esrbridge\cursor;
 use local_esrbridge\evidence;
 use local_esrbridge\feed;
 use local_esrbridge\listing;
+use local_esrbridge\requirements;
 use local_esrbridge\writes;
 
 /**
@@ -207,6 +208,36 @@ final class training extends base {
      */
     public static function withdraw_evidence_returns(): external_multiple_structure {
         return self::outcomes();
+    }
+
+    /**
+     * Describes the parameters of list_requirements().
+     *
+     * @return external_function_parameters
+     */
+    public static function list_requirements_parameters(): external_function_parameters {
+        return new external_function_parameters(self::values(['cursor', 'since']));
+    }
+
+    /**
+     * Returns a page of users with their enrolments.
+     *
+     * @param string $cursor
+     * @param string $since
+     * @return array
+     */
+    public static function list_requirements(string $cursor, string $since): array {
+        [$cursor, $since] = self::begin(__FUNCTION__, func_get_args(), ['moodle/user:viewalldetails']);
+        return requirements::list_page((int) $cursor, (int) $since);
+    }
+
+    /**
+     * Describes the result of list_requirements().
+     *
+     * @return external_single_structure
+     */
+    public static function list_requirements_returns(): external_single_structure {
+        return new external_single_structure(self::values(['records', 'cursor', 'more']));
     }
 
     /**

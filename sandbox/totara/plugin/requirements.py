@@ -1,0 +1,59 @@
+"""Lists each user's certification records, with how they came to be assigned."""
+
+import sqlite3
+from functools import cache, partial
+from typing import Final
+
+from sandbox import plugin_requirements
+from sandbox.site_calendar import SiteCalendar
+from sandbox.totara.certifications import assignments
+from sandbox.totara.certifications import state as certs
+from sandbox.totara.plugin.comparison import Comparison
+from shared.common.json_types import Json
+
+_RECORDS: Final = """
+select r.*, c.idnumber, c.shortname, p.due,
+    (select max(time) from cert_event e
+        where (e.userid, e.certifid, e.name) = (r.userid, r.certifid, 'program_assigned')) as assigned,
+    a.id in (select assignmentid from plugin_assignment)
+        and a.id not in (select assignmentid from certif_individual_due) as is_own,
+    a.id is null or exists (select 1 from certif_exception x
+        where (x.userid, x.certifid) = (r.userid, r.certifid) and x.is_dismissed) as is_dismissed
+from certif_completion r left join prog_completion p using (userid, certifid)
+left join certif_assignment a using (userid, certifid) join certif c on c.id = r.certifid
+where r.userid = ? order by c.id
+"""
+_ENDS: Final = "select certifid, min(time) from certif_end where userid = ? and time >= ? group by certifid"
+
+
+def list_page(comparison: Comparison, params: Json) -> Json:
+    """Return a page of users."""
+    db, calendar = comparison.db, comparison.calendar
+    find_members = cache(partial(assignments.find_due_dates, db))
+
+    def describe(userid: int) -> Json:
+        records = []
+        for row in db.execute(_RECORDS, (userid,)).fetchall():
+            is_own = bool(row["is_own"]) and userid not in find_members(row["certifid"])
+            records.append(_describe_record(calendar, row) | {"is_bridge_made": is_own})
+        ends = db.execute(_ENDS, (userid, int(params["since"]))).fetchall() if params.get("since") else []
+        return {"assignments": records, "ended_on": {certifid: calendar.to_day(time) for certifid, time in ends}}
+
+    return plugin_requirements.list_page(db, params.get("cursor") or "", describe)
+
+
+def _describe_record(calendar: SiteCalendar, row: sqlite3.Row) -> Json:
+    times = {
+        "assigned_on": row["assigned"],
+        "due_on": row["due"],
+        "completed_on": row["completed"],
+        "expires_on": row["due"] if row["state"] == certs.EXPIRED else row["expires"],
+    }
+    return {
+        "id": row["certifid"],
+        "certification": row["idnumber"],
+        "title": row["shortname"],
+        "status": certs.CERTIFIED if row["state"] == certs.WINDOW_OPEN else row["state"],
+        "is_dismissed": bool(row["is_dismissed"]),
+        **{name: calendar.to_day(time or 0) or None for name, time in times.items()},
+    }
