@@ -18,6 +18,7 @@ from services.ingest.checking.admission import AdmissionController, build_policy
 from services.ingest.esr.files import EsrFileSource
 from services.ingest.fair_share import FileSlots
 from services.ingest.handlers import QUEUE, FileAccountant
+from services.ingest.lms.assignment_store import DatabaseAssignmentStore
 from services.ingest.lms.files import LmsFileSource
 from services.ingest.lms.readers import FeedPoller
 from services.ingest.non_staff.files import NonStaffFileSource
@@ -81,8 +82,7 @@ def build(context: Context) -> Component:
         )
         sources[trust.vpd, "trust"] = NonStaffFileSource(work.clock)
         sources[trust.vpd, "posts"] = build_post_source(trust, profiles[trust.vpd])
-    reads_basis = not context.config.upgrade.find_lacking("0.4.0")
-    pollers = [FeedPoller(work, trusts, archive.path, feed, reads_basis=reads_basis) for feed in list_feeds()]
+    pollers = _build_pollers(context, archive)
     slots = FileSlots()
     scanner = InboxScanner(work, sources, context.files, archive, context.settle_seconds, slots)
     collector = FileCollector(work, context.config, context.files, context.settle_seconds, scanner.would_overwrite)
@@ -173,6 +173,20 @@ def build(context: Context) -> Component:
         build_router=partial(_build_router, context, sources, requests, archive, has_unread),
         sender_routes=SENDER_ROUTES,
     )
+
+
+def _build_pollers(context: Context, archive: Archive) -> list[FeedPoller]:
+    work, trusts = context.work, context.config.trusts
+    is_upgraded = not context.config.upgrade.find_lacking("0.4.0")
+    stores = {
+        trust.vpd: DatabaseAssignmentStore(work, trust.vpd, list_neighbours(context.config, trust))
+        for trust in trusts
+        if is_upgraded  # an earlier competency service would drop the events
+    }
+    return [
+        FeedPoller(work, trusts, archive.path, feed, reads_basis=is_upgraded, assignment_stores=stores)
+        for feed in list_feeds()
+    ]
 
 
 def _build_router(

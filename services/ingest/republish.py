@@ -1,10 +1,11 @@
-"""Republishes completed files and certification lists, and resends the records of incomplete files."""
+"""Republishes completed files, certification lists and assignments, and resends the records of incomplete files."""
 
 from typing import Final
 
 from sqlalchemy import select
 
 from services.ingest.handlers import publish_file_completed
+from services.ingest.lms.assignment_store import republish_assignments
 from services.ingest.lms.certification_list import republish_certifications
 from services.ingest.schema import FILES
 from services.ingest.splitting import leases
@@ -31,5 +32,6 @@ async def resend_records(uow: UnitOfWork, vpd: str, after: str, limit: int) -> s
 PUBLISHERS: Final[dict[str, StatePublisher]] = {
     "files": publish_files,
     "certifications": republish_certifications,
+    "assignments": republish_assignments,
     "records": resend_records,
 }

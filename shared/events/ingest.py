@@ -152,7 +152,7 @@ class ListedAssignment(msgspec.Struct, frozen=True, omit_defaults=True, gc=False
     is_bridge_made: bool = False
     """Whether only the bridge made it, to record training."""
     is_dismissed: bool = False
-    """Whether an administrator answered Totara's exception with "Do not assign"."""
+    """Whether an administrator answered Totara's exception with "Do not assign", or only a record is left."""
 
 
 class AssignmentsChanged(Event, frozen=True, kw_only=True):

@@ -11,6 +11,7 @@ from shared.common.clock import Clock
 from shared.lms.account_settings import FieldMapping, LinkSettings
 from shared.lms.driver_state import DriverStateStorage
 from shared.lms.reader_port import ReaderStore
+from shared.lms.requirement_feed import AssignmentStore
 from shared.lms.settings import Routing, SiteSettings
 from shared.lms.writer_port import Account
 
@@ -76,3 +77,5 @@ class ReaderContext(Generic[SettingsT]):
     """False while the trust only plans, when the LMS has none of its accounts yet."""
     reads_basis: bool = True
     """False while a release that ignores a completion's basis runs. The plugin reports it afterwards."""
+    assignments: AssignmentStore | None = None
+    """None if assignments are not to be read."""

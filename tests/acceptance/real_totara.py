@@ -181,6 +181,12 @@ class RealSite(RealProduct, Site):
     def share_course(self, certification, other):
         self.act("share_course", certifications=[certification, other])
 
+    def dismiss_exception(self, idnumber, certification):
+        self.act("dismiss_exception", user=idnumber, certification=certification)
+
+    def count_certified(self):
+        return tuple(json.loads(self.act("count_certified")))
+
     def set_due_date(self, idnumber, certification, day):
         self.act("set_due_date", user=idnumber, certification=certification, time=to_timestamp(day))
 

@@ -178,6 +178,22 @@ class SimulatedSite(Site):
     def share_course(self, certification, other):
         self.totara.share_course(certification, other)
 
+    def dismiss_exception(self, idnumber, certification):
+        rows = "userid = ? and certifid in (select id from certif where idnumber = ?)"
+        key, now = (self.account(idnumber).id, certification), int(self._clock.now().timestamp())
+        with self._transaction() as db:
+            db.execute(f"update certif_exception set is_dismissed = 1 where {rows}", key)
+            db.execute(
+                f"insert into certif_end select userid, certifid, ? from certif_exception where {rows}", (now, *key)
+            )
+
+    def count_certified(self):
+        query = (
+            "select sum(completed > 0), count(*) from certif_completion join user u on u.id = userid and not deleted"
+        )
+        with self._transaction() as db:
+            return tuple(db.execute(query).fetchone())
+
     def set_due_date(self, idnumber, certification, day):
         self._mark_assignment("certif_individual_due", idnumber, certification, day)
 

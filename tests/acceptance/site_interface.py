@@ -278,6 +278,14 @@ class Site(ABC):
         """Put one course into both certifications."""
 
     @abstractmethod
+    def dismiss_exception(self, idnumber: Person, certification: str) -> None:
+        """Answer a person's exception with "Do not assign"."""
+
+    @abstractmethod
+    def count_certified(self) -> tuple[int, int]:
+        """Return how many rows of the certification completion report are certified, and how many there are."""
+
+    @abstractmethod
     def set_due_date(self, idnumber: Person, certification: str, day: date) -> None:
         """Give a person's individual assignment a due date."""
 

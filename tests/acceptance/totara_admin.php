@@ -217,6 +217,26 @@ final class admin_actions {
         }
     }
 
+    public function dismiss_exception() {
+        global $DB;
+        $row = $DB->get_record('prog_exception', ['programid' => $this->program->id, 'userid' => $this->user->id], '*', MUST_EXIST);
+        $exception = new \totara_program\exception\duplicate_course($this->program->id, $row);
+        self::check($exception->handle(\totara_program\exception\manager::SELECTIONACTION_DISMISS_EXCEPTION));
+    }
+
+    /** Builds a report with the column "Is certified", and counts its rows. */
+    public function count_certified() {
+        global $CFG, $DB;
+        require_once($CFG->dirroot . '/totara/reportbuilder/lib.php');
+        $id = $DB->insert_record('report_builder', ['fullname' => 'Compliance', 'shortname' => uniqid('report'),
+            'source' => 'certification_completion', 'hidden' => 0, 'accessmode' => 0, 'contentmode' => 0, 'embedded' => 0]);
+        $DB->insert_record('report_builder_columns',
+            ['reportid' => $id, 'type' => 'certcompletion', 'value' => 'iscertified', 'heading' => 'Certified', 'sortorder' => 1]);
+        [$sql, $params] = reportbuilder::create($id)->build_query(false, true);
+        $rows = iterator_to_array($DB->get_recordset_sql($sql, $params), false);
+        echo json_encode([array_sum(array_column($rows, 'certcompletion_iscertified')), count($rows)]);
+    }
+
     public function set_due_date() {
         global $DB;
         $id = $DB->get_field('prog_assignment', 'id', $this->assignment_key(), MUST_EXIST);

@@ -22,6 +22,7 @@ from shared.lms.contexts import ReaderContext
 from shared.lms.finding import Finding
 from shared.lms.product import Feed, FeedContent, ReadLock
 from shared.lms.registry import PRODUCTS
+from shared.lms.requirement_feed import AssignmentStore
 from shared.lms.throttle import RateLimitedTransport
 from shared.network.http_client import create_external_transport
 from shared.network.transport.poller import ConnectionPoller, PollResult, PollSettings, PollTarget
@@ -43,12 +44,14 @@ class FeedPoller:
         pace: PollSettings | None = None,
         transport: httpx2.AsyncBaseTransport | None = None,
         reads_basis: bool = True,
+        assignment_stores: Mapping[str, AssignmentStore] | None = None,
     ) -> None:
         self.name = feed.name
         self._work = work
         self._archive_path = archive_path
         self._feed = feed
         self._reads_basis = reads_basis
+        self._assignment_stores = assignment_stores or {}
         self._product = next(product.name for product in PRODUCTS if feed in product.feeds)
         self._local_locks: defaultdict[ReadLock, asyncio.Lock] = defaultdict(asyncio.Lock)
         polls = {
@@ -86,6 +89,7 @@ class FeedPoller:
             transport,
             is_live=trust.mode == "live",
             reads_basis=self._reads_basis,
+            assignments=self._assignment_stores.get(trust.vpd),
         )
         # Closing the transport only drops its connections. It keeps its rate limit and is reused for the next poll.
         async with self._acquire(self._feed.get_lock(trust.vpd, trust.lms)) as is_held, aclosing(transport):

@@ -10,6 +10,7 @@ from shared.lms.linking_port import AccountLink
 from shared.lms.products.moodle.plugin.client import PluginClient
 from shared.lms.products.moodle.plugin.writer import MoodlePluginWriter
 from shared.lms.products.moodle.writer import MoodleRest
+from shared.lms.requirement_feed import fetch_page
 from shared.lms.reset_port import DueReset
 from shared.lms.web_services.client import MoodleClient
 from shared.lms.writer_port import Certification, Evidence
@@ -26,6 +27,7 @@ class MoodleRig:
         settings = LmsSettings.model_validate(site.lms_settings | {"driver": "moodle-rest", "moodle": moodle})
         token = settings.token_file.read_text("ascii")
         client = PluginClient(MoodleClient(settings.url, lambda: token, timeout=30, variables=1000))
+        self.client = client
         self.plugin = MoodlePluginWriter(client, (), settings.time_zone)
         self.rest = MoodleRest(settings, (), lambda: token, records=FakeBridgeRecords(LEARNER))
 
@@ -158,3 +160,27 @@ async def test_rating_has_an_expiry_only_if_it_can_be_written_again(rig):
         ("FIRE", fire.completed_on): fire.expires_on,
         ("E1", item.completed_on): item.expires_on,
     }
+
+
+async def test_enrolments_are_listed_with_who_made_them_and_when_they_ended(rig):
+    async def read_accounts():
+        yesterday = rig.clock.now() - timedelta(days=1)
+        page = await fetch_page(lambda params: rig.client.request("list_requirements", dict, **params), 0, yesterday)
+        return {account.key: account for account in page.accounts}
+
+    rig.site.add_account("agency", suspended=True)
+    rig.site.assign("agency", "FIRE")
+    await rig.plugin.record_completion([Certification(KEY, "FIRE", str(rig.day(-10)), str(rig.day(300)))])
+    accounts = await read_accounts()
+    (required,), (copy,) = accounts["agency"].assignments, accounts[KEY].assignments
+    assert (required.certification, required.status, required.assigned_on) == ("FIRE", "assigned", rig.day(0))
+    assert (copy.status, copy.completed_on, copy.expires_on) == ("certified", rig.day(-10), rig.day(300))
+    assert (required.is_bridge_made, copy.is_bridge_made, accounts["agency"].is_suspended) == (False, True, True)
+
+    rig.site.unassign("agency", "FIRE")
+    rig.clock.set(rig.clock.now() + timedelta(hours=1))
+    rig.site.unassign(KEY, "FIRE")
+    rig.site.assign(KEY, "FIRE")
+    accounts = await read_accounts()
+    assert (accounts["agency"].assignments, accounts["agency"].ended_on) == ((), {required.id: rig.day(0)})
+    assert [row.is_bridge_made for row in accounts[KEY].assignments] == [False]

@@ -49,7 +49,7 @@ class TotaraRig:
         self.archive = folder / "archive"
         self.archive.mkdir()
 
-    async def poll(self) -> list[tuple[str, str, str]]:
+    async def poll(self, **options) -> list[tuple[str, str, str]]:
         """Poll the site and return the rows that are published as a result."""
         transport = httpx2.ASGITransport(create_app(self.totara))
         reader = FeedPoller(
@@ -59,6 +59,7 @@ class TotaraRig:
             Totara.feeds[0],
             pace=PollSettings(),
             transport=transport,
+            **options,
         )
         while await reader.run():
             pass

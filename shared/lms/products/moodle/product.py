@@ -98,7 +98,13 @@ class StatusFeed(Feed[MoodleSiteSettings]):
     def create_reader(self, context: "ReaderContext[MoodleSiteSettings]") -> "Reader":
         from shared.lms.products.moodle.plugin.reader import StatusReader
 
-        return StatusReader(_create_plugin_client(context), context.vpd, context.store, reads_basis=context.reads_basis)
+        return StatusReader(
+            _create_plugin_client(context),
+            context.vpd,
+            context.store,
+            reads_basis=context.reads_basis,
+            assignments=context.assignments,
+        )
 
     def get_interval_seconds(self, settings: MoodleSiteSettings) -> float:
         return settings.moodle.completions.every_minutes * 60.0

@@ -102,6 +102,7 @@ OPERATIONS: Final[Mapping[str, Operation]] = {
     "add_evidence": Operation("mutation", "evidence_input", _OUTCOMES),
     "withdraw_evidence": Operation("mutation", "evidence_input", _OUTCOMES),
     "assignment_list": Operation("query", "list_input", {"records": {}, **_PAGING}),
+    "requirement_list": Operation("query", "requirements_input", {"records": {}, **_PAGING}),
     "remove_assignments": Operation("mutation", "assignments_input", _OUTCOMES),
     "linked_accounts": Operation("query", "accounts_input", {"items": _LINKED_ACCOUNT}, "accounts"),
     "linked_account_list": Operation("query", "list_input", {"items": _LINKED_ACCOUNT, **_PAGING}, "account_list"),

@@ -15,6 +15,7 @@ from shared.lms.products.totara.plugin_client import (
 )
 from shared.lms.products.totara.settings import TotaraSiteSettings
 from shared.lms.reader_port import ReadStatus
+from shared.lms.requirement_feed import read_assignments
 from shared.lms.status_feed import StatusPage, read_status_feed
 
 
@@ -27,15 +28,18 @@ class StatusReader:
     def __init__(self, context: ReaderContext[TotaraSiteSettings]) -> None:
         self._vpd = context.vpd
         self._store = context.store
+        self._assignments = context.assignments
         self._reads_basis = context.reads_basis
         secret = context.open_secret(context.settings.plugin_secret)
         self._plugin = create_plugin_client(context.settings, secret, context.transport)
 
     async def read(self) -> bool:
-        """Save all changes since the stored cursor, and the list of certifications."""
+        """Save all changes since the stored cursor, the list of certifications and, once a day, the assignments."""
         protocol = await fetch_protocol_version(self._plugin)
         fetch_page = partial(self._fetch_page, self._choose_operation(protocol))
         await read_status_feed(self._store, fetch_page, partial(self._list_certifications, protocol))
+        if self._assignments and protocol >= ASSIGNMENTS_PROTOCOL_VERSION:
+            await read_assignments(self._assignments, partial(self._plugin.request, "requirement_list"))
         return False
 
     async def close(self) -> None:

@@ -1,29 +1,42 @@
 """Reads changes in people's course completions from the plugin."""
 
+from collections.abc import Mapping
 from functools import partial
-from typing import Final
+from typing import Any, Final
 
 from shared.events import ListedCertification
 from shared.lms.products.moodle.plugin.client import PluginClient
 from shared.lms.products.moodle.plugin.responses import Course, Page, Status
 from shared.lms.reader_port import ReaderStore, ReadStatus
+from shared.lms.requirement_feed import AssignmentStore, read_assignments
 from shared.lms.status_feed import StatusPage, read_status_feed
 
 BASIS_PROTOCOL_VERSION: Final = 5
 """From this version on, the feed has each completion's basis. An older plugin refuses a call that asks for it."""
 
+ENROLMENTS_PROTOCOL_VERSION: Final = 5
+
 
 class StatusReader:
     """Reads all statuses on the first poll and only changes afterwards."""
 
-    def __init__(self, plugin: PluginClient, vpd: str, store: ReaderStore, *, reads_basis: bool = True) -> None:
+    def __init__(
+        self,
+        plugin: PluginClient,
+        vpd: str,
+        store: ReaderStore,
+        *,
+        reads_basis: bool = True,
+        assignments: AssignmentStore | None = None,
+    ) -> None:
         self._plugin = plugin
         self._vpd = vpd
         self._store = store
+        self._assignments = assignments
         self._reads_basis = reads_basis
 
     async def read(self) -> bool:
-        """Save all changes since the stored cursor, and the list of courses."""
+        """Save all changes since the stored cursor, the list of courses and, once a day, the enrolments."""
         courses = await self._plugin.request("list_courses", list[Course])
         has_basis = any(course.protocol >= BASIS_PROTOCOL_VERSION for course in courses)
 
@@ -31,11 +44,16 @@ class StatusReader:
             return [_to_certification(course) for course in sorted(courses, key=lambda course: course.idnumber)]
 
         await read_status_feed(self._store, partial(self._fetch_page, has_basis=has_basis), list_certifications)
+        if self._assignments and any(course.protocol >= ENROLMENTS_PROTOCOL_VERSION for course in courses):
+            await read_assignments(self._assignments, self._list_requirements)
         return False
 
     async def close(self) -> None:
         """Close connections."""
         await self._plugin.close()
+
+    async def _list_requirements(self, params: Mapping[str, str]) -> Mapping[str, Any]:
+        return await self._plugin.request("list_requirements", dict[str, Any], **params)
 
     async def _fetch_page(self, cursor: str, *, has_basis: bool) -> StatusPage:
         params: dict[str, object] = {"prefix": f"{self._vpd}-", "cursor": cursor}

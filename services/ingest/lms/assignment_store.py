@@ -1,0 +1,136 @@
+"""Compares each day's read of the LMS's assignments with the last, and publishes the accounts that differ."""
+
+from collections.abc import Collection, Iterator, Mapping
+from typing import Final
+
+import msgspec
+from msgspec.structs import replace
+from sqlalchemy import ColumnElement, Text, cast, func, select, update
+from sqlalchemy.dialects.postgresql import insert
+
+from services.ingest.erasure import find_erased_users
+from services.ingest.lms.neighbours import is_neighbours_account
+from services.ingest.schema import LMS_ASSIGNMENT_READS as READS
+from services.ingest.schema import LMS_ASSIGNMENTS as ACCOUNTS
+from shared.common.clock import LONDON
+from shared.db.bulk import build_bulk_insert, execute_bulk, to_json
+from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
+from shared.events import AssignmentsChanged, AssignmentsRead
+from shared.events.terms import NO_CAUSE
+from shared.lms.requirement_feed import AccountPage, AssignmentRead, ListedAccount
+
+_COLUMNS: Final = ("vpd", "user_id", "person_id", "number", "content")
+_UPSERT: Final = build_bulk_insert(ACCOUNTS, _COLUMNS, on_conflict="update")
+_DECODER: Final = msgspec.json.Decoder(AssignmentsChanged)
+
+
+class DatabaseAssignmentStore:
+    """Implements ``AssignmentStore`` under the feed's lock. ``neighbours`` are the other trusts on the site."""
+
+    def __init__(self, work: UnitOfWorkFactory, vpd: str, neighbours: Collection[str]) -> None:
+        self.vpd = vpd
+        self._work = work
+        self._neighbours = neighbours
+
+    async def begin_read(self) -> AssignmentRead | None:
+        """Begin or resume today's read. Return None if it is complete."""
+        async with self._work.reading() as connection:
+            last = (await connection.execute(select(READS).where(READS.c.vpd == self.vpd))).first()
+        read = AssignmentRead(number=1, read_at=self._work.clock.now(), last_user_id=0, since=None)
+        if last is not None:
+            is_complete = last.last_user_id is None
+            if last.read_at.astimezone(LONDON).date() == self._work.clock.today() and not last.is_requested:
+                return None if is_complete else AssignmentRead(last.number, last.read_at, last.last_user_id, last.since)
+            read = read._replace(number=last.number + 1, since=last.read_at if is_complete else last.since)
+        values = read._asdict() | {"is_requested": False}
+        row = insert(READS).values(vpd=self.vpd, **values)
+        async with self._work.engine.begin() as connection:
+            await connection.execute(row.on_conflict_do_update(index_elements=["vpd"], set_=values))
+        return read
+
+    async def save_page(self, read: AssignmentRead, page: AccountPage) -> None:
+        """Publish a page's changes and store the read's progress, in one transaction."""
+        erased = await find_erased_users(self._work, self.vpd, [account.key for account in page.accounts])
+        listed = {
+            account.id: self._describe(read, account)
+            for account in page.accounts
+            if account.key not in erased and not is_neighbours_account(account.key, self._neighbours)
+        }
+        in_page = ACCOUNTS.c.user_id > page.after_user_id
+        if page.last_user_id is not None:
+            in_page &= ACCOUNTS.c.user_id <= page.last_user_id
+        async with self._work.unit() as uow:
+            stored = await _load_published(uow, self.vpd, in_page)
+            changes = list(_find_changes(stored, listed, read.number))
+            rows = [(self.vpd, event.user_id, event.person_id, event.number, to_json(event)) for event in changes]
+            await execute_bulk(uow.connection, _UPSERT, _COLUMNS, rows)
+            _publish_accounts(uow, changes)
+            progress = update(READS).where(READS.c.vpd == self.vpd).values(last_user_id=page.last_user_id)
+            await uow.connection.execute(progress)
+            await _publish_end_if_complete(uow, self.vpd)
+
+    def _describe(self, read: AssignmentRead, account: ListedAccount) -> AssignmentsChanged:
+        vpd, _, person_id = account.key.partition("-")
+        if vpd != self.vpd or "\0" in person_id:
+            person_id = ""
+        # On a shared site, an account without a person may be another trust's.
+        has_name = not (person_id or self._neighbours)
+        return AssignmentsChanged(
+            vpd=self.vpd,
+            cause=NO_CAUSE,
+            number=read.number,
+            user_id=account.id,
+            person_id=person_id,
+            name=account.name if has_name else "",
+            is_suspended=account.is_suspended,
+            assignments=account.assignments,
+            ended_on=account.ended_on,
+            deleted_on=account.deleted_on,
+        )
+
+
+async def republish_assignments(uow: UnitOfWork, vpd: str, after: str, limit: int) -> str:
+    """Republish a page of accounts. After the last, have the next poll read the LMS again."""
+    remaining = select(ACCOUNTS.c.user_id).where(ACCOUNTS.c.vpd == vpd, ACCOUNTS.c.user_id > int(after or 0))
+    user_ids = list(await uow.connection.scalars(remaining.order_by(ACCOUNTS.c.user_id).limit(limit)))
+    if user_ids:
+        _publish_accounts(uow, await _load_published(uow, vpd, ACCOUNTS.c.user_id.between(user_ids[0], user_ids[-1])))
+    if len(user_ids) == limit:
+        return str(user_ids[-1])
+    await _publish_end_if_complete(uow, vpd)
+    await uow.connection.execute(update(READS).where(READS.c.vpd == vpd).values(is_requested=True))
+    return ""
+
+
+def _find_changes(
+    stored: list[AssignmentsChanged], listed: Mapping[int, AssignmentsChanged], number: int
+) -> Iterator[AssignmentsChanged]:
+    """Yield the accounts that differ, and an empty one for each that has lost its assignments or its person."""
+    unchanged = set()
+    for old in stored:
+        if not old.assignments:
+            continue
+        new = listed.get(old.user_id) or replace(old, number=number, assignments=(), ended_on={})
+        if not new.assignments or new.person_id != old.person_id:
+            yield replace(new, person_id=old.person_id, name="", assignments=())
+        elif replace(new, number=old.number, ended_on=old.ended_on) == old:
+            unchanged.add(old.user_id)
+    yield from (new for new in listed.values() if new.assignments and new.user_id not in unchanged)
+
+
+async def _load_published(uow: UnitOfWork, vpd: str, condition: ColumnElement[bool]) -> list[AssignmentsChanged]:
+    query = select(cast(ACCOUNTS.c.content, Text)).where(ACCOUNTS.c.vpd == vpd, condition)
+    return [_DECODER.decode(content) for content in await uow.connection.scalars(query)]
+
+
+def _publish_accounts(uow: UnitOfWork, accounts: list[AssignmentsChanged]) -> None:
+    for account in accounts:
+        uow.emit(account, account.user_id, account.person_id, account.number)
+
+
+async def _publish_end_if_complete(uow: UnitOfWork, vpd: str) -> None:
+    checksum = select(func.sum(ACCOUNTS.c.number)).where(ACCOUNTS.c.vpd == vpd).scalar_subquery()
+    query = select(READS.c.number, READS.c.read_at, checksum).where(READS.c.vpd == vpd, READS.c.last_user_id.is_(None))
+    for number, read_at, total in await uow.connection.execute(query):
+        event = AssignmentsRead(vpd=vpd, cause=NO_CAUSE, number=number, read_at=read_at, checksum=int(total or 0))
+        uow.emit(event, number)

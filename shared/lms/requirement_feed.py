@@ -1,0 +1,89 @@
+"""Reads who must do what from the plugins for Totara and Moodle, which list it in the same form."""
+
+from collections.abc import Awaitable, Callable, Mapping
+from datetime import date, datetime
+from typing import Any, NamedTuple, Protocol
+
+import msgspec
+import structlog
+
+from shared.errors import LmsMisconfiguredError, LmsUnavailableError
+from shared.events import ListedAssignment
+
+log = structlog.get_logger(__name__)
+
+
+class ListedAccount(msgspec.Struct, frozen=True, gc=False):
+    """An account of any trust or none. ``AssignmentsChanged`` describes the fields."""
+
+    id: int
+    key: str
+    """Its link, or else its ID number."""
+    name: str
+    is_suspended: bool
+    assignments: tuple[ListedAssignment, ...]
+    ended_on: dict[int, date]
+    deleted_on: date | None
+
+
+class AccountPage(NamedTuple):
+    """All accounts in a range of user IDs. The last page's range has no end."""
+
+    accounts: list[ListedAccount]
+    after_user_id: int
+    last_user_id: int | None
+
+
+class AssignmentRead(NamedTuple):
+    """A read in progress. ``since`` is when the last complete one began."""
+
+    number: int
+    read_at: datetime
+    last_user_id: int
+    since: datetime | None
+
+
+class AssignmentStore(Protocol):
+    """The storage that ``ingest`` provides for one trust's assignments."""
+
+    vpd: str
+
+    async def begin_read(self) -> AssignmentRead | None:
+        """Begin or resume today's read. Return None if it is complete."""
+        ...
+
+    async def save_page(self, read: AssignmentRead, page: AccountPage) -> None:
+        """Save a page and the read's progress atomically."""
+        ...
+
+
+PageRequest = Callable[[Mapping[str, str]], Awaitable[Mapping[str, Any]]]
+
+
+async def read_assignments(store: AssignmentStore, request: PageRequest) -> None:
+    """Do today's read, if it is due. A failure must not hold up training, so it leaves the rest to the next poll."""
+    read = await store.begin_read()
+    if read is None:
+        return
+    after_user_id: int | None = read.last_user_id
+    while after_user_id is not None:
+        try:
+            page = await fetch_page(request, after_user_id, read.since)
+        except (LmsUnavailableError, LmsMisconfiguredError) as error:
+            log.warning("failed to read assignments", vpd=store.vpd, reason=str(error))
+            return
+        await store.save_page(read, page)
+        after_user_id = page.last_user_id
+
+
+async def fetch_page(request: PageRequest, after_user_id: int, since: datetime | None) -> AccountPage:
+    """Return the accounts after a user ID. Raises LmsUnavailableError if the response is not such a page."""
+    response = await request({"cursor": str(after_user_id), "since": str(int(since.timestamp())) if since else ""})
+    try:
+        accounts = msgspec.json.decode(response["records"], type=list[ListedAccount])
+        last_user_id = int(response["cursor"]) if response["more"] else None
+    except (msgspec.DecodeError, KeyError, TypeError, ValueError):
+        raise LmsUnavailableError("the plugin's list of requirements cannot be read") from None
+    if last_user_id is not None and last_user_id <= after_user_id:
+        raise LmsUnavailableError("the plugin's list of requirements does not advance")
+    return AccountPage(accounts, after_user_id, last_user_id)
