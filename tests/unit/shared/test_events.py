@@ -1,6 +1,7 @@
 """Domain events: unique names, lossless encoding, and tolerance of added fields."""
 
 import json
+from datetime import date, datetime
 from typing import Any, Literal, get_args, get_origin
 
 import msgspec
@@ -18,10 +19,19 @@ def tree(root: type[Event]) -> list[type[Event]]:
 
 ALL_EVENTS = list(TYPES.items())
 
+FIXED_SAMPLES = {
+    Cause: {"stream": "feed", "file": "A.DAT", "file_no": 7},
+    Person: {"person_id": "9000001", "state": "employee"},
+    date: "2026-03-02",
+    datetime: "2026-03-02T06:00:00Z",
+    dict[int, date]: {"7": "2026-03-02"},
+}
+
 
 def strategy(kind: Any) -> st.SearchStrategy[Any]:
     """Return values for a field of an event."""
     scalars = {str: st.text(), int: st.integers(0, 2**53), bool: st.booleans()}
+    scalars |= {date: st.dates(), datetime: st.datetimes()}
     if kind in scalars:
         return scalars[kind]
     if get_origin(kind) is Literal:
@@ -30,6 +40,8 @@ def strategy(kind: Any) -> st.SearchStrategy[Any]:
         return st.none() | strategy(get_args(kind)[0])
     if get_origin(kind) is tuple:
         return st.lists(strategy(get_args(kind)[0]), max_size=3).map(tuple)
+    if get_origin(kind) is dict:
+        return st.dictionaries(*map(strategy, get_args(kind)), max_size=3)
     assert issubclass(kind, msgspec.Struct), kind
     return st.builds(kind, **{field.name: strategy(field.type) for field in msgspec.structs.fields(kind)})
 
@@ -46,10 +58,8 @@ def sample_json(kind: type[msgspec.Struct], *, optional: bool) -> dict[str, Any]
 def sample_value(kind: Any, number: int) -> Any:
     if type(None) in get_args(kind):
         kind = get_args(kind)[0]
-    if kind is Cause:
-        return {"stream": "feed", "file": "A.DAT", "file_no": 7}
-    if kind is Person:
-        return {"person_id": "9000001", "state": "employee"}
+    if kind in FIXED_SAMPLES:
+        return FIXED_SAMPLES[kind]
     if get_origin(kind) is Literal:
         return get_args(kind)[0]
     if get_origin(kind) is tuple:
@@ -143,7 +153,8 @@ def test_members_that_an_older_release_left_out_have_defaults(name: str, kind: t
     decoded = events.decode(name, json.dumps(sample_json(kind, optional=False)).encode())
     for field in msgspec.structs.fields(kind):
         if not field.required:
-            assert getattr(decoded, field.name) == field.default
+            default = field.default_factory() if field.default is msgspec.NODEFAULT else field.default
+            assert getattr(decoded, field.name) == default
 
 
 @pytest.mark.parametrize(("name", "kind"), ALL_EVENTS)
