@@ -20,6 +20,9 @@ EsrRequirements = Literal["first", "added", "only", "ignored"]
 ``only``: only ESR's apply, for everyone. ``ignored``: only the rules apply.
 """
 
+RequirementSource = Literal["lms", "rules", "all"]
+"""``lms``: only the LMS's assignments. ``rules``: the trust's rules and ESR's requirements. ``all``: all three."""
+
 AUDIENCE_FIELDS: Final = (
     "staff_groups", "job_roles", "organisations", "positions", "assignment_categories", "non_staff",
 )  # fmt: skip
@@ -112,6 +115,11 @@ class ComplianceRule(_Section):
 class RequirementSet(_Section):
     """Who needs which training. This part can also be edited in the console, as numbered versions."""
 
+    source: RequirementSource | None = None
+    """Where requirements come from: the assignments in the ``lms``, the ``rules`` with ESR's requirements, or ``all``.
+
+    Without it, the rules and ESR's requirements apply.
+    """
     esr_requirements: EsrRequirements = "first"
     """Whether ESR's requirements come ``first``, are ``added`` to the rules, are the ``only`` ones, or are ``ignored``.
     """
@@ -120,7 +128,7 @@ class RequirementSet(_Section):
     subjects: tuple[Subject, ...] = ()
     """The trust's own subjects, and additional ways to meet CSTF subjects."""
     rules: tuple[ComplianceRule, ...] = ()
-    """The trust's requirements. If there are none, every employee needs all 11 CSTF subjects, at any level.
+    """The trust's requirements. Without any, every employee needs all 11 CSTF subjects, unless the LMS is a source.
 
     A rule without lists of people applies to every employee.
     """
@@ -139,8 +147,25 @@ class RequirementSet(_Section):
         return self
 
     @property
+    def uses_lms(self) -> bool:
+        """Whether the LMS's assignments are requirements."""
+        return self.source in ("lms", "all")
+
+    @property
+    def uses_esr(self) -> bool:
+        """Whether ESR's requirements apply."""
+        return self.source != "lms" and self.esr_requirements != "ignored"
+
+    @property
+    def is_assumed(self) -> bool:
+        """Whether the eleven CSTF subjects apply only because nobody has chosen anything."""
+        return self.source is None and not self.rules and self.esr_requirements != "only"
+
+    @property
     def effective_rules(self) -> tuple[ComplianceRule, ...]:
-        """The rules, or the eleven CSTF subjects if there are none."""
+        """The rules, or the eleven CSTF subjects if there are none and the LMS is not a source."""
+        if self.uses_lms:
+            return self.rules if self.source == "all" else ()
         return self.rules or tuple(ComplianceRule(subject=subject) for subject in SUBJECTS.values())
 
     def to_json(self) -> dict[str, Any]:
@@ -149,7 +174,7 @@ class RequirementSet(_Section):
 
     def to_explicit_json(self) -> dict[str, Any]:
         """Return JSON for editing. The default subjects become rules, so that adding a rule does not drop them."""
-        explicit = self.model_copy(update={"rules": self.effective_rules}).to_json()
+        explicit = self.model_copy(update={"rules": self.rules or self.effective_rules}).to_json()
         return {"esr_requirements": self.esr_requirements} | explicit
 
 

@@ -118,6 +118,8 @@ class ReportRules(ResponseModel):
     esr_requirements: str
     higher_levels: bool
     unresolved_esr_requirements: int = 0
+    source: str = Field(default="rules", description="Where requirements come from: `lms`, `rules` or `all`.")
+    is_assumed: bool = Field(default=False, description="Nobody has chosen where requirements come from.")
     absent_people: int
     left_out_absent: int
     left_out_starters: int

@@ -126,8 +126,7 @@ class Requirements:
         self.organisations = organisations or OrganisationTree()
         self.subjects = SubjectCatalogue(settings, definitions)
         self.expander = TraitExpander(self.organisations)
-        is_esr_used = settings.esr_requirements != "ignored"
-        self.from_esr = [requirement for requirement in required if is_esr_used and requirement.applies_on(day)]
+        self.from_esr = [requirement for requirement in required if settings.uses_esr and requirement.applies_on(day)]
         rules = () if settings.esr_requirements == "only" else settings.effective_rules
         ruled = [(self.subjects.resolve_rule(rule), list_conditions(rule)) for rule in rules]
         simple = [TraitRequirement(trait, target) for target, lists in ruled if len(lists) == 1 for trait in lists[0]]

@@ -20,7 +20,10 @@ async def load_version(connection: AsyncConnection, vpd: str, config: BridgeConf
     row = await REQUIREMENTS.get_version(connection, vpd, number)
     if row is None:
         raise DecisionError(f"requirements version {number} does not exist")
-    return configured.with_requirements(requirements_from_json(row.content, stored=True))
+    content = requirements_from_json(row.content, stored=True)
+    if content.is_assumed and row.state == "applied":  # whoever applied it chose the default subjects
+        content = content.model_copy(update={"source": "rules"})
+    return configured.with_requirements(content)
 
 
 async def load_settings(connection: AsyncConnection, vpd: str, config: BridgeConfig, day: date) -> ComplianceSettings:

@@ -105,6 +105,8 @@ class ReportRules(msgspec.Struct, frozen=True):
     esr_requirements: str
     higher_levels: bool
     unresolved_esr_requirements: int = 0
+    source: str = "rules"
+    is_assumed: bool = False
 
 
 class Figures(msgspec.Struct, frozen=True):
@@ -152,6 +154,8 @@ def extract_rules(requirements: Requirements) -> ReportRules:
         settings.esr_requirements,
         settings.higher_levels,
         len(find_unresolved_esr_requirements(requirements)),
+        source=settings.source or "rules",
+        is_assumed=settings.is_assumed,
     )
 
 
