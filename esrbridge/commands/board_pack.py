@@ -43,8 +43,8 @@ def write_pack(target: "Target", filters: Mapping[str, Any], form: str, output: 
     with exit_on_error():
         save_file(output, _render(pack, chosen))
     typer.echo(f"{output}: {pack_sheets.name_owner(pack)}, {pack_sheets.name_period(pack)}")
-    if pack.gap_note:
-        typer.echo(pack.gap_note, err=True)
+    for warning in filter(None, (pack.requirements.warning, pack.gap_note)):
+        typer.echo(warning, err=True)
 
 
 def _render(pack: BoardPack, form: str) -> bytes:

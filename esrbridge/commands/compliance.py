@@ -129,8 +129,9 @@ def compliance(
         _write_report(report, "json" if json_ else form, output)
     if form == "csv":  # the file stays a plain table
         typer.echo("\n".join(report.notes), err=True)
-    elif output and report.gap_note:
-        typer.echo(report.gap_note, err=True)
+    elif output:
+        for warning in filter(None, (report.requirements.warning, report.gap_note)):
+            typer.echo(warning, err=True)
 
 
 def _write_report(report: "Report", form: Format, output: Path | None) -> None:

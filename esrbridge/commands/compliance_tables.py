@@ -18,7 +18,7 @@ _PLAIN: Final = ("#", "=", ".")
 _COUNT_COLUMNS: Final = ("due_30", "due_60", "due_90", "expired", "never")
 _PERSON_COLUMNS: Final = (
     "person_id", "name", "employee_number", "organisation", "staff_group", "requirement", "status", "expires_on",
-    "absent",
+    "due_on", "absent",
 )  # fmt: skip
 _STATUS_WORDS: Final = {"compliant": "ok", "expired": "EXP", "never": "NONE"}
 
@@ -50,7 +50,7 @@ def _build_matrix(report: dict[str, Any]) -> Table:
         report, f"Compliance on {report['day']}", [report["by"].replace("-", " ")], "people", "absent", "all"
     )
     for row in [*report["rows"], {**report["total"], "name": "total"}]:
-        cells = (f"{cell['percent']:.1f}" if cell else "-" for cell in (row, *row["cells"]))
+        cells = (f"{cell['percent']:.1f}" if cell and cell["required"] else "-" for cell in (row, *row["cells"]))
         table.add_row(_name_row(row), f"{row['people']:,}", f"{row['absent_people']:,}", *cells)
     return table
 
@@ -83,6 +83,7 @@ def _list_person_columns(report: dict[str, Any]) -> list[str]:
     missing = report.get("post_gaps", {}).get("missing", ())
     is_shown = {
         "name": any("name" in row for row in report["rows"]),
+        "due_on": any("due_on" in row for row in report["rows"]),
         "organisation": "organisations" not in missing,
         "staff_group": "staff_groups" not in missing,
     }

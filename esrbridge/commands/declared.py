@@ -54,7 +54,7 @@ def build_function(command: Command) -> Callable[..., None]:
             request = {name: value for name, value in request.items() if value != fields[name].default}
             _validate(command, options, request)
         path = sorted(values.keys() - fields.keys(), key=lambda name: command.operation.path.index("{" + name))
-        call = destination.act if "why" in fields else destination.read
+        call = destination.act if "why" in fields or _needs_actor(command) else destination.read
         result = run_async(call(command.operation.at(*(values[name] for name in path)), **request))
         print_result(
             result, command.text, as_json=json_, pipes_text=command.pipes_text, target=destination, request=values

@@ -54,6 +54,9 @@ def init(
     archive_days: Annotated[
         int | None, typer.Option(metavar="DAYS", help="Days until raw files are deleted. Default: 400.")
     ] = None,
+    requirements: Annotated[
+        str, typer.Option(help="What says who needs which training: lms, esr, your own rules, or later (the default).")
+    ] = "",
     ask: Annotated[bool, typer.Option(help="In a terminal, ask for whatever the options leave out.")] = True,
     sample: Annotated[
         bool, typer.Option("--sample", help="Set up an invented trust with an ESR file and a simulated Totara.")
@@ -73,7 +76,7 @@ def init(
     answers = Answers(
         vpd, name, lms, lms_url, client_id, lms_secret_file,
         esr, esr_host, esr_port, esr_user, esr_host_key, esr_password_file,
-        dict(zip(RETENTION_QUESTIONS, periods, strict=True)), archive_days,
+        dict(zip(RETENTION_QUESTIONS, periods, strict=True)), archive_days, requirements,
     )  # fmt: skip
     if sample and (lms or lms_url or client_id or lms_secret_file or esr):
         raise typer.BadParameter("--sample sets up its own LMS and ESR, so leave out their options")

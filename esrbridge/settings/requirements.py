@@ -16,5 +16,6 @@ def find_rule_warnings(reading: LoadedSettings) -> list[SettingsError]:
         for section in reading.sections
         if section.trust
         and section.trust.compliance.rules
+        and section.trust.compliance.uses_esr
         and "esr_requirements" not in section.trust.compliance.model_fields_set
     ]

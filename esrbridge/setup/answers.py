@@ -45,6 +45,7 @@ class Answers:
     esr_password_file: Path | None = None
     retention: dict[str, int | None] = field(default_factory=lambda: dict.fromkeys(RETENTION_QUESTIONS))
     archive_days: int | None = None
+    requirements: str = ""
     lms_secret: str = field(default="", repr=False)
     """A secret typed at the prompt, like ``esr_password``. Neither is an option, which other users could see."""
     esr_password: str = field(default="", repr=False)
@@ -77,6 +78,7 @@ class Interviewer:
         answers.archive_days = self._ask(
             "archive_days", answers.archive_days, question, _parse_days, str(DEFAULT_ARCHIVE_DAYS)
         )
+        self._complete_requirements(answers)
         self._raise_problems(answers)
 
     def check_connection(self, answers: Answers) -> None:
@@ -98,6 +100,14 @@ class Interviewer:
             answers.client_id = self._ask("client_id", answers.client_id, "The API client's ID", _require_text)
         if not (answers.lms_secret_file or answers.lms_secret):
             answers.lms_secret = self._ask_secret("The API client's secret" if answers.lms == "totara" else "The token")
+
+    def _complete_requirements(self, answers: Answers) -> None:
+        # Only a plugin can read the LMS's assignments.
+        sources = ("esr", "rules") if answers.lms == "files" else ("lms", "esr", "rules")
+        question = f"What says who needs which training ({', '.join(sources)}, or later to decide later)"
+        answers.requirements = self._ask(
+            "requirements", answers.requirements, question, _choose(*sources, "later"), "later"
+        )
 
     def _complete_esr(self, answers: Answers) -> None:
         answers.esr_host = self._ask("esr_host", answers.esr_host, "The server's host name", _require_text)

@@ -41,6 +41,8 @@ def build(context: Context) -> Component:
         from services.competency.api import make_router
         from services.competency.board.api import add_board_routes
         from services.competency.compliance.api import add_compliance_routes
+        from services.competency.exemptions.api import add_exemption_routes
+        from services.competency.lms_comparison.api import add_comparison_route
         from services.competency.recalls.api import make_recall_router
         from services.competency.rules.api import add_requirement_routes
         from services.competency.starters.api import add_starter_routes
@@ -53,6 +55,8 @@ def build(context: Context) -> Component:
         add_board_routes(router, context, client)
         add_training_record_route(router, context.reader, context.config, context.clock)
         add_requirement_routes(router, context.reader, competency.requirement_commands)
+        add_exemption_routes(router, context)
+        add_comparison_route(router, context.reader, context.config, context.clock)
         add_starter_routes(router, context.reader, context.config, context.clock)
         router.include_router(make_recall_router(context, client))
         add_erasure_route(router, context.reader, PERSONAL_DATA)

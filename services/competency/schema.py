@@ -322,6 +322,24 @@ DIFFERENCES: Final = Table(
     Column("held", Text, nullable=False, comment="what the full file shows instead"),
 )
 
+EXEMPTIONS: Final = Table(
+    "exemptions",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("number", BigInteger, Identity(), primary_key=True),
+    Column("person_id", Text, nullable=False),
+    Column("subject", Text, nullable=False, comment="the key of a subject or level"),
+    Column("competence_id", Text, nullable=False, comment="of a competence outside any subject"),
+    Column("title", Text, nullable=False),
+    Column("reason", Text, nullable=False),
+    Column("starts_on", Date, nullable=False),
+    Column("ends_on", Date, nullable=False, comment="the last day; before starts_on if it was cancelled"),
+    Column("who", Text, nullable=False),
+    Column("at", DateTime(timezone=True), nullable=False),
+    Column("ended_by", Text, nullable=False, server_default=""),
+)
+"""Ending one moves its last day, so it still counts for the days before."""
+
 COMPETENCE_NAMES: Final = Table(
     "competence_names",
     METADATA,

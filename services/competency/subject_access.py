@@ -11,6 +11,7 @@ from services.competency.schema import (
     DECISIONS,
     DELETIONS,
     DIFFERENCES,
+    EXEMPTIONS,
     FACTS,
     HOLDINGS,
     LMS_ASSIGNMENTS,
@@ -64,6 +65,9 @@ PERSONAL_DATA: Final = (
         "the training that the LMS has assigned to the person",
         f"while it is current, and for {HISTORY_DAYS} days after that",
         by_lms_account(LMS_ASSIGNMENTS),
+    ),
+    PersonalDataTable(
+        EXEMPTIONS, "exemptions from required training, with their reasons", KEPT_INDEFINITELY, by_person(EXEMPTIONS)
     ),
     PersonalDataTable(
         ANSWERS, "ESR's confirmations of the completions sent to it", KEPT_INDEFINITELY, by_person(ANSWERS)

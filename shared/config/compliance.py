@@ -175,7 +175,7 @@ class RequirementSet(_Section):
     def to_explicit_json(self) -> dict[str, Any]:
         """Return JSON for editing. The default subjects become rules, so that adding a rule does not drop them."""
         explicit = self.model_copy(update={"rules": self.rules or self.effective_rules}).to_json()
-        return {"esr_requirements": self.esr_requirements} | explicit
+        return {"esr_requirements": self.esr_requirements, "rules": []} | explicit
 
 
 class ComplianceSettings(RequirementSet):

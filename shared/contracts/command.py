@@ -82,7 +82,7 @@ class Command:
     """A command that calls one operation.
 
     It takes ``TARGET``, ``--trust``, ``--now`` and ``--json``, and an option for each field of the request. A required
-    ``who`` is the user's login name. A request with a ``why`` is an action, after which a folder's bridge runs.
+    ``who`` is the user's login name. One with that or a ``why`` is an action, after which a folder's bridge runs.
     """
 
     name: str

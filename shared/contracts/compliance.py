@@ -9,6 +9,7 @@ from shared.contracts.base import STORABLE, TRUST, RequestModel, ResponseModel
 from shared.contracts.choices import MAX_COMPLIANCE_ROWS, ComplianceGrouping, ComplianceStatus, MatrixGrouping
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.post_gaps import PostGaps
+from shared.contracts.requirement_source import SourceStatus
 from shared.contracts.rights import Right
 from shared.formats.spreadsheets import Sheet
 
@@ -109,7 +110,7 @@ class Heading(ResponseModel):
     name: str
 
 
-class ReportRules(ResponseModel):
+class ReportRules(SourceStatus):
     """The settings that a report follows, and the number of people that each affects."""
 
     exclude_absent: bool
@@ -118,11 +119,10 @@ class ReportRules(ResponseModel):
     esr_requirements: str
     higher_levels: bool
     unresolved_esr_requirements: int = 0
-    source: str = Field(default="rules", description="Where requirements come from: `lms`, `rules` or `all`.")
-    is_assumed: bool = Field(default=False, description="Nobody has chosen where requirements come from.")
     absent_people: int
     left_out_absent: int
     left_out_starters: int
+    exempt: int = Field(default=0, description="Requirements that exemptions lift.")
 
 
 class ComplianceReport(ResponseModel):
@@ -143,11 +143,16 @@ class ComplianceReport(ResponseModel):
         """The one of ``notes`` that says what is not known about posts; empty if there is none."""
         return self.post_gaps.describe(is_stored=self.basis == "stored")
 
+    @property
+    def requirements(self) -> SourceStatus:
+        """Where its requirements come from."""
+        return self.rules or SourceStatus()
+
     def mark_basis(self, table: Sheet, heading: str) -> Sheet:
-        """Add a last column to a table that is recalculated or a forecast, so that every copy of a row says so."""
-        if self.basis not in ("recalculated", "forecast"):
-            return table
-        return Sheet(table.title, [*table.headings, heading], [[*row, self.basis] for row in table.rows])
+        """Add columns to a table that is recalculated, a forecast or assumed, so that every copy of a row says so."""
+        if self.basis in ("recalculated", "forecast"):
+            table = Sheet(table.title, [*table.headings, heading], [[*row, self.basis] for row in table.rows])
+        return self.requirements.mark_table(table, "requirements_are" if heading.islower() else "Requirements are")
 
 
 class ComplianceRow(ResponseModel):
@@ -167,6 +172,7 @@ class ComplianceRow(ResponseModel):
     valid: int
     percent: float
     absent_people: int = 0
+    exempt: int = Field(default=0, description="Requirements that exemptions lift. They are not in `required`.")
     rolls_up: bool = Field(default=False, description="The row includes organisations beneath this one.")
     direct: bool = Field(default=False, description="The organisations beneath this one have rows of their own.")
 
@@ -220,6 +226,7 @@ class ComplianceTrend(ResponseModel):
     day: date
     target_percent: int | float
     months: list[ComplianceMonth]
+    requirements: SourceStatus = Field(default_factory=SourceStatus)
 
 
 class ReportedPerson(ResponseModel):
@@ -250,6 +257,7 @@ class PersonRequirement(RequirementStatus, ReportedPerson):
     """A person's training requirement."""
 
     subject: str
+    due_on: date | None = Field(default=None, description="The LMS's due date, if the LMS is a source.")
 
 
 class CompliancePeople(ComplianceReport):

@@ -23,6 +23,7 @@ from shared.contracts.mappings import (
     VersionRequest,
 )
 from shared.contracts.operation import Audit, Operation
+from shared.contracts.requirement_source import SourceStatus
 from shared.contracts.rights import Right
 from shared.formats.cstf import format_competence_name
 
@@ -100,6 +101,7 @@ class RequirementCheck(ResponseModel):
     from_esr: list[EsrRequirementEffect]
     rules: list[RuleEffect]
     warnings: list[RuleWarning]
+    requirements: SourceStatus = Field(default_factory=SourceStatus)
 
 
 class TrainingChoice(ResponseModel):
@@ -154,6 +156,7 @@ class RequirementPreview(ResponseModel):
     before: RequirementTotals
     after: RequirementTotals
     changes: list[RequirementChange]
+    notes: list[str] = Field(default_factory=list, description="Why either total cannot be relied on.")
     checksum: StateChecksum = ""
 
 
@@ -217,6 +220,11 @@ UNDO_VERSION: Final = Operation(
 
 def _describe_check(check: dict[str, Any]) -> Iterator[str]:
     yield f"Version {check['version']}" if check["version"] else "From bridge.yaml"
+    source = SourceStatus.model_validate(check.get("requirements", {}))
+    if source.uses_lms:
+        yield "The LMS's assignments are requirements."
+    if source.warning:
+        yield source.warning
     for rule in check["rules"]:
         replaced = f", replaced by ESR's requirements: {rule['replaced_by_esr']:,}" if rule["replaced_by_esr"] else ""
         people = rule["people"] - rule["replaced_by_esr"]
@@ -252,6 +260,7 @@ COMMANDS: Final = (
             "Version {version} in place of version {in_place_of} affects {people:person/people}.",
             "Requirements met: {before.valid:,} of {before.required:,} now.",
             "With the draft: {after.valid:,} of {after.required:,}.",
+            lambda preview: preview.get("notes", ()),
             Table(
                 {
                     "Added": "{added:,}",

@@ -38,6 +38,8 @@ class Right(Enum):
     """Approve or reject what is on hold, and apply or roll back a stage of a go-live plan."""
     DRAFT = auto()
     """Edit, check, preview and discard a draft of the mappings or requirements, and import monthly figures."""
+    EXEMPT = auto()
+    """Exempt people from required training, end exemptions, and see their reasons. This is audited."""
     APPLY = auto()
     """Activate draft mappings or requirements, and roll back to the previous version."""
     APPROVE = auto()

@@ -13,6 +13,7 @@ from shared.contracts.base import STORABLE, TRUST, Counts, Identifier, RequestMo
 from shared.contracts.choices import MAX_COMPLIANCE_ROWS
 from shared.contracts.operation import Audit, Operation
 from shared.contracts.post_gaps import PostGaps
+from shared.contracts.requirement_source import SourceStatus
 from shared.contracts.rights import Right
 
 EARLIEST_DAY: Final = date(1948, 1, 1)
@@ -211,6 +212,7 @@ class StartersReport(ResponseModel):
     undated_total: int
     undated: list[Starter]
     post_gaps: PostGaps = Field(default_factory=PostGaps)
+    requirements: SourceStatus = Field(default_factory=SourceStatus)
 
 
 _PATH: Final = f"{TRUST}/starters"

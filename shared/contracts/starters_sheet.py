@@ -88,6 +88,8 @@ def list_caveats(report: StartersReport) -> list[str]:
     figures = report.figures
     gap_note = report.post_gaps.describe()
     caveats = (
+        (report.requirements.warning, report.requirements.warning),
+        (report.requirements.uses_lms, "Training that the LMS has not yet assigned to a starter is not listed."),
         (gap_note, gap_note),
         (figures.to_start, f"Yet to start: {figures.to_start:,}. Their figures are a forecast."),
         (figures.left, f"Left since, and still counted: {figures.left:,}."),
@@ -106,7 +108,8 @@ def list_caveats(report: StartersReport) -> list[str]:
 def build_sheets(report: StartersReport, *, has_people: bool) -> list[Sheet]:
     """Return the sheets of the download. The first is also the CSV: the people, or else the subjects."""
     totals = [_build_subjects_sheet(report), _build_figures_sheet(report)]
-    return [_build_people_sheet(report), _build_training_sheet(report), *totals] if has_people else totals
+    first, *others = [_build_people_sheet(report), _build_training_sheet(report), *totals] if has_people else totals
+    return [report.requirements.mark_table(first), *others]
 
 
 def _build_people_sheet(report: StartersReport) -> Sheet:

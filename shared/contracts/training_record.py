@@ -7,6 +7,7 @@ from pydantic import Field
 
 from shared.contracts.base import STORABLE, TRUST, DayOrEmpty, RequestModel, ResponseModel
 from shared.contracts.operation import Operation
+from shared.contracts.requirement_source import SourceStatus
 
 PersonIds = Annotated[str, Field(max_length=2000, pattern=STORABLE, description="Person IDs, separated by commas.")]
 
@@ -67,6 +68,8 @@ class SubjectRow(ResponseModel):
     missing_parts: list[str]
     """What is still needed of training in several parts that the person has begun."""
     is_met_by_duplicate: bool
+    due_on: date | None = None
+    """The LMS's due date."""
 
 
 class TrainingRecord(ResponseModel):
@@ -75,6 +78,8 @@ class TrainingRecord(ResponseModel):
     day: date
     is_expected: bool
     rows: list[SubjectRow]
+    requirements: SourceStatus = Field(default_factory=SourceStatus)
+    exempt_until: dict[str, date] = Field(default_factory=dict, description="By the title of the requirement.")
 
 
 class DeliveryQuery(RequestModel):

@@ -190,9 +190,14 @@ class TrustReader:
         self._service = service
 
     @asynccontextmanager
-    async def trust(self, vpd: str) -> AsyncIterator[AsyncConnection]:
-        """Yield a read-only connection that sees only the rows of trust ``vpd``."""
+    async def trust(self, vpd: str, *, snapshot: bool = False) -> AsyncIterator[AsyncConnection]:
+        """Yield a read-only connection that sees only the rows of trust ``vpd``.
+
+        With ``snapshot``, all its queries see the same state.
+        """
         async with self._engine.begin() as connection:
+            if snapshot:
+                await connection.execute(text("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ"))
             await connection.execute(
                 _RESTRICT_TO_TRUST, {"vpd": vpd, "default_reader": DEFAULT_ROLES.reader(self._service)}
             )

@@ -41,7 +41,8 @@ _Row = TypeVar("_Row", bound=ComplianceRow)
 def to_table(report: Report) -> Table:
     """Return a report's headings and rows. Any total is the last row."""
     if isinstance(report, ComplianceStatistics):
-        return STATISTICS_COLUMNS, _pick(_add_total(report.rows, report.total), STATISTICS_COLUMNS)
+        columns = (*STATISTICS_COLUMNS, "exempt") if report.total.exempt else STATISTICS_COLUMNS
+        return columns, _pick(_add_total(report.rows, report.total), columns)
     if isinstance(report, ComplianceMatrix):
         return _tabulate_matrix(report)
     return _tabulate_people_matrix(report) if isinstance(report, PeopleMatrix) else _tabulate_list(report)
@@ -87,6 +88,8 @@ def _tabulate_matrix(report: ComplianceMatrix) -> Table:
 def _tabulate_list(report: CompliancePeople) -> Table:
     columns = (*PERSON_COLUMNS, "subject", "requirement", "status", "expires_on", "absent", *CONTACT_COLUMNS)
     shown = _drop_hidden(report, columns)
+    if report.requirements.uses_lms:
+        shown.append("due_on")
     return shown, _pick(report.rows, shown)
 
 

@@ -35,9 +35,15 @@ class FigureCache:
         if not is_whole and key not in self._entries:
             return await count()
         # Read before counting: if the data changes meanwhile, this version never matches again.
-        requirements = await build_requirements(connection, vpd, settings, scope.day)
+        requirements = await build_requirements(connection, vpd, settings, scope.day, person_ids=())
         rows = (await connection.execute(_ROW_VERSIONS, {"vpd": vpd})).all()
-        version = (settings, requirements.from_esr, requirements.definitions, sorted(map(tuple, rows)))
+        version = (
+            settings,
+            requirements.from_esr,
+            requirements.definitions,
+            requirements.lms,
+            sorted(map(tuple, rows)),
+        )
         if key in self._entries and self._entries[key][0] == version:
             self._entries.move_to_end(key)
             return self._entries[key][1]
@@ -54,7 +60,7 @@ _ROW_VERSIONS: Final = text(
     " UNION ALL ".join(
         f"SELECT '{table}', count(*), sum(hashtextextended(CAST(xmin AS text), hashtid(ctid))) "  # noqa: S608 - constants
         f"FROM competency.{table} WHERE vpd = :vpd"
-        for table in ("staff", "holdings", "organisations")
+        for table in ("staff", "holdings", "organisations", "exemptions", "lms_assignments", "lms_assignment_reads")
     )
 )
 """A checksum of each row's transaction and position. Any write changes it, whichever process or release made it."""

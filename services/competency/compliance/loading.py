@@ -12,9 +12,11 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.compliance import store
 from services.competency.compliance.holdings import Holding
+from services.competency.compliance.personal_loading import load_exemptions, load_lms_requirements
 from services.competency.compliance.post_gaps import find_post_gaps
+from services.competency.compliance.reporting.counting import count_members
 from services.competency.compliance.reporting.expiries import ExpiryTable
-from services.competency.compliance.reporting.figures import Figures, count_members
+from services.competency.compliance.reporting.figures import Figures
 from services.competency.compliance.reporting.scope import ComplianceScope, select_members
 from services.competency.compliance.requirements import Requirements
 from services.competency.compliance.staff import Individual, Staff, combine_records
@@ -56,21 +58,33 @@ async def count_people(
 async def load_started(connection: AsyncConnection, vpd: str, day: date, *, details: bool = True) -> list[Individual]:
     """Return everyone except those who were hired after ``day``."""
     individuals = await load_individuals(connection, vpd, details=details)
-    return [person for person in individuals if (person.starts_on or day) <= day]
+    return [person for person in individuals if person.has_started(day)]
 
 
-async def load_requirements(connection: AsyncConnection, vpd: str, config: BridgeConfig, day: date) -> Requirements:
-    """Return a trust's active rules, combined with what ESR requires on ``day``."""
-    return await build_requirements(connection, vpd, await load_settings(connection, vpd, config, day), day)
+async def load_requirements(
+    connection: AsyncConnection, vpd: str, config: BridgeConfig, day: date, person_ids: Sequence[str] | None = None
+) -> Requirements:
+    """Return ``build_requirements`` for a trust's active rules."""
+    return await build_requirements(connection, vpd, await load_settings(connection, vpd, config, day), day, person_ids)
 
 
 async def build_requirements(
-    connection: AsyncConnection, vpd: str, settings: ComplianceSettings, day: date
+    connection: AsyncConnection,
+    vpd: str,
+    settings: ComplianceSettings,
+    day: date,
+    person_ids: Sequence[str] | None = None,
 ) -> Requirements:
-    """Return the given rules, combined with what ESR requires on ``day``."""
+    """Return the given rules, combined with what ESR and the LMS require on ``day`` and with its exemptions.
+
+    With ``person_ids`` it is faster, and is right only for those records.
+    """
     required = await store.load_esr_requirements(connection, vpd)
     definitions = await load_definitions(connection, vpd)
-    return Requirements(settings, required, definitions, day, await store.load_organisations(connection, vpd))
+    organisations = await store.load_organisations(connection, vpd)
+    lms = await load_lms_requirements(connection, vpd, day, person_ids) if settings.uses_lms else None
+    exemptions = await load_exemptions(connection, vpd, day)
+    return Requirements(settings, required, definitions, day, organisations, lms=lms, exemptions=exemptions)
 
 
 async def load_individuals(

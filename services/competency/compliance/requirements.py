@@ -1,7 +1,7 @@
 """Works out who needs which training and which competences meet each requirement. No I/O.
 
 Requirements come from ESR (``REQUIREMENT`` competency elements for a position, an organisation, a person or everyone)
-or from the trust's rules. Without rules, the eleven CSTF subjects apply.
+and from the trust's rules and the LMS's assignments. An exemption lifts one, whatever its source.
 """
 
 from collections import defaultdict
@@ -15,10 +15,11 @@ import msgspec
 
 from services.competency.compliance.audiences import TraitExpander, list_conditions
 from services.competency.compliance.organisations import OrganisationTree
-from services.competency.compliance.staff import EVERYONE, make_trait
+from services.competency.compliance.personal import ActiveExemption, LmsRequirements, map_certifications
+from services.competency.compliance.staff import EVERYONE, Individual, make_trait
 from services.competency.compliance.status import NEVER_EXPIRES
 from services.competency.compliance.subjects import Parts, SubjectCatalogue
-from services.competency.compliance.targets import Target, make_level_key
+from services.competency.compliance.targets import ANY_LEVEL, Target, make_level_key
 from services.competency.translation.catalogue import Definition
 from shared.config.compliance import ComplianceSettings
 
@@ -109,6 +110,13 @@ class Requirement:
         return best
 
 
+class PersonalNeeds(msgspec.Struct, frozen=True, gc=False):
+    """What one person needs, and what they would need but for an exemption, in order of subject and level."""
+
+    needs: tuple[Requirement, ...] = ()
+    exempt: tuple[Requirement, ...] = ()
+
+
 class Requirements:
     """A trust's requirements on a date."""
 
@@ -119,8 +127,11 @@ class Requirements:
         definitions: Mapping[str, Definition],
         day: date,
         organisations: OrganisationTree | None = None,
+        *,
+        lms: LmsRequirements | None = None,
+        exemptions: Iterable[ActiveExemption] = (),
     ) -> None:
-        """Combine ESR's requirements and the trust's rules according to the trust's settings."""
+        """Combine the sources according to the trust's settings."""
         self.settings = settings
         self.definitions = definitions
         self.organisations = organisations or OrganisationTree()
@@ -131,7 +142,16 @@ class Requirements:
         ruled = [(self.subjects.resolve_rule(rule), list_conditions(rule)) for rule in rules]
         simple = [TraitRequirement(trait, target) for target, lists in ruled if len(lists) == 1 for trait in lists[0]]
         self.needs = sorted({*self._list_esr_needs(), *simple})
-        self.targets = sorted({need.target for need in self.needs} | {target for target, _ in ruled})
+        self.lms = lms if lms and settings.uses_lms else LmsRequirements()
+        self.is_lms_unread = settings.uses_lms and not self.lms.is_read
+        mapped = map_certifications(self.lms.mappings, self.subjects, day)
+        self._assigned_through: dict[Target, list[str]] = {}
+        for certification in self.lms.due_dates:
+            for target in mapped.get(certification, ()):
+                self._assigned_through.setdefault(target, []).append(certification)
+        self.targets = sorted(
+            {need.target for need in self.needs} | {target for target, _ in ruled} | self._assigned_through.keys()
+        )
         self._subjects_with_levels = {target.subject for target in self.targets if target.level}
         self.by_target = {target: self.build_requirement(target) for target in self.targets}
         self._implied = self._find_implied()
@@ -153,16 +173,48 @@ class Requirements:
         self._target_bits = (1 << 2 * len(bits)) - 1
         self._expanded_masks: dict[str, int] = {}
         self._by_mask: dict[int, tuple[Requirement, ...]] = {}
+        self._assigned_masks = self._index_assignments(bits)
+        self._exemptions: dict[str, list[ActiveExemption]] = {}
+        for exemption in exemptions:
+            self._exemptions.setdefault(exemption.person_id, []).append(exemption)
 
     def for_traits(self, traits: Iterable[str]) -> tuple[Requirement, ...]:
-        """Return what a person with these traits needs, in order of subject and level."""
-        mask = self._combine_masks(traits)
-        mask = mask >> len(self.targets) or mask
-        if mask not in self._by_mask:
-            needed = [target for bit, target in enumerate(self.targets) if mask >> bit & 1]
-            covered = {general for specific in needed for general in self._implied.get(specific, ())}
-            self._by_mask[mask] = tuple(self.by_target[target] for target in needed if target not in covered)
-        return self._by_mask[mask]
+        """Return what ESR and the rules require of anyone with these traits, in order of subject and level."""
+        return self._list_needs(self._find_trait_mask(traits))
+
+    def for_person(self, person: Individual) -> PersonalNeeds:
+        """Return what a person needs from all sources, or will need once they are hired.
+
+        Until a chosen LMS has been read, that is not known, and a figure from the other sources alone would mislead.
+        """
+        traits = person.traits or person.expected_traits
+        if not traits or self.is_lms_unread:
+            return PersonalNeeds()
+        mask = self._find_trait_mask(traits)
+        for person_id in person.person_ids:
+            mask |= self._assigned_masks.get(person_id, 0)
+        needs = self._list_needs(mask)
+        if self._exemptions.keys().isdisjoint(person.person_ids):
+            return PersonalNeeds(needs)
+        # Someone who is exempt from one level still needs any lower one that it had covered.
+        for bit, target in enumerate(self.targets):
+            if self.find_exemption_end(person, target):
+                mask &= ~(1 << bit)
+        remaining = self._list_needs(mask)
+        return PersonalNeeds(remaining, tuple(need for need in needs if need not in remaining))
+
+    def find_exemption_end(self, person: Individual, target: Target) -> date | None:
+        """Return the last day of a person's exemption from a target; None if they have none."""
+        own = (exemption for key in person.person_ids for exemption in self._exemptions.get(key, ()))
+        return max((exemption.ends_on for exemption in own if exemption.covers(target)), default=None)
+
+    def find_due_date(self, person: Individual, target: Target) -> date | None:
+        """Return the earliest day by which the LMS asks a person to meet a target."""
+        certifications = self._assigned_through.get(target)
+        if not certifications:
+            return None
+        days = (self.lms.due_dates[name].get(key) for name in certifications for key in person.person_ids)
+        return min(filter(None, days), default=None)
 
     def are_rules_replaced(self, traits: Iterable[str]) -> bool:
         """Whether ESR's requirements replace the trust's rules for a person with these traits."""
@@ -179,7 +231,7 @@ class Requirements:
         if target.level:
             level = make_level_key(target.subject, target.level)
         elif target.subject in self._subjects_with_levels:
-            level, level_title = make_level_key(target.subject, "any"), f"{level_title}, any level"
+            level, level_title = make_level_key(target.subject, ANY_LEVEL), f"{level_title}, any level"
         return Requirement(
             target=target,
             subject=target.subject,
@@ -190,6 +242,26 @@ class Requirements:
             options=options,
             competence_ids=frozenset(competence for parts in options for part in parts for competence in part),
         )
+
+    def _index_assignments(self, bits: Mapping[Target, int]) -> dict[str, int]:
+        masks: dict[str, int] = defaultdict(int)
+        for target, certifications in self._assigned_through.items():
+            target_bit = 1 << bits[target]
+            for certification in certifications:
+                for person_id in self.lms.due_dates[certification]:
+                    masks[person_id] |= target_bit
+        return masks
+
+    def _find_trait_mask(self, traits: Iterable[str]) -> int:
+        mask = self._combine_masks(traits)
+        return mask >> len(self.targets) or mask
+
+    def _list_needs(self, mask: int) -> tuple[Requirement, ...]:
+        if mask not in self._by_mask:
+            needed = [target for bit, target in enumerate(self.targets) if mask >> bit & 1]
+            covered = {general for specific in needed for general in self._implied.get(specific, ())}
+            self._by_mask[mask] = tuple(self.by_target[target] for target in needed if target not in covered)
+        return self._by_mask[mask]
 
     def _combine_masks(self, traits: Iterable[str]) -> int:
         combined = 0

@@ -50,6 +50,10 @@ class Individual(Staff, frozen=True, gc=False):
 
     person_ids: tuple[str, ...] = ()
 
+    def has_started(self, day: date) -> bool:
+        """Whether they were hired by a day, or it is not known when."""
+        return (self.starts_on or day) <= day
+
 
 def make_trait(kind: str, value: str) -> str:
     """Return a case-insensitive trait."""

@@ -7,6 +7,9 @@ from typing import Final
 
 from shared.formats.cstf import SUBJECT_TITLES, CoreSkill
 
+ANY_LEVEL: Final = "any"
+"""In a level's key, stands for a requirement that names no level."""
+
 _PATIENT_GROUP: Final = re.compile(r"paediatric|newborn|neonatal")
 _RANGE: Final = re.compile(r"(\d+)(?:\s*-\s*(\d+))?")
 _BASIC_LEVELS: Final = (1, 2)

@@ -21,7 +21,7 @@ from services.competency.compliance.month_ends import MonthEnd, load_month_ends
 from services.competency.compliance.organisations import OrganisationTree
 from services.competency.compliance.reporting.figures import add_counts, compute_percent, select_groups
 from services.competency.compliance.reporting.history import DayCount, count_days
-from services.competency.compliance.reporting.notes import Basis, choose_basis
+from services.competency.compliance.reporting.notes import Basis, choose_basis, describe_source
 from services.competency.compliance.reporting.scope import ComplianceScope, select_members
 from services.competency.renewal.periods import Period, PeriodUnit
 from shared.config.compliance import ComplianceSettings
@@ -56,6 +56,7 @@ async def compute_trend(
         day=scope.day,
         target_percent=settings.target_percent,
         months=[point for point in points.values() if point.required],
+        requirements=describe_source(requirements),
     )
 
 

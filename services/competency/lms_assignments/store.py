@@ -24,7 +24,9 @@ _DECODER: Final = msgspec.json.Decoder(AssignmentsChanged)
 _READ_DAY: Final = func.date(func.timezone(LONDON.key, READS.c.read_at))
 
 
-async def load_assignments(connection: AsyncConnection, vpd: str, day: date) -> list[LmsAssignment]:
+async def load_assignments(
+    connection: AsyncConnection, vpd: str, day: date, person_ids: Sequence[str] | None = None
+) -> list[LmsAssignment]:
     """Return the assignments at the end of a day. The answer is final once a later day's read has arrived."""
     reads = select(
         func.max(READS.c.number).filter(day >= _READ_DAY),
@@ -32,8 +34,8 @@ async def load_assignments(connection: AsyncConnection, vpd: str, day: date) -> 
         func.min(READS.c.number).filter(day < _READ_DAY),
     ).where(READS.c.vpd == vpd, READS.c.has_arrived)
     last_number, last_day, next_number = (await connection.execute(reads)).one()
-    before = await _load_accounts(connection, vpd, 0, last_number or 0)
-    changed = await _load_accounts(connection, vpd, last_number or 0, next_number or 0)
+    before = await _load_accounts(connection, vpd, 0, last_number or 0, person_ids)
+    changed = await _load_accounts(connection, vpd, last_number or 0, next_number or 0, person_ids)
     period = UnreadPeriod(last_day or date.min, day)
     assignments: list[LmsAssignment] = []
     for user_id in sorted(before.keys() | changed.keys()):
@@ -82,13 +84,14 @@ async def prune_history(connection: AsyncConnection, vpd: str, today: date) -> N
 
 
 async def _load_accounts(
-    connection: AsyncConnection, vpd: str, after: int, up_to: int
+    connection: AsyncConnection, vpd: str, after: int, up_to: int, person_ids: Sequence[str] | None
 ) -> dict[int, AssignmentsChanged]:
     """Return the last version of each account that changed in a range of reads."""
     if up_to <= after:
         return {}
     accounts: dict[int, AssignmentsChanged] = {}
-    for content in await connection.scalars(_LAST_VERSIONS, {"vpd": vpd, "after": after, "up_to": up_to}):
+    params = {"vpd": vpd, "after": after, "up_to": up_to, "people": person_ids}
+    for content in await connection.scalars(_LAST_VERSIONS, params):
         account = _DECODER.decode(content)
         # An account that has changed hands also has an empty version for its earlier person.
         if account.assignments or account.user_id not in accounts:
@@ -105,7 +108,9 @@ _LAST_VERSIONS: Final = text("""
 SELECT (SELECT CAST(a.content AS text) FROM competency.lms_assignments a
     WHERE (a.vpd, a.user_id, a.person_id, a.number) = (:vpd, newest.user_id, newest.person_id, newest.number))
 FROM (SELECT user_id, person_id, max(number) AS number FROM competency.lms_assignments
-    WHERE vpd = :vpd AND number > :after AND number <= :up_to GROUP BY user_id, person_id) newest
+    WHERE vpd = :vpd AND number > :after AND number <= :up_to
+        AND (CAST(:people AS text[]) IS NULL OR person_id = ANY(CAST(:people AS text[])))
+    GROUP BY user_id, person_id) newest
 ORDER BY newest.number DESC
 """)
 

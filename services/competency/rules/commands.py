@@ -4,6 +4,7 @@ import asyncio
 from datetime import date
 
 from services.competency.compliance.loading import build_requirements, load_holdings, load_individuals
+from services.competency.compliance.reporting.notes import describe_source
 from services.competency.compliance.requirements import Requirements
 from services.competency.compliance.rule_warnings import RuleWarning
 from services.competency.compliance.staff import Individual
@@ -50,6 +51,14 @@ class RequirementCommands(VersionCommands[RequirementSet]):
             raise DecisionError("the start date is in the past. Give today or a later day")
         affected = {"people": (await self.preview(vpd)).people} if day is not None and day > today else {}
         return (await super().apply(vpd, who, why, day, checksum, confirmed=confirmed)).model_copy(update=affected)
+
+    async def store_draft(
+        self, vpd: str, content: RequirementSet, who: str, why: str, checksum: str | None = None
+    ) -> int:
+        """Save the draft. The LMS as a source waits for the upgrade, because an earlier release would ignore it."""
+        if content.uses_lms:
+            self._config.upgrade.require("0.4.0")
+        return await super().store_draft(vpd, content, who, why, checksum)
 
     async def check(self, vpd: str, number: int | None = None) -> contract.RequirementCheck:
         """Return each rule's effect and the warnings, for a version. By default the draft, or else the active one."""
@@ -126,6 +135,7 @@ def _check(version: int, requirements: Requirements, individuals: list[Individua
         esr_requirements=len(requirements.from_esr),
         from_esr=count_esr_requirements(requirements, population),
         rules=effects,
+        requirements=describe_source(requirements),
         warnings=[_describe_warning(warning) for warning in find_warnings(requirements, population, effects)],
     )
 

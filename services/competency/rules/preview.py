@@ -6,6 +6,7 @@ from datetime import date
 from typing import NamedTuple
 
 from services.competency.compliance.holdings import Holding, latest_expiries
+from services.competency.compliance.reporting.notes import describe_source
 from services.competency.compliance.requirements import Requirements
 from services.competency.compliance.staff import Individual
 from shared.contracts.requirements import RequirementChange, RequirementTotals
@@ -20,6 +21,7 @@ class RequirementComparison(NamedTuple):
     before: RequirementTotals
     after: RequirementTotals
     changes: list[RequirementChange]
+    notes: list[str]
 
 
 def compare_requirements(
@@ -33,7 +35,9 @@ def compare_requirements(
     totals = RequirementTotals(required=0, valid=0), RequirementTotals(required=0, valid=0)
     changes, people = Counter[tuple[str, str]](), 0
     for individual in individuals:
-        expiries = latest_expiries(holdings.get(individual.human, ()), day) if individual.traits else {}
+        if not individual.traits:
+            continue
+        expiries = latest_expiries(holdings.get(individual.human, ()), day)
         old, new = (_assess(requirements, individual, expiries, day) for requirements in (before, after))
         for total, assessed in zip(totals, (old, new), strict=True):
             total.required += len(assessed)
@@ -47,7 +51,9 @@ def compare_requirements(
         RequirementChange(requirement=title, **{change: changes[title, change] for change in _CHANGES})
         for title in sorted({title for title, _ in changes})
     ]
-    return RequirementComparison(people, *totals, by_requirement)
+    warnings = {"Now": describe_source(before).warning, "With the draft": describe_source(after).warning}
+    notes = [f"{label}: {warning}" for label, warning in warnings.items() if warning]
+    return RequirementComparison(people, *totals, by_requirement, notes)
 
 
 def _assess(
@@ -56,7 +62,7 @@ def _assess(
     """Return whether each of a person's requirements is met, by title."""
     return {
         requirement.title: (requirement.valid_until(expiries) or date.min) >= day
-        for requirement in requirements.for_traits(individual.traits)
+        for requirement in requirements.for_person(individual).needs
     }
 
 

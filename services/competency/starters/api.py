@@ -7,6 +7,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.compliance import loading
 from services.competency.compliance.post_gaps import find_post_gaps
+from services.competency.compliance.reporting.notes import describe_source
 from services.competency.starters import views
 from services.competency.starters.loading import assess_starts, load_starts
 from shared.common.clock import Clock
@@ -29,8 +30,9 @@ def add_starter_routes(router: APIRouter, reader: TrustReader, config: BridgeCon
 async def _build_report(
     connection: AsyncConnection, vpd: str, config: BridgeConfig, request: contract.ReportRequest, today: date
 ) -> contract.StartersReport:
-    requirements = await loading.load_requirements(connection, vpd, config, today)
     starts, undated = await load_starts(connection, vpd, request.other_starts, request.first, request.last, today)
+    person_ids = [key for start in (*starts, *undated) for key in start.person.person_ids]
+    requirements = await loading.load_requirements(connection, vpd, config, today, person_ids)
     if request.within:
         tree, roots = requirements.organisations, set(request.within)
         starts = [start for start in starts if tree.is_within(start.person.organisation_ids, roots)]
@@ -58,4 +60,5 @@ async def _build_report(
         undated_total=len(undated),
         undated=[views.to_starter(item, request.accounts, managers) for item in apart],
         post_gaps=find_post_gaps(everyone, requirements, shown_facts, [start.traits for start in starts]),
+        requirements=describe_source(requirements),
     )

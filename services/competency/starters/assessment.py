@@ -80,7 +80,7 @@ class StarterAssessor:
         # Training on the first day is induction, so it does not make anyone trained on day one.
         held = latest_expiries(holdings, day - timedelta(days=1))
         needs = []
-        for requirement in self._requirements.for_traits(start.traits):
+        for requirement in self._requirements.for_person(start.person).needs:
             if requirement.valid_until(transferred):
                 is_saved = len(not_repeated) == len(transferred) or requirement.valid_until(not_repeated)
                 minutes = self._durations.estimate_minutes(requirement, not_repeated) if is_saved else 0

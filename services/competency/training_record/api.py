@@ -10,6 +10,8 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.competency import store
 from services.competency.compliance.holdings import latest_expiries
 from services.competency.compliance.loading import load_holdings, load_individuals, load_requirements
+from services.competency.compliance.reporting.notes import describe_source
+from services.competency.compliance.staff import Individual
 from services.competency.lms_certifications import load_certifications
 from services.competency.schema import SCHEMA
 from services.competency.training_record.rows import RecordInputs, build_rows
@@ -46,7 +48,8 @@ async def _load_record(
     is_expected = bool(individual and individual.expected_traits and not individual.traits)
     # A starter is assessed on their first day, as in the starters' list.
     assessed_on = max(day, individual.starts_on or day) if individual and is_expected else day
-    requirements = await load_requirements(connection, vpd, config, assessed_on)
+    person_ids = individual.person_ids if individual else (person_id,)
+    requirements = await load_requirements(connection, vpd, config, assessed_on, person_ids)
     catalogue = Catalogue(
         requirements.definitions,
         await versions.load_active_mappings(connection, vpd, config),
@@ -54,7 +57,7 @@ async def _load_record(
     )
     holdings = await load_holdings(connection, vpd, [person_id, *duplicates])
     own_holdings = holdings.pop(individual.human, []) if individual else []
-    decisions = await _load_decisions(connection, vpd, individual.person_ids if individual else [person_id])
+    decisions = await _load_decisions(connection, vpd, person_ids)
     inputs = RecordInputs(
         requirements,
         catalogue,
@@ -63,11 +66,14 @@ async def _load_record(
         latest_expiries(own_holdings, day),
         latest_expiries([holding for held in holdings.values() for holding in held], day),
     )
-    traits = (individual.traits or individual.expected_traits) if individual else ()
+    person = individual or Individual(person_id, person_id, traits=())
+    personal = requirements.for_person(person)
+    rows = build_rows(personal.needs, inputs)
+    for row, need in zip(rows, personal.needs, strict=False):  # the required rows come first
+        row.due_on = requirements.find_due_date(person, need.target)
+    ends = {need.title: requirements.find_exemption_end(person, need.target) or day for need in personal.exempt}
     return contract.TrainingRecord(
-        day=day,
-        is_expected=is_expected,
-        rows=build_rows(requirements.for_traits(traits), inputs),
+        day=day, is_expected=is_expected, rows=rows, requirements=describe_source(requirements), exempt_until=ends
     )
 
 

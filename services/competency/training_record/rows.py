@@ -9,6 +9,7 @@ from services.competency.compliance.requirements import Requirement, Requirement
 from services.competency.compliance.status import NEVER_EXPIRES, status_on
 from services.competency.training_record.trainings import Family, PlacedTraining
 from services.competency.translation.catalogue import Catalogue, Definition, version_family
+from shared.common.json_types import Json
 from shared.contracts.training_record import SubjectRow, Training
 from shared.formats.cstf import parse_core_skill, shorten_competence_name
 
@@ -143,7 +144,7 @@ def _list_not_counting(items: Iterable[PlacedTraining]) -> list[Training]:
     return [item.training for item in items if item.training.state not in ("counts", "replaced")]
 
 
-def _list_references(definitions: Collection[Definition], catalogue: Catalogue) -> dict[str, list[str]]:
+def _list_references(definitions: Collection[Definition], catalogue: Catalogue) -> Json:
     return {
         "competences": sorted({name for item in definitions for name in (item.competence_id, item.competence_name)}),
         "certifications": sorted({row.certification for item in definitions for row in catalogue.rows_for(item)}),

@@ -1,6 +1,7 @@
 """Queries that only mappings need of their versions: the lock that derivation holds, and the stored ``bridge.yaml``."""
 
 from collections.abc import Callable, Iterable
+from datetime import date
 from typing import Any, Final
 
 from sqlalchemy import select, text, update
@@ -64,3 +65,10 @@ async def load_active_mappings(connection: AsyncConnection, vpd: str, config: Br
     active = await MAPPINGS.get_active(connection, vpd)
     trust = config.last_said_of(vpd)
     return await load_mappings(connection, vpd, active.version, lambda: mappings_from_config(trust))
+
+
+async def load_mappings_on(connection: AsyncConnection, vpd: str, day: date) -> MappingSet:
+    """Return the version in force at the end of ``day``. ``bridge.yaml`` has no history, so it is the last stored."""
+    day = min(day, date.max - date.resolution)  # the calendar's last day has no midnight after it
+    number = await MAPPINGS.find_past_version(connection, vpd, day)
+    return await load_mappings(connection, vpd, number, MappingSet)

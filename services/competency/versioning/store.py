@@ -74,6 +74,8 @@ class VersionStore:
         for row in await connection.execute(later.order_by(actions.id)):
             if row.action == "undo" and row.state == "discarded":  # it was cancelled before it began
                 continue
+            if row.before is None:  # the copy of bridge.yaml that is made when the first mappings are applied
+                return int(row.version)
             began_late = row.action == "begin" and row.why.removeprefix(SCHEDULED_FOR) <= day.isoformat()
             return int(row.version if row.action == "undo" or began_late else row.before)
         return (await self.get_active(connection, vpd)).select_version(day)

@@ -26,7 +26,7 @@ from services.console.web.pages.go_live import plan, task_list
 from services.console.web.pages.mappings import versions as mappings
 from services.console.web.pages.oversight import audit, settings
 from services.console.web.pages.overview import acknowledge, resync, tonight
-from services.console.web.pages.people import duplicates, training
+from services.console.web.pages.people import duplicates, exemptions, training
 from services.console.web.pages.privacy import erasure, subject_access
 from services.console.web.pages.recalls import recalls
 from services.console.web.pages.requirements import versions as requirements
@@ -47,7 +47,7 @@ PAGES: Final[Mapping[tuple[str, str], Page]] = {
         *(arrivals, full_file, upload, staff_list, letters, runs, completions, worklist, recalls),
         *(training, duplicates, subject_access, erasure),
         *(inbox, upcoming, task_list, plan, matches, reconciliation, lms),
-        *(compliance, starters, mappings, requirements),
+        *(compliance, starters, mappings, requirements, exemptions),
     )
     for route, page in module.PAGES.items()
 }

@@ -28,6 +28,7 @@ CASES = [
     ("migrate", 2, "ESRBRIDGE_ADMIN_DATABASE_URL"),
     ("codes", 0, "R103"),
     ("compliance FOLDER --format json", 0, '"day": "2026-03-02"'),
+    ("reports differences FOLDER", 0, "there is nothing to compare"),
     ("starters FOLDER", 0, "Fully trained on day one"),
     ("tell-again FOLDER --why test", 0, "people"),
     ("resync FOLDER --why test", 0, "people"),

@@ -163,11 +163,14 @@ class ComplianceRig:
 
 @asynccontextmanager
 async def running_rig(
-    database: str, passwords: Mapping[str, str], compliance: Mapping[str, Any] | None = None
+    database: str,
+    passwords: Mapping[str, str],
+    compliance: Mapping[str, Any] | None = None,
+    mappings: Sequence[Any] = MAPPINGS,
 ) -> AsyncIterator[ComplianceRig]:
     """Start the service with four competence definitions loaded."""
     config = BridgeConfig.model_validate(
-        {"trusts": [{"vpd": VPD, "mappings": MAPPINGS, "compliance": compliance or {}}]}
+        {"trusts": [{"vpd": VPD, "mappings": mappings, "compliance": compliance or {}}]}
     )
     engine = make_engine(as_role(database, "competency", passwords["competency"]), name="test", pool=6)
     published: list[events.Event] = []

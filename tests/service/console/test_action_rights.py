@@ -130,6 +130,7 @@ async def test_without_the_setting_the_shared_token_decides_as_before(tmp_path):
 FIGURES = "Month,Overall\nMarch 2025,85\n"
 _LETTER, _RUN = "dead-letters/1", "dead-letter-runs/1"
 FORMS = {
+    "exemptions.END_EXEMPTION": ("requirements/exemptions/end", {"number": "1"}),
     "accounts.DECIDE_MATCHES": ("guards/questions", {"decision-1": "new"}),
     "accounts.RETRY_LMS": ("lms", {}),
     "approvals.APPROVE_HOLD": ("guards/holds/repairs", {"decision": "approve", "checksum": "1"}),
@@ -187,6 +188,7 @@ FORMS = {
 }
 """The page that sends each action, and the fields of its form."""
 FORMS_ABOUT_A_PERSON = {
+    "exemptions.ADD_EXEMPTION": ("people/1/exemptions", {}),
     "accounts.DECIDE_MATCH": ("matches/1/decide", {}),
     "console.EXPORT_PERSON": ("person/file", {}),
     "erasure.ERASE_PERSON": ("erasure/confirm", {}),

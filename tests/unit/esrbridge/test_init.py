@@ -57,7 +57,9 @@ def test_a_name_stays_text(tmp_path, name):
 def test_questions_are_repeated_until_answered_and_the_secret_is_private(tmp_path, monkeypatch):
     monkeypatch.setattr(setup, "_is_terminal", lambda: True)
     typed = ["RXX", "999", "Example", "Moodle", "learn.example", "https://learn.example", "a-token", "", "3", "2190"]
-    result = CliRunner().invoke(app, ["init", str(tmp_path), "--audit-days", "400"], input="\n".join(typed) + "\n" * 4)
+    result = CliRunner().invoke(
+        app, ["init", str(tmp_path), "--audit-days", "400"], input="\n".join(typed) + "\n" * 4 + "lms\n"
+    )
     assert result.exit_code == 0, result.output
     for hint in ("enter the three digits", "starts with https://", "days from 30 to"):
         assert hint in result.output
@@ -65,6 +67,7 @@ def test_questions_are_repeated_until_answered_and_the_secret_is_private(tmp_pat
     assert "a-token" not in result.output + (tmp_path / "bridge.yaml").read_text()
     trust = load_trust(tmp_path)
     assert (trust.lms.driver, trust.retention.leavers_days, trust.retention.audit_days) == ("moodle-plugin", 2190, 400)
+    assert trust.compliance.uses_lms
     assert trust.lms.token_file.read_text() == "a-token\n"
     assert stat.S_IMODE(trust.lms.token_file.stat().st_mode) == 0o600
 
@@ -98,3 +101,12 @@ def test_existing_settings_are_not_overwritten(tmp_path):
     (tmp_path / "bridge.yaml").write_text("mine")
     assert "already exists" in run_cli("init", tmp_path, "--sample", code=2).stderr
     assert [path.read_text() for path in tmp_path.iterdir()] == ["mine"]
+
+
+@pytest.mark.parametrize(("source", "esr"), [("", "added"), ("esr", "only"), ("rules", "added")])
+def test_requirements_are_assumed_unless_a_source_is_given(tmp_path, source, esr):
+    command = ["init", str(tmp_path), "--vpd", "999", "--lms", "files", "--requirements"]
+    assert "--requirements: enter one of esr" in CliRunner().invoke(app, [*command, "lms"]).output
+    assert CliRunner().invoke(app, [*command, source]).exit_code == 0
+    settings = load_trust(tmp_path).compliance
+    assert (settings.is_assumed, settings.esr_requirements) == (not source, esr)

@@ -33,10 +33,15 @@ class ExpiryTable:
 
     def list_valid_until(self, needs: Iterable[Requirement], people: Iterable[Individual]) -> list[list[date | None]]:
         """Return, for each requirement, its ``valid_until`` for each of these people, who must be in the table."""
-        places = [self._places[person.person_id] for person in people]
-        return [self._evaluate(need, places) for need in needs]
+        rows = self.find_rows(people)
+        return [self.evaluate(need, rows) for need in needs]
 
-    def _evaluate(self, need: Requirement, places: Sequence[int]) -> list[date | None]:
+    def find_rows(self, people: Iterable[Individual]) -> list[int]:
+        """Return each person's index in the table."""
+        return [self._places[person.person_id] for person in people]
+
+    def evaluate(self, need: Requirement, places: Sequence[int]) -> list[date | None]:
+        """Return a requirement's ``valid_until`` for the people at these indexes."""
         competences = [competence for competence in need.competence_ids if competence in self._columns]
         if not competences:
             return [None] * len(places)

@@ -1,25 +1,18 @@
-"""Counts requirements for each combination of organisations and staff group.
+"""The counts of requirements for each combination of organisations and staff group.
 
 Every person is in exactly one group, so any total is a sum of groups. Groups hold no personal data, which lets a month
 end be stored in this form and then filtered and grouped like current figures.
 """
 
-from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable
 from datetime import date
-from functools import cache
-from itertools import chain
-from typing import Final
 
 import msgspec
 
 from services.competency.compliance.organisations import Organisation, OrganisationTree
-from services.competency.compliance.reporting.expiries import ExpiryTable
-from services.competency.compliance.reporting.scope import ComplianceScope, Exclusion, Member
-from services.competency.compliance.requirements import Requirement, Requirements
+from services.competency.compliance.reporting.scope import ComplianceScope, Member
+from services.competency.compliance.requirements import Requirements
 from services.competency.compliance.rule_warnings import find_unresolved_esr_requirements
-from services.competency.compliance.staff import Individual
-from services.competency.compliance.status import STATUS_FILTERS, STATUSES, status_on
 from services.competency.compliance.targets import split_level_key
 from shared.common.clock import format_day
 from shared.common.counts import format_count
@@ -42,6 +35,8 @@ class Counts(msgspec.Struct, frozen=True, array_like=True, gc=False):
     left_out_absent: int = 0
     left_out_starters: int = 0
     without_requirements: int = 0
+    exempt: int = 0
+    """Requirements that an exemption lifts. They are in no status."""
 
     @property
     def valid(self) -> int:
@@ -54,11 +49,8 @@ class Counts(msgspec.Struct, frozen=True, array_like=True, gc=False):
         return self.valid + self.expired + self.never
 
 
-_VALID: Final = bytes(index for index, status in enumerate(STATUSES) if status in STATUS_FILTERS["valid"])
-
-
 class Group(msgspec.Struct, frozen=True, gc=False):
-    """People who have the same organisations, staff group and requirements."""
+    """People who have the same organisations and staff group, and are all counted or all left out."""
 
     organisation_id: str
     organisation_ids: tuple[str, ...]
@@ -107,6 +99,7 @@ class ReportRules(msgspec.Struct, frozen=True):
     unresolved_esr_requirements: int = 0
     source: str = "rules"
     is_assumed: bool = False
+    is_lms_unread: bool = False
 
 
 class Figures(msgspec.Struct, frozen=True):
@@ -156,6 +149,7 @@ def extract_rules(requirements: Requirements) -> ReportRules:
         len(find_unresolved_esr_requirements(requirements)),
         source=settings.source or "rules",
         is_assumed=settings.is_assumed,
+        is_lms_unread=requirements.is_lms_unread,
     )
 
 
@@ -167,27 +161,6 @@ def add_counts(counts: Iterable[Counts]) -> Counts:
 def compute_percent(valid: int, required: int) -> float:
     """Return the share of requirements that are met, which is 100 if there are none."""
     return round(100 * valid / required, 1) if required else 100.0
-
-
-def count_members(members: Sequence[Member], expiries: ExpiryTable, requirements: Requirements, day: date) -> Figures:
-    """Count the members' requirements on a day."""
-    by_needs: dict[tuple[Requirement, ...], dict[_GroupKey, list[Individual]]] = defaultdict(lambda: defaultdict(list))
-    for member in members:
-        person = member.individual
-        key = (person.organisation_id, person.organisation_ids, person.staff_group, member.exclusion)
-        by_needs[member.needs][key].append(person)
-    status_index = cache(lambda until: STATUSES.index(status_on(day, until)))
-    groups: list[Group] = []
-    for (main, assigned, staff_group, _), others in by_needs.pop((), {}).items():
-        groups.append(Group(main, assigned, staff_group, Counts(without_requirements=len(others)), {}))
-    for needs, people in by_needs.items():
-        dates = expiries.list_valid_until(needs, chain.from_iterable(people.values()))
-        statuses = {need: bytes(map(status_index, column)) for need, column in zip(needs, dates, strict=True)}
-        groups += _count_groups(people, statuses)
-    organisations = list_organisations(requirements.organisations, members)
-    return Figures(
-        extract_rules(requirements), groups, organisations, list_subject_titles(requirements), has_levels=True
-    )
 
 
 def select_groups(figures: Figures, tree: OrganisationTree, scope: ComplianceScope) -> list[Group]:
@@ -226,64 +199,3 @@ def list_organisations(tree: OrganisationTree, members: Iterable[Member]) -> lis
         if key and not names.get(key):
             names[key] = member.individual.organisation_name
     return [Organisation(key, name, *tree.ancestors(key)[1:2]) for key, name in names.items()]
-
-
-_GroupKey = tuple[str, tuple[str, ...], str, Exclusion | None]
-
-
-def _count_groups(
-    people: Mapping[_GroupKey, Sequence[Individual]], statuses: Mapping[Requirement, bytes]
-) -> Iterator[Group]:
-    """Count groups that have the same requirements. ``statuses`` has a byte for each person, in the groups' order."""
-    total = _StatusColumns(list(statuses.values()))
-    subjects = _group_columns((need.subject, column) for need, column in statuses.items())
-    levels = _group_columns((need.level, column) for need, column in statuses.items() if need.level != need.subject)
-    # Most people need one level of a subject, which need not be counted a second time.
-    only_levels = {
-        key: subject
-        for key, columns in levels.items()
-        if subjects[subject := split_level_key(key)[0]].width == columns.width
-    }
-    end = 0
-    for (main, assigned, staff_group, exclusion), group in people.items():
-        start, end = end, end + len(group)
-        if exclusion:
-            counts = (
-                Counts(left_out_absent=len(group)) if exclusion == "absent" else Counts(left_out_starters=len(group))
-            )
-            yield Group(
-                main, assigned, staff_group, counts, dict.fromkeys(subjects, counts), dict.fromkeys(levels, counts)
-            )
-            continue
-        absent = sum(person.is_absent for person in group)
-        by_subject = {subject: columns.count(start, end, absent) for subject, columns in subjects.items()}
-        by_level = {
-            key: by_subject[only_levels[key]] if key in only_levels else columns.count(start, end, absent)
-            for key, columns in levels.items()
-        }
-        yield Group(main, assigned, staff_group, total.count(start, end, absent), by_subject, by_level)
-
-
-def _group_columns(keyed: Iterable[tuple[str, bytes]]) -> dict[str, "_StatusColumns"]:
-    """Join the requirements that have the same key. Some people need a subject at several levels."""
-    columns: dict[str, list[bytes]] = defaultdict(list)
-    for key, column in keyed:
-        columns[key].append(column)
-    return {key: _StatusColumns(joined) for key, joined in columns.items()}
-
-
-class _StatusColumns:
-    """People's statuses in some requirements, as indexes into ``STATUSES``, where a higher one is worse."""
-
-    def __init__(self, columns: Sequence[bytes]) -> None:
-        self.width = len(columns)
-        self._worst = columns[0] if self.width == 1 else bytes(map(max, *columns))
-        self._by_person = bytearray(len(self._worst) * self.width)
-        for offset, column in enumerate(columns):
-            self._by_person[offset :: self.width] = column
-
-    def count(self, start: int, end: int, absent: int) -> Counts:
-        """Return the counts for a range of people."""
-        count = self._by_person[start * self.width : end * self.width].count
-        lacking = len(self._worst[start:end].translate(None, _VALID))
-        return Counts(count(0), count(1), count(2), count(3), count(4), count(5), end - start, lacking, absent)

@@ -9,10 +9,12 @@ import msgspec
 from services.competency.compliance.organisations import OrganisationTree
 from services.competency.compliance.reporting.figures import Counts, ReportRules
 from services.competency.compliance.reporting.scope import ComplianceScope
+from services.competency.compliance.requirements import Requirements
 from shared.common.clock import format_day
 from shared.common.counts import format_count
 from shared.contracts import compliance as contract
 from shared.contracts.post_gaps import PostGaps
+from shared.contracts.requirement_source import SourceStatus
 
 Basis = Literal["current", "stored", "recalculated", "forecast"]
 
@@ -32,6 +34,14 @@ _SOURCES: Final = {
 def choose_basis(day: date, today: date) -> Basis:
     """Return the basis of figures that are worked out from current data."""
     return "current" if day == today else "recalculated" if day < today else "forecast"
+
+
+def describe_source(requirements: Requirements) -> SourceStatus:
+    """Return where requirements come from, for a figure that does not state all of its rules."""
+    settings = requirements.settings
+    return SourceStatus(
+        source=settings.source or "rules", is_assumed=settings.is_assumed, is_lms_unread=requirements.is_lms_unread
+    )
 
 
 def describe_report(
@@ -54,7 +64,7 @@ def describe_report(
         day=scope.day,
         basis=basis,
         stored_on=stored_on,
-        rules=contract.ReportRules(**msgspec.structs.asdict(rules), **people),
+        rules=contract.ReportRules(**msgspec.structs.asdict(rules), **people, exempt=total.exempt),
         notes=[
             f"Month-end figures, stored on {format_day(stored_on)}. They do not change."
             if stored_on
@@ -68,6 +78,8 @@ def describe_report(
         covers=_name_people(scope, tree),
         post_gaps=gaps,
     )
+    if report.requirements.warning:
+        report.notes.insert(1, report.requirements.warning)
     if report.gap_note:
         report.notes.append(report.gap_note)
     return report
@@ -114,15 +126,25 @@ def _describe_rules(rules: ReportRules, total: Counts, gaps: PostGaps) -> Iterat
         yield f"Starters are left out for their first {grace}: {_count_people(total.left_out_starters)}."
     else:
         yield "Starters have no grace period."
-    if total.without_requirements:
+    if total.without_requirements and not rules.is_lms_unread:
         yield f"People who need no training are left out: {_count_people(total.without_requirements)}."
+    if total.exempt:
+        yield f"Exemptions are left out: {format_count(total.exempt, 'requirement')}."
     higher = " A higher level meets a lower one." if rules.higher_levels else ""
-    yield f"Required training follows {_SOURCES[rules.esr_requirements]}.{higher}"
+    yield f"Required training follows {_name_sources(rules)}.{higher}"
+    if rules.source != "rules":
+        yield "Assigned training counts as lacking until it is done, even before its due date."
     if rules.unresolved_esr_requirements:
         unresolved = format_count(rules.unresolved_esr_requirements, "requirement")
         yield f"{unresolved} from ESR could not be resolved. The warnings on the requirements say why."
     if gaps.has_posts:
         yield "Each person counts once, in the organisation and staff group of their main assignment."
+
+
+def _name_sources(rules: ReportRules) -> str:
+    others = _SOURCES[rules.esr_requirements]
+    assignments = "the LMS's assignments to mapped training"
+    return {"lms": assignments, "all": f"{assignments}, as well as {others}"}.get(rules.source, others)
 
 
 def _count_people(count: int) -> str:

@@ -45,19 +45,21 @@ class PeopleTables:
         reveal: bool,
     ) -> None:
         self._individuals = individuals
+        self._requirements = requirements
         self._day = scope.day
         self._reveal = reveal
         self._titles = list_subject_titles(requirements)
         members = select_members(individuals, requirements, scope)
         self.members = sorted(
-            (member for member in members if member.exclusion is None),
+            (member for member in members if member.needs and member.exclusion is None),
             key=lambda member: self._sort_key(member.individual),
         )
         """The people who count, in the order of the matrix."""
         people = Counts(
             absent_people=sum(member.individual.is_absent for member in self.members),
-            left_out_absent=sum(member.exclusion == "absent" for member in members),
-            left_out_starters=sum(member.exclusion == "starter" for member in members),
+            left_out_absent=sum(member.exclusion == "absent" for member in members if member.needs),
+            left_out_starters=sum(member.exclusion == "starter" for member in members if member.needs),
+            exempt=sum(len(member.exempt) for member in members if member.exclusion is None),
         )
         tree = OrganisationTree(list_organisations(requirements.organisations, members))
         rules = extract_rules(requirements)
@@ -82,6 +84,9 @@ class PeopleTables:
             PersonRequirement(**fields[person.person_id], **vars(describe(need, until)), subject=need.subject)
             for _, person, need, until in shown
         ]
+        if self._requirements.settings.uses_lms:
+            for row, (_, person, need, _) in zip(rows, shown, strict=True):
+                row.due_on = self._requirements.find_due_date(person, need.target)
         return CompliancePeople(**vars(self._description), status=status, total=len(matches), rows=rows)
 
     def build_matrix(self, expiries: ExpiryTable, page: slice, *, levels: bool = False) -> PeopleMatrix:

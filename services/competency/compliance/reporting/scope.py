@@ -51,9 +51,10 @@ class Member(msgspec.Struct, frozen=True, gc=False):
 
     individual: Individual
     needs: tuple[Requirement, ...]
-    """Empty only with ``keep_all``."""
+    """Empty only with ``keep_all`` or ``exempt``."""
     exclusion: Exclusion | None
     """Why the person is left out; None if they count."""
+    exempt: tuple[Requirement, ...] = ()
 
 
 def select_members(
@@ -66,11 +67,14 @@ def select_members(
             requirements.organisations, individual.organisation_id, individual.organisation_ids, individual.staff_group
         ):
             continue
-        needs = requirements.for_traits(individual.traits)
+        personal = requirements.for_person(individual)
+        needs, exempt = personal.needs, personal.exempt
         if scope.subject is not None:
             needs = tuple(need for need in needs if scope.subject in (need.subject, need.level))
-        if needs or keep_all:
-            members.append(Member(individual, needs, find_exclusion(individual, requirements.settings, scope.day)))
+            exempt = tuple(need for need in exempt if scope.subject in (need.subject, need.level))
+        if needs or exempt or keep_all:
+            exclusion = find_exclusion(individual, requirements.settings, scope.day)
+            members.append(Member(individual, needs, exclusion, exempt))
     return members
 
 

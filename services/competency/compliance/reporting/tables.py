@@ -99,6 +99,8 @@ class FigureTables:
         )
         self.caveats = figures.list_caveats(is_late=stored_on is not None and stored_on > scope.day)
         self.description.notes += self.caveats
+        if self.description.requirements.warning:
+            self.caveats.insert(0, self.description.requirements.warning)
 
     def build_statistics(self, by: ComplianceGrouping) -> ComplianceStatistics:
         """Return the counts for each group that needs any training, and in total."""
@@ -108,7 +110,7 @@ class FigureTables:
             rows = [_to_row({"key": key, "name": self._titles[key]}, counts) for key, counts in by_subject.items()]
         elif by != "trust":
             rows = [_to_row(label, add_counts(group.total for group in groups)) for label, groups in self._split(by)]
-        total = _to_row({"key": "", "name": ""}, self.total)
+        total = self._correct_empty(_to_row({"key": "", "name": ""}, self.total))
         return ComplianceStatistics(**vars(self.description), by=by, rows=_sort(rows), total=total)
 
     def build_matrix(self, by: MatrixGrouping, *, levels: bool = False) -> ComplianceMatrix:
@@ -125,8 +127,14 @@ class FigureTables:
             by=by,
             subjects=subjects,
             rows=_sort(to_matrix_row(label, groups) for label, groups in self._split(by)),
-            total=to_matrix_row({"key": "", "name": ""}, self._groups),
+            total=self._correct_empty(to_matrix_row({"key": "", "name": ""}, self._groups)),
         )
+
+    def _correct_empty(self, total: _Row) -> _Row:
+        """An LMS that is unread, unmapped or has assigned nothing must not look like full compliance."""
+        if self.description.requirements.uses_lms and not total.required:
+            total.percent = 0.0
+        return total
 
     def _split(self, by: MatrixGrouping) -> list[tuple[_Label, list[Group]]]:
         """Return each row's label and groups."""
@@ -184,6 +192,7 @@ def _to_row(label: _Label, counts: Counts) -> ComplianceRow:
         valid=counts.valid,
         percent=compute_percent(counts.valid, counts.required),
         absent_people=counts.absent_people,
+        exempt=counts.exempt,
     )
 
 

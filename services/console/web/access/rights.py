@@ -24,7 +24,7 @@ ROLES: Final[Mapping[RoleName, frozenset[Right]]] = MappingProxyType(
         "viewer": frozenset({Right.SEE, Right.REPORTS}),
         "learning manager": frozenset(
             {Right.SEE, Right.SETTINGS, Right.REVEAL, Right.PERSON, Right.NAMES, Right.MATCH, Right.DRAFT}
-            | {Right.TRAINING, Right.NAMED_LISTS, Right.REPORTS}
+            | {Right.TRAINING, Right.NAMED_LISTS, Right.REPORTS, Right.EXEMPT}
         ),
         "operator": frozenset(
             {Right.SEE, Right.SETTINGS, Right.REVEAL, Right.PERSON, Right.RESOLVE, Right.DISCARD, Right.MATCH}

@@ -68,6 +68,8 @@ HEALTHY_RESPONSES: dict[str, Any] = {
     "people/duplicates": [],
     **{f"competency/compliance{path}": {"rules": {}} for path in ("", "/people", "/matrix", "/people-matrix")},
     "competency/compliance/pack": {"rules": {}, "notes": ["Based on today's staff and training."]},
+    "competency/compliance/differences": {"rules": {}},
+    "competency/exemptions": [],
     "competency/compliance/imports": {},
     "confirmations/completions/refused": [],
     "outbound/guards": [],

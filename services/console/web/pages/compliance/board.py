@@ -11,7 +11,7 @@ from services.console.web.context import Page, PageRequest
 from services.console.web.page_helpers import (
     fetch_optional,
 )
-from services.console.web.pages.compliance import matrices, pack, people
+from services.console.web.pages.compliance import differences, matrices, pack, people
 from services.console.web.pages.compliance.exports import report_response
 from services.console.web.pages.compliance.plot import build_plot
 from services.console.web.pages.compliance.query import (
@@ -78,7 +78,7 @@ async def show(context: PageRequest) -> Response:
         day=statistics.day,
         asked=query,
         by=GROUPINGS,
-        columns=COLUMNS,
+        columns=_list_columns(statistics),
         narrowed=describe_filters(query, statistics),
         problem=problem,
     )
@@ -91,9 +91,14 @@ async def download(context: PageRequest) -> Response:
         return await show(context)
     statistics = await fetch_compliance(context, compliance.GET_STATISTICS, by=query.by, **query.params)
     rows = [*_sort_lowest_first(statistics.rows), statistics.total.model_copy(update={"name": "Total"})]
-    cells = [[name_row(row), *(getattr(row, name) for name in COLUMNS)] for row in rows]
-    table = Sheet(f"Compliance {statistics.day}", [GROUPINGS[query.by], *COLUMNS.values()], cells)
+    columns = _list_columns(statistics)
+    cells = [[name_row(row), *(getattr(row, name) for name in columns)] for row in rows]
+    table = Sheet(f"Compliance {statistics.day}", [GROUPINGS[query.by], *columns.values()], cells)
     return await report_response(context, query.by, context.query_param("format"), statistics, table)
+
+
+def _list_columns(statistics: compliance.ComplianceStatistics) -> dict[str, str]:
+    return COLUMNS | {"exempt": "Exempt"} if statistics.total.exempt else COLUMNS
 
 
 def _sort_lowest_first(rows: Sequence[compliance.ComplianceRow]) -> list[compliance.ComplianceRow]:
@@ -124,6 +129,8 @@ PAGES: Final = {
     ("GET", f"{_BASE_PATH}/people"): Page(people.list_people, Right.REPORTS),
     ("POST", f"{_BASE_PATH}/people"): Page(people.reveal_names, Right.NAMES),
     ("GET", f"{_BASE_PATH}/people/download"): Page(people.download, Right.NAMED_LISTS),
+    ("GET", f"{_BASE_PATH}/differences"): Page(differences.show, Right.REPORTS),
+    ("GET", f"{_BASE_PATH}/differences/download"): Page(differences.download, Right.REPORTS),
     ("GET", f"{_BASE_PATH}/matrix"): Page(matrices.show_groups, Right.REPORTS),
     ("GET", f"{_BASE_PATH}/matrix/download"): Page(matrices.download_groups, Right.REPORTS),
     ("GET", f"{_BASE_PATH}/people-matrix"): Page(matrices.show_people, Right.NAMED_LISTS),

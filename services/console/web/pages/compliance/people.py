@@ -75,7 +75,12 @@ async def _download(context: PageRequest, query: ComplianceQuery, requested_form
         ]
         for row in report.rows
     ]
-    table = Sheet(f"{CHOICES[query.status][:18]} {report.day}", HEADINGS, rows)
+    headings = list(HEADINGS)
+    if report.requirements.uses_lms:
+        headings.append("Due in the LMS")
+        for cells, row in zip(rows, report.rows, strict=True):
+            cells.append(row.due_on)
+    table = Sheet(f"{CHOICES[query.status][:18]} {report.day}", headings, rows)
     return await exports.report_response(context, query.status, requested_format, report, table)
 
 

@@ -11,7 +11,8 @@ from services.console.web.connection_checks import check_all_connections
 from services.console.web.context import Page, PageRequest
 from services.console.web.page_helpers import fetch, submit_action
 from services.console.web.pages.go_live.tasks import Progress, list_tasks, list_unwritten
-from shared.contracts import connections, mappings, people, plan
+from shared.config.requirements import requirements_from_json
+from shared.contracts import connections, mappings, people, plan, requirements
 from shared.contracts.issues import IssueKind
 from shared.contracts.rights import Right
 
@@ -25,10 +26,11 @@ _UNAPPLIED_FILES: Final = (IssueKind.FILE_HELD, IssueKind.FILE_QUARANTINED)
 
 async def show_tasks(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
     """Show the tasks, or that the trust is live."""
-    current, counts, mapped, report = await asyncio.gather(
+    current, counts, mapped, required, report = await asyncio.gather(
         fetch(context, plan.GET_PLAN_STATUS.at(context.vpd)),
         fetch(context, people.COUNT_PEOPLE.at(context.vpd)),
         fetch(context, mappings.GET_MAPPINGS.at(context.vpd)),
+        fetch(context, requirements.GET_REQUIREMENTS.at(context.vpd)),
         context.site.fetch_issues([context.trust]),
     )
     async with context.site.reader.trust(context.vpd) as connection:
@@ -40,6 +42,8 @@ async def show_tasks(context: PageRequest, status: int = 200, problem: tuple[str
         unapplied_files=sum(issue.number for issue in report.of(context.vpd) if issue.what in _UNAPPLIED_FILES),
         mappings=len(mapped.in_force.get("mappings", ())),
         has_mapping_draft=mapped.draft is not None,
+        are_requirements_assumed=requirements_from_json(required.in_force, stored=True).is_assumed,
+        has_requirements_draft=required.draft is not None,
     )
     return context.page(
         "go_live/tasks.html",

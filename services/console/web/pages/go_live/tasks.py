@@ -36,6 +36,8 @@ class Progress:
     unapplied_files: int
     mappings: int
     has_mapping_draft: bool
+    are_requirements_assumed: bool
+    has_requirements_draft: bool
 
 
 def list_tasks(progress: Progress) -> dict[str, list[Task]]:
@@ -45,7 +47,12 @@ def list_tasks(progress: Progress) -> dict[str, list[Task]]:
     last: TaskState = "Not started" if status.is_fully_approved else "Cannot start yet"
     go_live = Task("Go live", "See what is still pending, and end plan mode.", last, "go-live/confirm")
     return {
-        "Prepare": [_describe_connections(progress), _describe_file(progress), _describe_mappings(progress)],
+        "Prepare": [
+            _describe_connections(progress),
+            _describe_file(progress),
+            _describe_mappings(progress),
+            _describe_source(progress),
+        ],
         "Review": [_describe_plan(progress), _describe_questions(status)],
         "Apply": [*stages, go_live],
     }
@@ -75,6 +82,16 @@ def _describe_mappings(progress: Progress) -> Task:
         return Task(title, f"{format_count(progress.mappings, 'mapping')} active.", "Completed", "mappings")
     hint = "Do this before the training stage, because unmapped training becomes evidence."
     return Task(title, hint, "Not started" if progress.people else "Cannot start yet", "mappings")
+
+
+def _describe_source(progress: Progress) -> Task:
+    title = "Choose where requirements come from"
+    if not progress.are_requirements_assumed:
+        return Task(title, "Compliance figures follow your choice.", "Completed", "requirements")
+    if progress.has_requirements_draft:
+        return Task(title, "A draft waits for an approver.", "In progress", "requirements/preview")
+    hint = "The LMS, ESR or your own rules. Until then, compliance figures rest on assumed requirements."
+    return Task(title, hint, "Not started", "requirements/draft")
 
 
 def _describe_plan(progress: Progress) -> Task:

@@ -34,7 +34,7 @@ async def show_printable(context: PageRequest) -> Response:
 
 
 async def _render(context: PageRequest, template: str) -> Response:
-    person = await _fetch_profile(context)
+    person = await fetch_profile(context)
     vpd, person_id = context.vpd, person.person_id
     record, deliveries = await asyncio.gather(
         fetch(
@@ -68,7 +68,7 @@ async def _render(context: PageRequest, template: str) -> Response:
     )
 
 
-async def _fetch_profile(context: PageRequest) -> PersonProfile:
+async def fetch_profile(context: PageRequest) -> PersonProfile:
     """Return the person in the URL, and audit it. Someone outside the user's organisations looks like nobody."""
     not_found = PageError(404, "This person was not found, or is not in one of your organisations.")
     person_id = await _resolve_person_id(context)

@@ -53,7 +53,7 @@ async def save(context: PageRequest) -> Response:
     training, applies_to = _parse_training(form_field(context, "training", 2000)), form_field(context, "applies_to")
     try:
         if number and form_field(context, "action") == "remove":
-            _remove(rules, number)
+            _remove(rules, number, uses_lms=editable.content.uses_lms)
             return await save_draft(context, document, f"Removed rule {number}", "training")
         _validate(training, applies_to, audience)
         saved = number or len(rules) + 1
@@ -64,8 +64,8 @@ async def save(context: PageRequest) -> Response:
         return await _render(context, editable, number, training | audience, applies_to, error)
 
 
-def _remove(rules: list[Json], number: int) -> None:
-    if len(rules) == 1:  # without rules, the eleven CSTF subjects would return
+def _remove(rules: list[Json], number: int, *, uses_lms: bool) -> None:
+    if len(rules) == 1 and not uses_lms:  # without rules, the eleven CSTF subjects would return
         raise FormError("training", "Keep one rule, or choose in the draft to use only ESR's requirements")
     del rules[number - 1]
 

@@ -21,7 +21,7 @@ from services.console.web.page_helpers import (
 from services.console.web.pages.requirements import levels, rules
 from services.console.web.pages.requirements.draft import FormError, fetch_editable, save_draft
 from shared.common.json_types import Json
-from shared.config.compliance import AUDIENCE_FIELDS, ComplianceRule, EsrRequirements
+from shared.config.compliance import AUDIENCE_FIELDS, ComplianceRule, EsrRequirements, RequirementSet
 from shared.config.requirements import requirements_from_json
 from shared.contracts import requirements as contract
 from shared.contracts.operation import AnyOperation
@@ -34,6 +34,13 @@ SUCCESS_MESSAGES: Final = {
     "apply": "The draft has been applied.",
     "undo": "The previous version is active again, or the scheduled version has been cancelled.",
 }
+SOURCES: Final = {
+    "lms": "The LMS's assignments",
+    "esr": "ESR's requirements",
+    "rules": "Your own rules, with or without ESR's requirements",
+    "all": "The LMS's assignments and your own rules, with or without ESR's requirements",
+}
+"""``esr`` is not a source of its own, but stands for ``rules`` with ``esr_requirements: only``."""
 ESR_MODES: Final = {
     "added": "The rules are added to what ESR requires",
     "first": "The rules apply only to people of whom ESR requires nothing",
@@ -89,6 +96,27 @@ async def show_preview(context: PageRequest, error: FormError | None = None) -> 
         raise PageError(404, "There is no draft. It may have been applied or discarded.") from None
     check = await fetch(context, contract.CHECK.at(context.vpd), version=preview.version)
     return _render(context, "preview", error, preview=preview, check=check, seen=preview.checksum)
+
+
+async def save_source(context: PageRequest) -> Response:
+    """Set where requirements come from. The rules are kept, and the assumed subjects do not become rules."""
+    editable, choice = await fetch_editable(context), form_field(context, "source")
+    if choice not in SOURCES:
+        raise FormError("source", "Choose where requirements come from")
+    document = editable.content.to_json() | {"source": choice}
+    if choice == "esr":
+        document |= {"source": "rules", "esr_requirements": "only"}
+    elif editable.content.esr_requirements == "only":
+        document["esr_requirements"] = "added"
+    return await save_draft(context, document, f"Chose the source: {SOURCES[choice]}", "source")
+
+
+def _find_source(content: RequirementSet) -> str:
+    if content.is_assumed:
+        return ""
+    if content.esr_requirements == "only" and not content.uses_lms:
+        return "esr"
+    return content.source or "rules"
 
 
 async def save_options(context: PageRequest) -> Response:
@@ -154,6 +182,8 @@ async def _describe(context: PageRequest, number: int, document: Json) -> Json:
         "levels": levels.list_levels(content),
         "competences": choices.competences,
         "esr_modes": ESR_MODES,
+        "sources": SOURCES,
+        "source": _find_source(content),
     }
 
 
@@ -192,6 +222,7 @@ PAGES: Final = {
     ("GET", _PATH): Page(show_active, Right.SEE),
     ("GET", f"{_PATH}/draft"): Page(show_draft, Right.SEE),
     ("POST", f"{_PATH}/draft"): Page(_show_errors(save_options, show_draft), Right.DRAFT),
+    ("POST", f"{_PATH}/draft/source"): Page(_show_errors(save_source, show_draft), Right.DRAFT),
     ("GET", f"{_PATH}/draft/rules/{{number}}"): Page(rules.show, Right.DRAFT),
     ("POST", f"{_PATH}/draft/rules/{{number}}"): Page(rules.save, Right.DRAFT),
     ("GET", f"{_PATH}/draft/levels/{{number}}"): Page(levels.show, Right.DRAFT),

@@ -25,6 +25,8 @@ def list_states(status, **changes):
         "unapplied_files": 0,
         "mappings": 2,
         "has_mapping_draft": False,
+        "are_requirements_assumed": True,
+        "has_requirements_draft": False,
     }
     groups = list_tasks(Progress(status, **values | changes))
     return {task.title: task.state for tasks in groups.values() for task in tasks}
@@ -32,7 +34,7 @@ def list_states(status, **changes):
 
 def test_a_new_trust_can_only_test_its_connections_and_load_a_file():
     states = list_states(build_status(), have_connections_passed=None, people=0, mappings=0)
-    assert list(states.values()) == ["Not started"] * 2 + ["Cannot start yet"] * 7
+    assert list(states.values()) == ["Not started"] * 2 + ["Cannot start yet", "Not started"] + ["Cannot start yet"] * 6
 
 
 @pytest.mark.parametrize(
@@ -41,6 +43,8 @@ def test_a_new_trust_can_only_test_its_connections_and_load_a_file():
         (build_status(), {"have_connections_passed": False}, "Test the connections", "Needs attention"),
         (build_status(), {"unapplied_files": 1}, "Load a full file from ESR", "Needs attention"),
         (build_status(), {"has_mapping_draft": True}, "Map competences to certifications", "In progress"),
+        (build_status(), {"has_requirements_draft": True}, "Choose where requirements come from", "In progress"),
+        (build_status(), {"are_requirements_assumed": False}, "Choose where requirements come from", "Completed"),
         (build_status(request={"error": "LMS_UNAVAILABLE"}), {}, "Make and review a plan", "Needs attention"),
         (build_status(**PLAN, questions=2), {}, "Answer the questions about accounts", "Not started"),
         (build_status(**PLAN), {}, "Apply the training stage", "Cannot start yet"),

@@ -1,0 +1,1 @@
+"""Exemptions of people from required training."""

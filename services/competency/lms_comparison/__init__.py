@@ -1,0 +1,1 @@
+"""Explains the difference between the LMS's compliance figure and the bridge's."""

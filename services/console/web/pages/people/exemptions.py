@@ -1,0 +1,116 @@
+"""Pages that list, add and end exemptions, for the trust or for one person."""
+
+from typing import Final
+
+from starlette.responses import RedirectResponse, Response
+
+from services.console.web.context import Page, PageError, PageRequest
+from services.console.web.form_dates import DATE_FORMAT_MESSAGE, parse_form_date
+from services.console.web.page_helpers import (
+    MAX_REASON_LENGTH,
+    REASON_REQUIRED_MESSAGE,
+    call_action,
+    fetch,
+    form_field,
+    load_person_hasher,
+    parse_number,
+    record_action,
+)
+from services.console.web.pages.people.training import fetch_profile
+from shared.contracts import exemptions as contract
+from shared.contracts.base import MAX_BIGINT
+from shared.contracts.rights import Right
+from shared.network.service_client import RefusedError
+
+SUCCESS_MESSAGES: Final = {
+    "add": "The exemption has been added.",
+    "end": "The exemption has ended. It still counts for earlier days.",
+}
+
+
+async def show_all(context: PageRequest) -> Response:
+    """List the trust's current and future exemptions."""
+    return await _render(context, None, 200, person=None, problem=None)
+
+
+async def show_person(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
+    """List all of a person's exemptions, with the form for another."""
+    person = await fetch_profile(context)
+    return await _render(context, person.person_id, status, person=person, problem=problem)
+
+
+async def add(context: PageRequest) -> Response:
+    """Exempt the person."""
+    subject = form_field(context, "subject", MAX_REASON_LENGTH)
+    reason = form_field(context, "reason", MAX_REASON_LENGTH)
+    starts_on = parse_form_date(form_field(context, "starts_on"))
+    ends_on = parse_form_date(form_field(context, "ends_on"))
+    if not subject:
+        return await show_person(context, 422, ("subject", "Choose a subject or level"))
+    if starts_on is None and form_field(context, "starts_on"):
+        return await show_person(context, 422, ("starts_on", f"{DATE_FORMAT_MESSAGE}, or leave it blank"))
+    if ends_on is None:
+        return await show_person(context, 422, ("ends_on", DATE_FORMAT_MESSAGE))
+    if not reason:
+        return await show_person(context, 422, ("reason", REASON_REQUIRED_MESSAGE))
+    person = await fetch_profile(context)
+    try:
+        await call_action(
+            context,
+            contract.ADD_EXEMPTION.at(context.vpd),
+            who=context.caller.who,
+            person_id=person.person_id,
+            subject=subject,
+            reason=reason,
+            starts_on=starts_on,
+            ends_on=ends_on,
+        )
+    except RefusedError as error:
+        return await show_person(context, 409, ("ends_on", _describe_refusal(error)))
+    return await _redirect(context, person.person_id, "add")
+
+
+async def end(context: PageRequest) -> Response:
+    """End an exemption, and show its person's."""
+    operation = contract.END_EXEMPTION.at(context.vpd, parse_number(form_field(context, "number"), MAX_BIGINT))
+    try:
+        ended = await call_action(context, operation, who=context.caller.who)
+    except RefusedError as error:
+        raise PageError(409, _describe_refusal(error)) from None
+    return await _redirect(context, ended.person_id, "end")
+
+
+async def _render(context: PageRequest, person_id: str | None, status: int, **variables: object) -> Response:
+    operation = contract.LIST_EXEMPTIONS.at(context.vpd)
+    try:
+        exemptions = await fetch(context, operation, person_id=person_id, ended=bool(person_id), reveal=True)
+    except RefusedError as error:
+        raise PageError(409, _describe_refusal(error)) from None
+    await record_action(context, operation, {"person_id": person_id}, "done")
+    return context.page(
+        "people/exemptions.html",
+        status,
+        trust=context.trust,
+        exemptions=exemptions,
+        subjects=await fetch(context, contract.LIST_SUBJECTS.at(context.vpd)) if person_id else [],
+        hash_person=await load_person_hasher(context),
+        done=SUCCESS_MESSAGES.get(context.query_param("done"), ""),
+        **variables,
+    )
+
+
+async def _redirect(context: PageRequest, person_id: str, done: str) -> Response:
+    hash_person = await load_person_hasher(context)
+    return RedirectResponse(context.path("people", hash_person(person_id), "exemptions", done=done), 303)
+
+
+def _describe_refusal(error: RefusedError) -> str:
+    return error.sentence[:1].upper() + error.sentence[1:]
+
+
+PAGES: Final = {
+    ("GET", "/trusts/{vpd}/requirements/exemptions"): Page(show_all, Right.EXEMPT),
+    ("POST", "/trusts/{vpd}/requirements/exemptions/end"): Page(end, Right.EXEMPT),
+    ("GET", "/trusts/{vpd}/people/{person}/exemptions"): Page(show_person, Right.EXEMPT),
+    ("POST", "/trusts/{vpd}/people/{person}/exemptions"): Page(add, Right.EXEMPT),
+}
