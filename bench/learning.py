@@ -18,6 +18,7 @@ from typing import Any, Final
 
 import httpx2
 
+from bench.assignments import seed_assignments
 from bench.search.timing import percentile
 from esrbridge.console import create_console_app
 from esrbridge.embedded import Bridge
@@ -61,18 +62,22 @@ class Timing:
     first: float
     median: float
     p95: float
+    cpu: float
+    """This process's mean processor time, which a busy machine changes less. It lacks the database's."""
 
 
 async def time_page(name: str, goal: int | None, expected: str, requests: Sequence[Request]) -> Timing:
     """Send the requests in turn. Raises SystemExit unless each page contains ``expected``: an error would look fast."""
     durations = []
+    cpu_before = time.process_time()
     for request in requests:
         started = time.perf_counter()
         response = await request()
         durations.append(round(1000 * (time.perf_counter() - started), 1))
         if response.status_code != 200 or expected not in response.text:
             raise SystemExit(f"{name}: status {response.status_code}, and the page should contain {expected!r}")
-    return Timing(name, goal, durations[0], round(statistics.median(durations[1:]), 1), percentile(durations[1:]))
+    cpu = round(1000 * (time.process_time() - cpu_before) / len(requests), 1)
+    return Timing(name, goal, durations[0], round(statistics.median(durations[1:]), 1), percentile(durations[1:]), cpu)
 
 
 async def store_months(bridge: Bridge, clock: FixedClock) -> None:
@@ -132,8 +137,9 @@ async def time_pages(bridge: Bridge, clock: FixedClock, only: str) -> list[Timin
                 get(["/compliance/matrix"] * (REPORTS + 1)),
             ),
             ("person matrix", REPORT_GOAL_MS, found, get(matrix_pages)),
+            ("comparison with the LMS", None, "Other expiry", get(["/compliance/differences"] * 4)),
         ]
-        timings = [await time_page(*page) for page in pages if page[1] is None or only in page[0]]
+        timings = [await time_page(*page) for page in pages if page is pages[0] or only in page[0]]
         pack, chart = "/compliance/pack", "Chart of Fire safety"
         with_months = [
             ("board pack", PACK_GOAL_MS, chart, get([pack] * (REPORTS + 1))),
@@ -147,15 +153,19 @@ async def time_pages(bridge: Bridge, clock: FixedClock, only: str) -> list[Timin
         return timings
 
 
-async def seed(folder: Path, people: int) -> None:
+async def seed(folder: Path, people: int, source: str) -> None:
     """Load the sandbox's hospital from a full file, as a first night would, unless the folder has it already."""
     marker = folder / "seeded"
+    options = f"--people {people} --source {source}"
     if marker.exists():
-        if marker.read_text() != str(people):
-            raise SystemExit(f"{folder} has {marker.read_text()} people. Pass that as --people, or use another folder")
+        if marker.read_text() != options:
+            raise SystemExit(f"{folder} was seeded with {marker.read_text()}. Pass that, or use another folder")
         return
     started = time.perf_counter()
-    settings = {"lms": {"driver": "files", "batch": 5000}, "compliance": build_compliance_settings()}
+    settings = {
+        "lms": {"driver": "files", "batch": 5000},
+        "compliance": build_compliance_settings() | {"source": source},
+    }
     write_config(folder, [trust_section(VPD, "Example Hospital") | settings])
     esr = SandboxEsr(folder / "sandbox-esr.sqlite", VPD, seed=1)
     esr.populate_hospital(people, DAY)
@@ -167,27 +177,29 @@ async def seed(folder: Path, people: int) -> None:
         return {}
 
     await with_bridge(folder, FixedClock(NOW), load)
-    marker.write_text(str(people))
+    marker.write_text(options)
     print(f"seeded in {time.perf_counter() - started:.0f} s", flush=True)
 
 
 def print_timings(timings: Sequence[Timing]) -> None:
     """Print each page against its goal, and its median as a multiple of the first page's."""
-    print(f"{'ms':<32}{'first':>8}{'median':>8}{'p95':>8}{'goal':>8}{'x trivial':>11}")
+    print(f"{'ms':<32}{'first':>8}{'median':>8}{'p95':>8}{'cpu':>8}{'goal':>8}{'x trivial':>11}")
     for timing in timings:
         verdict = "" if timing.goal is None else "met" if timing.p95 <= timing.goal else "MISSED"
-        figures = f"{timing.first:>8.0f}{timing.median:>8.0f}{timing.p95:>8.0f}{timing.goal or '':>8}"
+        figures = f"{timing.first:>8.0f}{timing.median:>8.0f}{timing.p95:>8.0f}{timing.cpu:>8.0f}{timing.goal or '':>8}"
         print(f"{timing.name:<32}{figures}{timing.median / timings[0].median:>11.1f}  {verdict}")
 
 
-async def measure(folder: Path, people: int, only: str) -> None:
+async def measure(folder: Path, people: int, only: str, source: str) -> None:
     """Seed a folder, time its pages, and save the figures of a complete run at the goals' size."""
-    await seed(folder, people)
+    await seed(folder, people, source)
     freeze_loaded_code()  # as each service does when it starts
     clock = FixedClock(NOW)
     run = {"people": people, "cores": os.cpu_count(), "load": os.getloadavg()[0], "at": f"{datetime.now(UTC):%Y-%m-%d}"}
 
     async def work(bridge: Bridge) -> dict[str, Any]:
+        async with bridge.database.begin() as connection:
+            await seed_assignments(connection, VPD, clock.now())
         return {"timings": await time_pages(bridge, clock, only)}
 
     timings = (await with_bridge(folder, clock, work))["timings"]
@@ -195,7 +207,8 @@ async def measure(folder: Path, people: int, only: str) -> None:
     print_timings(timings)
     if people == GOAL_PEOPLE and not only:
         RESULTS.parent.mkdir(exist_ok=True)
-        RESULTS.write_text(json.dumps(run | {"pages": [asdict(timing) for timing in timings]}, indent=2) + "\n")
+        path = RESULTS if source == "rules" else RESULTS.with_stem(f"learning-{source}")
+        path.write_text(json.dumps(run | {"pages": [asdict(timing) for timing in timings]}, indent=2) + "\n")
 
 
 def main() -> None:
@@ -204,9 +217,10 @@ def main() -> None:
     parser.add_argument("--people", type=int, default=GOAL_PEOPLE, help="people in the trust")
     parser.add_argument("--folder", type=Path, help="keep the seeded trust here, and reuse it if it exists")
     parser.add_argument("--only", default="", help="time only pages whose name contains this; no results are saved")
+    parser.add_argument("--source", choices=("rules", "lms"), default="rules", help="where requirements come from")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory() as temporary:
-        asyncio.run(measure(options.folder or Path(temporary), options.people, options.only))
+        asyncio.run(measure(options.folder or Path(temporary), options.people, options.only, options.source))
 
 
 if __name__ == "__main__":
