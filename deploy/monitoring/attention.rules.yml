@@ -520,6 +520,17 @@ groups:
           summary: "Trust {{ $labels.vpd }}: a completion that ESR confirmed is missing from its latest full file ({{ $value }} in total)"
           description: "Ask the ESR service desk whether it was removed on purpose."
           runbook_url: docs/runbook.md#missinginesr
+      - alert: AssignmentsUnread
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="assignments-unread"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: requirements come from the LMS, but its assignments have not been read in the last 2 days ({{ $value }} in total)"
+          description: "Check that the LMS is reachable and has this release's plugin, or take requirements from rules."
+          runbook_url: docs/runbook.md#assignmentsunread
       - alert: MissingInLms
         expr: >-
           max by (vpd) (esrbridge_attention{what="missing-in-lms"}

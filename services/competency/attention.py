@@ -7,6 +7,7 @@ from typing import Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.competency.lms_assignments.attention import find_unread
 from services.competency.mappings.active import count_settings_faults, load_active
 from services.competency.mappings.questions import UNANSWERED
 from services.competency.recalls.store import FALSE_ORIGINALS
@@ -29,6 +30,7 @@ async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig]
     }
     rows = await connection.execute(_ISSUES, parameters)
     issues = [Issue(row.vpd, IssueKind(row.what), row.number, since=row.since, latest=row.since) for row in rows]
+    issues += await find_unread(connection, trusts, now)
     by_vpd = {trust.vpd: trust for trust in trusts}
     for active in await load_active(connection, list(by_vpd)):
         configured = mappings_from_config(by_vpd[active.vpd])

@@ -905,6 +905,21 @@ class IssueKind(StrEnum):
         they may have been removed on purpose.
         """,
     )
+    ASSIGNMENTS_UNREAD = Declaration(
+        "assignments-unread",
+        meaning="requirements come from the LMS, but its assignments have not been read in the last 2 days",
+        advice="Check that the LMS is reachable and has this release's plugin, or take requirements from rules.",
+        page="lms",
+        alert=Alert("AssignmentsUnread", after="1h"),
+        topic=Topic.TRAINING,
+        runbook="""
+        Figures use the last complete read, and count nothing if there is none. Only
+        [Totara plugin 6.0 and Moodle plugin 5.0](lms-requirements.md) list assignments, with the driver `totara-plugin`
+        or `moodle-plugin`. Run `esrbridge doctor TARGET`, and look for `failed to read assignments` in the log of
+        `ingest`. If both are clear, events were lost: run `esrbridge resync TARGET --why TEXT`.
+        """,
+        since="0.4.0",
+    )
     MISSING_IN_LMS = Declaration(
         "missing-in-lms",
         meaning="training was included in upload files 3 times but is still not in the LMS",

@@ -60,6 +60,7 @@ STOP_STATES = {
     "training: refused because its account is suspended or missing": "retried",  # with the account
     "training: for an account whose own training is not known yet": "retried",  # after the next read, or a day
     "training: withdrawal held": "lms-withdrawals",
+    "requirements: from an LMS that has not been read lately": "assignments-unread",
     "training: uploaded and not shown": "missing-in-lms",
     "training: corrected or removed in ESR, but still in the LMS": "differences",
     "training: in conflict between ESR and the LMS": "differences",

@@ -73,6 +73,14 @@ def erasure(requested, **task):
     ]
 
 
+def assignments_read(at, *, has_arrived=True):
+    return "competency.lms_assignment_reads", {"read_at": at, "has_arrived": has_arrived}
+
+
+LMS_AS_SOURCE = [
+    ("competency.requirement_state", {"version": 1}),
+    ("competency.requirement_versions", {"version": 1, "state": "applied", "content": {"source": "lms"}}),
+]
 OVERDUE_SITE = ("outbound.sites", {"code": "", "pending_since": LAST_WEEK})
 FULL_FILE = file("complete", mode="full", name="third", number=2026031400000003)
 PARKED_COMPLETION = {"origin": "lms", "stream": "lms", "fates": {"16": 9, "64": 1}}
@@ -149,6 +157,11 @@ EXAMPLES = {
     "training: refused by the LMS": [[("outbound.deliveries", {"state": "refused", "code": "unknown-certification"})]],
     "training: refused because its account is suspended or missing": [
         [("outbound.deliveries", {"state": "refused", "code": "account-suspended"})]
+    ],
+    "requirements: from an LMS that has not been read lately": [
+        LMS_AS_SOURCE,
+        [*LMS_AS_SOURCE, assignments_read(LAST_WEEK)],
+        [*LMS_AS_SOURCE, assignments_read(NOW, has_arrived=False)],
     ],
     "training: uploaded and not shown": [
         [
@@ -309,6 +322,12 @@ async def test_state_needs_attention_as_documented_until_acknowledged(store: Sto
             async with store.admin.begin() as connection:
                 await acknowledge(connection, [issue], issue.what, None, "a.nother", "accepted", NOW)
             assert await store.list_issues() == []
+
+
+async def test_the_lms_as_a_source_in_the_settings_needs_attention_until_it_is_read(store: Store) -> None:
+    trust = TrustConfig(vpd=VPD, compliance={"source": "lms"})
+    assert await store.list_kinds(trust=trust) == [IssueKind.ASSIGNMENTS_UNREAD]
+    assert await store.list_kinds(assignments_read(NOW - timedelta(days=1)), trust=trust) == []
 
 
 async def test_a_trust_without_mappings_needs_attention_once_training_arrives(store: Store) -> None:
