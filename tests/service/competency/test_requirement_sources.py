@@ -4,6 +4,9 @@ from datetime import date, timedelta
 
 import pytest
 
+from services.competency.compliance.loading import count_figures
+from services.competency.compliance.reporting.scope import ComplianceScope
+from services.competency.compliance.reporting.tables import FigureTables
 from shared.config.mappings import mappings_from_json
 from shared.contracts.requirement_source import ASSUMED_WARNING, UNREAD_WARNING
 from tests.service.competency.compliance_rig import (
@@ -67,6 +70,9 @@ async def test_requirements_are_assumed_until_a_version_is_applied(database, pas
         await api.rig.deliver_people(person("1"))
         assert ASSUMED_WARNING in (await api.get("compliance"))["notes"]
         assert (await api.get("compliance", format="csv")).endswith(",assumed\r\n")
+        async with api.rig.reader.trust(VPD) as connection:
+            figures = await count_figures(connection, VPD, api.rig.settings, ComplianceScope(DAY))
+        assert ASSUMED_WARNING in FigureTables(figures, ComplianceScope(DAY), "stored", DAY).caveats  # atop the pack
         others = [await api.get("compliance/trend"), await api.get("people/1/training-record")]
         for report in (*others, await api.post("starters/report", **PERIOD)):
             assert report["requirements"]["is_assumed"]
