@@ -43,6 +43,8 @@ def build(context: Context) -> Component:
         from services.competency.board.api import add_board_routes
         from services.competency.closing.api import add_month_routes
         from services.competency.compliance.api import add_compliance_routes
+        from services.competency.exemptions.api import add_exemption_routes
+        from services.competency.lms_comparison.api import add_comparison_route
         from services.competency.recalls.api import make_recall_router
         from services.competency.rules.api import add_requirement_routes
         from services.competency.starters.api import add_starter_routes
@@ -56,6 +58,8 @@ def build(context: Context) -> Component:
         add_month_routes(router, context)
         add_training_record_route(router, context.reader, context.config, context.clock)
         add_requirement_routes(router, context.reader, competency.requirement_commands)
+        add_exemption_routes(router, context)
+        add_comparison_route(router, context.reader, context.config, context.clock)
         add_starter_routes(router, context.reader, context.config, context.clock)
         router.include_router(make_recall_router(context, create_peer_client(context)))
         add_erasure_route(router, context.reader, PERSONAL_DATA)
@@ -72,7 +76,7 @@ def build(context: Context) -> Component:
         context.work,
         context.config.trusts,
         [
-            create_new_day_task(competency.tick, context.work.prune_counters),
+            create_new_day_task(competency.tick, competency.prune),
             closer.scheduled_task,
         ],
         METADATA,

@@ -5,13 +5,16 @@ from typing import Final
 from sqlalchemy import ColumnElement, select
 
 from services.competency import store
+from services.competency.lms_assignments.store import HISTORY_DAYS
 from services.competency.schema import (
     ANSWERS,
     DECISIONS,
     DELETIONS,
     DIFFERENCES,
+    EXEMPTIONS,
     FACTS,
     HOLDINGS,
+    LMS_ASSIGNMENTS,
     MONTH_PEOPLE,
     PEOPLE,
     RECALLED_RECORDS,
@@ -31,6 +34,7 @@ from shared.platform.subject_access import (
     DataSubject,
     PersonalDataTable,
     by_deleted_key,
+    by_lms_account,
     by_owner,
     by_person,
 )
@@ -59,6 +63,15 @@ PERSONAL_DATA: Final = (
     ),
     PersonalDataTable(
         MONTH_PEOPLE, "posts and training on a month's last day", "until the month is counted", by_person(MONTH_PEOPLE)
+    ),
+    PersonalDataTable(
+        LMS_ASSIGNMENTS,
+        "the training that the LMS has assigned to the person",
+        f"while it is current, and for {HISTORY_DAYS} days after that",
+        by_lms_account(LMS_ASSIGNMENTS),
+    ),
+    PersonalDataTable(
+        EXEMPTIONS, "exemptions from required training, with their reasons", KEPT_INDEFINITELY, by_person(EXEMPTIONS)
     ),
     PersonalDataTable(
         ANSWERS, "ESR's confirmations of the completions sent to it", KEPT_INDEFINITELY, by_person(ANSWERS)

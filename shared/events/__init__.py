@@ -36,6 +36,8 @@ from shared.events.confirmations import (
 )
 from shared.events.ingest import (
     ArchivePurged,
+    AssignmentsChanged,
+    AssignmentsRead,
     CertificationsListed,
     FeedSilent,
     FileCompleted,
@@ -50,6 +52,7 @@ from shared.events.ingest import (
     FileSplit,
     FilesRead,
     FullFilesSurplus,
+    ListedAssignment,
     ListedCertification,
     PeopleAbsent,
     SnapshotRequested,
@@ -100,6 +103,8 @@ __all__ = [
     "ApplicantOffered",
     "ApplicantWithdrawn",
     "ArchivePurged",
+    "AssignmentsChanged",
+    "AssignmentsRead",
     "Cause",
     "CertificationCompleted",
     "CertificationDelivered",
@@ -145,6 +150,7 @@ __all__ = [
     "HierarchyChanged",
     "Job",
     "Leaving",
+    "ListedAssignment",
     "ListedCertification",
     "LmsChecked",
     "LmsCompletion",

@@ -68,7 +68,7 @@ async def count_month(connection: AsyncConnection, month: OpenMonth, snapshot: S
         msgspec.convert(snapshot.esr_requirements, list[EsrRequirement]),
         terms.mappings,
     )
-    requirements = await build_requirements(connection, month.vpd, terms.settings, month.day, inputs)
+    requirements = await build_requirements(connection, month.vpd, terms.settings, month.day, recorded=inputs)
     people = await _load_people(connection, month, terms)
     staff = combine_records(people.records)
     expiries = await asyncio.to_thread(_tabulate_expiries, staff, people.holdings, month.day)

@@ -41,7 +41,7 @@ IMPERSONAL_TABLES: Final = {
         "open_months", "month_entries", "source_marks", "lms_checks",
         "mapping_versions", "mapping_state", "mapping_actions", "missing", "comparisons", "listings", "told", "gates",
         "waiting", "heard", "organisations", "month_ends", "figure_imports", "recalls", "competence_names",
-        "requirement_versions", "requirement_state", "requirement_actions",
+        "requirement_versions", "requirement_state", "requirement_actions", "lms_assignment_reads",
         "org_unit_names", "full_files", "requirement_watch", "requirement_findings",
     },
     "outbound": {
@@ -51,7 +51,7 @@ IMPERSONAL_TABLES: Final = {
     "confirmations": {"sent_files", "cmc_files", "files_read"},
     "ingest": {
         "files", "line_codes", "answers", "requests", "actions", "feeds", "alarms", "collected", "moodle_reads",
-        "totara_reads", "feed_findings", "column_choices", "progress",
+        "totara_reads", "feed_findings", "column_choices", "lms_assignment_reads", "progress",
     },
 }  # fmt: skip
 """Tables of org units, files, rules and counters. ``outfiles`` keeps whole files for a time, like the archive.

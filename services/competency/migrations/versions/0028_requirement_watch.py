@@ -4,8 +4,8 @@ import sqlalchemy as sa
 from alembic import op
 from sqlalchemy.dialects.postgresql import JSONB
 
-revision = "competency_0026"
-down_revision = "competency_0025"
+revision = "competency_0028"
+down_revision = "competency_0027"
 branch_labels = None
 depends_on = None
 

@@ -4,8 +4,8 @@ import sqlalchemy as sa
 from alembic import op
 from sqlalchemy.dialects.postgresql import JSONB
 
-revision = "competency_0025"
-down_revision = "competency_0024"
+revision = "competency_0027"
+down_revision = "competency_0026"
 branch_labels = None
 depends_on = None
 

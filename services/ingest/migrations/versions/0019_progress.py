@@ -3,8 +3,8 @@
 import sqlalchemy as sa
 from alembic import op
 
-revision = "ingest_0018"
-down_revision = "ingest_0017"
+revision = "ingest_0019"
+down_revision = "ingest_0018"
 branch_labels = None
 depends_on = None
 
