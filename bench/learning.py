@@ -30,8 +30,8 @@ from sandbox.hospital.training import build_compliance_settings
 from services.console.web.access.demo import DemoAccounts
 from services.console.web.access.rights import Caller
 from services.console.web.access.sessions import SessionStore
-from shared.common.clock import FixedClock
-from shared.contracts import compliance
+from shared.common.clock import FixedClock, find_day_end
+from shared.contracts import compliance, months
 from shared.platform.service.runtime import freeze_loaded_code
 
 VPD: Final = "999"
@@ -82,14 +82,17 @@ async def time_page(name: str, goal: int | None, expected: str, requests: Sequen
 
 async def store_months(bridge: Bridge, clock: FixedClock) -> None:
     """Store a month end, and copy it to the two years before it, so that every chart is full."""
-    clock.set(datetime.fromisoformat(f"{MONTH_END}T23:00"))
-    scheduler = bridge.components["competency"].nights
+    clock.set(find_day_end(MONTH_END))
     async with bridge.database.begin() as connection:
-        await connection.exec_driver_sql("DELETE FROM competency.month_ends")
+        await connection.exec_driver_sql(f"DELETE FROM competency.month_ends WHERE day < '{MONTH_END}'")
+    await bridge.until_idle()
+    client = create_local_client(bridge)
     started = time.perf_counter()
-    if scheduler is None or not (await scheduler.run_manually(VPD, "month-end", MONTH_END, "bench", "time it")).result:
-        raise SystemExit("the month end was not stored")
-    print(f"stored a month end in {time.perf_counter() - started:.1f} s", flush=True)
+    await client.call(months.RESTATE_MONTH.at(VPD), month=MONTH_END, who="bench", why="time it")
+    await bridge.until_idle()
+    print(f"closed a month in {time.perf_counter() - started:.1f} s", flush=True)
+    if (await client.call(months.LIST_MONTHS.at(VPD)))[0].state != "closed":
+        raise SystemExit("the month did not close")
     async with bridge.database.begin() as connection:
         await connection.exec_driver_sql(f"""
             INSERT INTO competency.month_ends SELECT vpd, day - n * interval '1 month', stored_at, figures, settings

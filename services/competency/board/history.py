@@ -15,6 +15,7 @@ from services.competency.compliance.month_ends import MonthEnd, load_month_ends
 from services.competency.compliance.reporting.scope import ComplianceScope
 from services.competency.store import load_definitions
 from shared.common.clock import find_month_end, format_day
+from shared.common.counts import format_count
 from shared.contracts.board import OVERALL, ImportedMonth, StarterMonth
 
 CHART_YEARS: Final = 2
@@ -36,12 +37,16 @@ async def load_history(connection: AsyncConnection, vpd: str, scope: ComplianceS
     first = date(max(scope.day.year - CHART_YEARS, 1), scope.day.month, 1)
     rows = await load_month_ends(connection, vpd, first, scope.day)
     incomplete: list[date] = []
+    assumed: list[date] = []
 
     def decode(row: MonthEnd) -> StoredMonth:
         figures = row.decode()
         if figures.lacks:
             incomplete.append(row.day)
-        return StoredMonth(row.day, figures, row.decode_settings())
+        settings = row.decode_settings()
+        if settings.is_assumed:
+            assumed.append(row.day)
+        return StoredMonth(row.day, figures, settings)
 
     stored = map(decode, rows)
     summaries = await asyncio.to_thread(list, summarise_months(stored, scope, await load_definitions(connection, vpd)))
@@ -58,6 +63,9 @@ async def load_history(connection: AsyncConnection, vpd: str, scope: ComplianceS
     lacking = [f"{day:%B %Y}" for day in incomplete if day != scope.day]
     if lacking:
         notes.append(f"Closed with some data missing or in doubt, as its own pack says: {', '.join(lacking)}.")
+    if assumed:
+        count = format_count(len(assumed), "month")
+        notes.append(f"The requirements were assumed in {count}, of which the last is {assumed[-1]:%B %Y}.")
     if not rows:
         notes.append(
             f"No month has closed by this day. This month will close after {format_day(find_month_end(today))}."

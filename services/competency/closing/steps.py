@@ -18,8 +18,10 @@ from services.competency.compliance import month_ends
 from services.competency.compliance.month_ends import MonthEnd
 from services.competency.compliance.reporting.figures import add_counts
 from services.competency.compliance.store import load_esr_requirements
+from services.competency.lms_assignments.store import load_read_at
 from services.competency.schema import MONTH_PEOPLE
 from services.competency.watch import store as watch
+from shared.common.clock import find_day_end
 from shared.config import BridgeConfig
 from shared.db.unit_of_work import UnitOfWork
 from shared.events import MonthStaffRequested, SourcesApplied
@@ -31,7 +33,7 @@ REQUEST_TIMEOUT: Final = timedelta(minutes=30)
 
 IN_PLAN_MODE: Final = "The trust was still setting up, in plan mode"
 UNMAPPED: Final = "The trust was still setting up: none of the LMS's training was mapped"
-NOTHING_REQUIRED: Final = "No training was required of anybody"
+NOTHING_REQUIRED: Final = "No required training is known for its last day"
 
 
 class MonthStep:
@@ -107,13 +109,12 @@ class MonthStep:
         if month.order is None and await was_unmapped(self._connection, month, terms):
             return await self._leave_out(UNMAPPED)
         figures = await counting.count_month(self._connection, month, snapshot, terms)
-        is_comparison = month.order is not None and month.order.purpose == "compare"
-        if not (is_comparison or any(group.subjects for group in figures.groups)):
-            return await self._leave_out(NOTHING_REQUIRED)
+        if not any(group.subjects for group in figures.groups):
+            return await self._finish_empty()
         figures = replace(
             figures,
             verification=await reports.load_verification(self._connection, month.vpd, month.day),
-            lacks=[*snapshot.lacks, *(gap.sentence for gap in gaps)],
+            lacks=list(dict.fromkeys([*snapshot.lacks, *(gap.sentence for gap in gaps)])),
         )
         counted = month_ends.encode_month_end(month.day, self._now, figures, terms.settings)
         if month.order is None:
@@ -135,6 +136,16 @@ class MonthStep:
                 kept = Posting("kept", self._now, why="Counted again, it agrees with this figure")
                 await ledger.post(self._connection, month.vpd, month.day, kept, stored)
         return None
+
+    async def _finish_empty(self) -> bool:
+        """A count of nothing never replaces a figure."""
+        month = self._month
+        for stored in await month_ends.load_month_ends(self._connection, month.vpd, month.day, month.day):
+            if month.order and month.order.purpose == "restate":
+                kept = Posting("kept", self._now, month.order.who, f"It could not be restated. {NOTHING_REQUIRED}")
+                await ledger.post(self._connection, month.vpd, month.day, kept, stored)
+            return await self._finish()
+        return await self._leave_out(NOTHING_REQUIRED)
 
     async def _leave_out(self, why: str) -> bool:
         posting = Posting("left_out", self._now, why=why)
@@ -176,6 +187,11 @@ class MonthStep:
     async def _list_lms_doubts(self, terms: MonthTerms) -> list[Gap]:
         month = self._month
         gaps = []
+        if terms.settings.uses_lms:
+            read_at = await load_read_at(self._connection, month.vpd)
+            if read_at is None or read_at < find_day_end(month.day):
+                gaps.append(Gap("missing", "The LMS's requirements had not been read since the month ended."))
+            gaps += await self._list_rule_doubts()
         if terms.has_corrected_rules:
             gaps.append(Gap("note", "Its requirements were in doubt, so it follows the rules as corrected afterwards."))
         if await self._connection.scalar(_HAS_WAITING_RECALL, {"vpd": month.vpd, "day": month.day.isoformat()}):

@@ -96,7 +96,8 @@ async def build_requirements(
     definitions = await load_definitions(connection, vpd)
     organisations = recorded.organisations if recorded else await store.load_organisations(connection, vpd)
     names = await store.load_unit_names(connection, vpd, settings.rules, day)
-    lms = await load_lms_requirements(connection, vpd, day, person_ids) if settings.uses_lms else None
+    mappings = recorded.mappings if recorded else None
+    lms = await load_lms_requirements(connection, vpd, day, person_ids, mappings) if settings.uses_lms else None
     exemptions = await load_exemptions(connection, vpd, day)
     return Requirements(settings, required, definitions, day, organisations, names, lms=lms, exemptions=exemptions)
 

@@ -10,17 +10,24 @@ from services.competency.compliance.personal import ActiveExemption, LmsRequirem
 from services.competency.lms_assignments.store import load_assignments, load_read_at
 from services.competency.schema import EXEMPTIONS
 from services.competency.versioning.mappings import load_mappings_on
+from shared.config.mappings import MappingSet
 
 
 async def load_lms_requirements(
-    connection: AsyncConnection, vpd: str, day: date, person_ids: Sequence[str] | None
+    connection: AsyncConnection,
+    vpd: str,
+    day: date,
+    person_ids: Sequence[str] | None,
+    mappings: MappingSet | None = None,
 ) -> LmsRequirements:
-    """Return what the LMS requires of everyone, or of some people."""
+    """Return what the LMS requires of everyone, or of some people. The mappings default to those of the day."""
     assignments = await load_assignments(connection, vpd, day, person_ids)
     # A day before the first read has no assignments, even after that read.
     is_empty = person_ids is None and not assignments
     is_read = not is_empty and await load_read_at(connection, vpd) is not None
-    return LmsRequirements(index_due_dates(assignments), await load_mappings_on(connection, vpd, day), is_read)
+    if mappings is None:
+        mappings = await load_mappings_on(connection, vpd, day)
+    return LmsRequirements(index_due_dates(assignments), mappings, is_read)
 
 
 async def load_exemptions(connection: AsyncConnection, vpd: str, day: date) -> list[ActiveExemption]:

@@ -74,7 +74,7 @@ def take_census(requirements: Requirements, individuals: Sequence[Individual], d
         message = used.describe_rename() if used.holders.renamed else ""
         names[make_trait(used.kind, used.name)] = NameUse(used.holders.current, set(used.holders.renamed), message)
     lacking = find_missing_facts(individuals)
-    if not requirements.settings.rules and not requirements.from_esr:
+    if requirements.is_lms_unread or (requirements.settings.is_assumed and not requirements.from_esr):
         lacking.add("requirements")
     return Census(
         counts=dict(counts),

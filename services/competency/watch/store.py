@@ -19,8 +19,9 @@ from shared.events import Event, FileCompleted
 
 DATA_VERSION: Final = """concat(
     (SELECT sum(g.upto) FROM competency.gates g WHERE g.vpd = w.vpd AND g.stream <> 'lms'), '/',
+    (SELECT max(r.number) FROM competency.lms_assignment_reads r WHERE r.vpd = w.vpd AND r.has_arrived), '/',
     (SELECT nullif(s.version, 0) FROM competency.requirement_state s WHERE s.vpd = w.vpd), '/')"""
-"""SQL for a text that changes when the trust of the row ``w`` has applied another file or version."""
+"""SQL for a text that changes when the trust of the row ``w`` has applied another file, read of the LMS or version."""
 
 
 class WatchState(NamedTuple):

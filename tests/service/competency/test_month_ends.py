@@ -163,6 +163,7 @@ async def test_a_month_that_an_earlier_release_stored_opens_and_can_be_restated(
     words = read_text(render_file(pack).decode())
     for caveat in ("shows whole subjects", "staff of the day on which it was stored", "are not in the headcount"):
         assert caveat in words
+    assert "requirements were assumed in 1 month" in words
     assert "starters' figures for this month are not available" in words
 
     async with rig.work.unit() as uow:
