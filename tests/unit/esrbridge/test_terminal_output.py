@@ -53,7 +53,7 @@ ARGUMENTS = {
     "accounts decide": ["decisions.csv"],
     "accounts merger import": ["numbers.csv"],
     "mappings import": ["empty.yaml"],
-    "requirements import": ["empty.yaml"],
+    "requirements import": ["rules.yaml"],
     **{f"reports months {name}": ["2026-09"] for name in ("restate", "leave-out", "keep")},
     "dead edit": ["1", "--set", "a=b"],
     **{f"dead {name}": ["1"] for name in ("replay", "undo", "assign", "hold", "note", "link", "plan")},
@@ -102,6 +102,7 @@ def run(monkeypatch, tmp_path):
     (tmp_path / "decisions.csv").write_text("Person ID,LMS ID,Decision\n1,,new\n")
     (tmp_path / "numbers.csv").write_text("Old employee number,New employee number\n1,2\n")
     (tmp_path / "empty.yaml").write_text("{}")
+    (tmp_path / "rules.yaml").write_text("rules: []")
 
     def run_command(name, *extra, is_terminal, is_empty=False):
         async def call(_client, operation, **_fields):
