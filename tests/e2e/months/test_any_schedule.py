@@ -106,7 +106,7 @@ def _drop_closing_day(value):
     return {key: _drop_closing_day(item) for key, item in value.items() if key not in ("stored_on", "notes")}
 
 
-@pytest.mark.parametrize("seed", range(int(os.environ.get("MONTH_SEEDS", "3"))))
+@pytest.mark.parametrize("seed", range(int(os.environ.get("ESRBRIDGE_TEST_MONTH_SEEDS", "3"))))
 async def test_a_closed_month_is_the_same_on_any_schedule(tmp_path, seed):
     rng = random.Random(seed)
     history = History(rng)
