@@ -147,7 +147,7 @@ COMMANDS: Final = (
     Command(
         "requirements exemptions end",
         END_EXEMPTION,
-        "Require the training again from today. The exemption still counts for earlier days.",
+        "Require the training again from today. An exemption still counts for earlier days, unless added today.",
         (Argument("number", "The exemption's number.", kind=Annotated[int, Field(ge=1, le=MAX_BIGINT)]),),
         text="Exemption {number} from {title!c} no longer applies.",
     ),

@@ -43,6 +43,6 @@ def add_exemption_routes(router: APIRouter, context: Context) -> None:
     async def end_exemption(
         vpd: Vpd, number: Annotated[int, Path(ge=1, le=MAX_BIGINT)], body: contract.ExemptionAction
     ) -> contract.Exemption:
-        """Require the training again from today. The exemption still counts for earlier days."""
+        """Require the training again from today. It still counts for earlier days, unless it was added today."""
         async with context.work.engine.begin() as connection:
             return await commands.end_exemption(connection, vpd, number, body.who, clock.today())

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from datetime import date, timedelta
 from typing import Any
 
-from sqlalchemy import Row, insert, select, update
+from sqlalchemy import Row, case, func, insert, select, update
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency import store
@@ -12,7 +12,7 @@ from services.competency.compliance.loading import load_individuals, load_requir
 from services.competency.compliance.reporting.figures import list_subject_titles
 from services.competency.compliance.staff import Individual
 from services.competency.schema import EXEMPTIONS
-from shared.common.clock import Clock
+from shared.common.clock import Clock, find_day_end
 from shared.config import BridgeConfig
 from shared.contracts.exemptions import Exemption, ExemptionQuery, ExemptionRequest, ExemptionState
 from shared.db.conditions import one_of
@@ -50,12 +50,18 @@ async def add_exemption(
 
 
 async def end_exemption(connection: AsyncConnection, vpd: str, number: int, who: str, today: date) -> Exemption:
-    """Make yesterday an exemption's last day. Raises DecisionError if it does not exist or has ended."""
+    """Make yesterday an exemption's last day. Raises DecisionError if it does not exist or has ended.
+
+    One that was added today is cancelled for all its days, so that a mistyped person or date leaves nothing behind.
+    """
     columns = EXEMPTIONS.c
+    yesterday = today - timedelta(days=1)
+    is_new = (columns.at >= find_day_end(yesterday)) & (columns.ends_on >= columns.starts_on)
+    last_day = case((is_new, func.least(columns.starts_on - timedelta(days=1), yesterday)), else_=yesterday)
     statement = (
         update(EXEMPTIONS)
-        .where(columns.vpd == vpd, columns.number == number, columns.ends_on >= today)
-        .values(ends_on=today - timedelta(days=1), ended_by=who)
+        .where(columns.vpd == vpd, columns.number == number, is_new | (columns.ends_on >= today))
+        .values(ends_on=last_day, ended_by=who)
     )
     row = (await connection.execute(statement.returning(EXEMPTIONS))).first()
     if row is None:

@@ -64,3 +64,10 @@ async def test_mistakes_are_refused(api):
     await api.exempt("1", "fire_safety")
     assert "already" in (await api.exempt("1", "fire_safety", status=409))["detail"]
     assert await api.rig.rows("exemptions", "person_id") == await api.rig.rows("people", "person_id") == [("1",)]
+
+
+async def test_a_mistyped_exemption_is_cancelled_for_past_days_too(api):
+    added = await api.exempt("1", "fire_safety", starts_on="2025-03-03", ends_on="2026-02-28")
+    assert await api.count(day="2026-02-28") == (0, 2)
+    assert (await api.post(f"exemptions/{added['number']}/end"))["state"] == "cancelled"
+    assert await api.count(day="2026-02-28") == (0, 3)

@@ -24,7 +24,7 @@ from shared.network.service_client import RefusedError
 
 SUCCESS_MESSAGES: Final = {
     "add": "The exemption has been added.",
-    "end": "The exemption has ended. It still counts for earlier days.",
+    "end": "The exemption has ended. It still counts for earlier days, unless it was added today.",
 }
 
 
