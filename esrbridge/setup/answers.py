@@ -102,7 +102,10 @@ class Interviewer:
             answers.lms_secret = self._ask_secret("The API client's secret" if answers.lms == "totara" else "The token")
 
     def _complete_requirements(self, answers: Answers) -> None:
-        # Only a plugin can read the LMS's assignments.
+        if answers.lms == "files" and answers.requirements == "lms":
+            raise ConfigurationError(
+                "--requirements: only the LMS's plugin can read its assignments. With files, enter esr, rules or later"
+            )
         sources = ("esr", "rules") if answers.lms == "files" else ("lms", "esr", "rules")
         question = f"What says who needs which training ({', '.join(sources)}, or later to decide later)"
         answers.requirements = self._ask(

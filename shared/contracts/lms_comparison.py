@@ -36,7 +36,11 @@ CAUSES: Final[dict[Cause, CauseText]] = {
     "dismissed": CauseText("Dismissed in the LMS", "An administrator dismissed it, or only its record is left."),
     "counted_once": CauseText("Counted once", "Another assignment or a higher level covers the same requirement."),
     "not_required": CauseText("Not required", "The LMS assigns it, but your rules and ESR do not require it."),
-    "no_account": CauseText("No account, or nothing assigned", "The LMS has no assignment at all for the person."),
+    "no_account": CauseText(
+        "No account, or nothing assigned",
+        "At the last read, no account that was linked to the person had an assignment. "
+        "Accounts that were linked since then show after tonight's read, or after a resync.",
+    ),
     "suspended": CauseText("Suspended account", "The person is current staff, but their account is suspended."),
     "not_assigned": CauseText("Not assigned", "Your rules or ESR require it, but no mapped assignment does."),
     "several_subjects": CauseText("Several subjects in one", "One assignment stands for several requirements."),

@@ -8,14 +8,15 @@ from typing import Final
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.board import imports
+from services.competency.board.month_notes import MonthFacts, describe_change, describe_months
 from services.competency.board.months import StoredMonth, summarise_months
 from services.competency.board.series import Month, MonthFigure
 from services.competency.closing.views import load_notes
 from services.competency.compliance.month_ends import MonthEnd, load_month_ends
 from services.competency.compliance.reporting.scope import ComplianceScope
 from services.competency.store import load_definitions
+from services.competency.watch.store import list_doubts
 from shared.common.clock import find_month_end, format_day
-from shared.common.counts import format_count
 from shared.contracts.board import OVERALL, ImportedMonth, StarterMonth
 
 CHART_YEARS: Final = 2
@@ -29,23 +30,19 @@ class History:
     starters: list[StarterMonth]
     notes: list[str]
     own_notes: list[str]
-    """On the month that ends on the report's day."""
+    """On the report's own day."""
 
 
 async def load_history(connection: AsyncConnection, vpd: str, scope: ComplianceScope, today: date) -> History:
     """Return the scope's months. Imported ones cover the whole trust, so no part of it has them."""
-    first = date(max(scope.day.year - CHART_YEARS, 1), scope.day.month, 1)
+    first = _find_first_day(scope.day)
     rows = await load_month_ends(connection, vpd, first, scope.day)
-    incomplete: list[date] = []
-    assumed: list[date] = []
+    facts: list[MonthFacts] = []
 
     def decode(row: MonthEnd) -> StoredMonth:
         figures = row.decode()
-        if figures.lacks:
-            incomplete.append(row.day)
         settings = row.decode_settings()
-        if settings.is_assumed:
-            assumed.append(row.day)
+        facts.append(MonthFacts(row.day, bool(figures.lacks), settings.is_assumed, figures.subject_titles))
         return StoredMonth(row.day, figures, settings)
 
     stored = map(decode, rows)
@@ -58,18 +55,16 @@ async def load_history(connection: AsyncConnection, vpd: str, scope: ComplianceS
     ]
     by_month = await load_notes(connection, vpd, first, today, has_figures=scope.is_whole_trust)
     own_notes = by_month.pop(scope.day, [])
+    if len(facts) > 1 and facts[-1].day == scope.day:
+        own_notes += describe_change(months[facts[-2].day], months[scope.day], facts[-2].titles)
+    if scope.is_whole_trust and scope.day >= today:
+        own_notes += await list_doubts(connection, vpd, scope.day)
     next_end = find_month_end(min(scope.day, today) + timedelta(days=1))
-    notes = [note for day in sorted(by_month) if day <= next_end for note in by_month[day]]
-    lacking = [f"{day:%B %Y}" for day in incomplete if day != scope.day]
-    if lacking:
-        notes.append(f"Closed with some data missing or in doubt, as its own pack says: {', '.join(lacking)}.")
-    if assumed:
-        count = format_count(len(assumed), "month")
-        notes.append(f"The requirements were assumed in {count}, of which the last is {assumed[-1]:%B %Y}.")
-    if not rows:
-        notes.append(
-            f"No month has closed by this day. This month will close after {format_day(find_month_end(today))}."
-        )
+    # Only a month's own pack has its whole ledger.
+    notes = [by_month[day][-1] for day in sorted(by_month) if day <= next_end and by_month[day]]
+    notes += describe_months(facts, scope.day)
+    if not rows and scope.day >= today.replace(day=1):
+        notes.append(f"No month has closed yet. This month will close after {format_day(find_month_end(today))}.")
     if imported and scope.is_whole_trust:
         months |= {month.day: _convert(month) for month in imported}
         sources = "; ".join(dict.fromkeys(part.rstrip(".") for month in imported for part in month.source.split("; ")))
@@ -78,6 +73,12 @@ async def load_history(connection: AsyncConnection, vpd: str, scope: ComplianceS
         notes.append("Imported months are for the whole trust, so they are not shown here.")
     starters = [item for _, item in summaries if item]
     return History([months[day] for day in sorted(months)], starters, notes, own_notes)
+
+
+def _find_first_day(day: date) -> date:
+    """A day within a month has the same chart, and so the same limits, as the month end before it."""
+    first = date(max(day.year - CHART_YEARS, 2), day.month, 1)
+    return first if day == find_month_end(day) else first - timedelta(days=1)
 
 
 def _convert(month: ImportedMonth) -> Month:

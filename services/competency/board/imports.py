@@ -117,8 +117,8 @@ def resolve_headings(headings: Collection[str], requirements: Requirements) -> t
             key = _find_national(heading)
         if key is None:
             errors.append(
-                f"the heading {heading!r} is not 'Overall' or a subject of this trust. Name it as the compliance "
-                "report does, or remove it"
+                f"the heading {heading!r} is not 'Overall' or a subject of this trust. Name it as "
+                "'esrbridge compliance --by level' or the template does, or remove it"
             )
         else:
             keys[heading] = key

@@ -11,6 +11,7 @@ from services.competency.compliance.reporting.notes import Basis
 from services.competency.compliance.reporting.scope import ComplianceScope
 from services.competency.compliance.reporting.tables import FigureTables
 from services.competency.compliance.targets import split_level_key
+from shared.common.counts import format_count
 from shared.contracts.board import OVERALL, BoardPack, Headcount, StarterMonth
 from shared.contracts.month_ends import Verification
 
@@ -38,6 +39,9 @@ def build_pack(
     verification = Verification.model_validate(figures.verification) if figures.verification else None
     tables.description.notes += month_notes
     caveats = [*month_notes, *tables.caveats]
+    if figures.rules.source != "rules" and total.without_requirements:
+        people = format_count(total.without_requirements, "person", "people")
+        caveats.append(f"Not counted, with no mapped training assigned in the LMS or no account there: {people}.")
     if tables.description.gap_note:
         caveats.append(tables.description.gap_note)
     return BoardPack(

@@ -116,7 +116,7 @@ def _interpret(
     if signal := process.signals[-1]:
         variation = _name_signal(signal)
         words = f"{variation.capitalize()}: the latest month is {_RULES[signal.rule][signal.is_up]}."
-    caution = f"Provisional, from only {format_count(count, 'month')}{since}. " * (count < MIN_FIRM_POINTS)
+    caution = f"Provisional limits, from only {format_count(count, 'month')}{since}. " * (count < MIN_FIRM_POINTS)
     outlook = _ASSURANCES[assurance]
     if assurance == ("missed" if are_met[-1] else "met"):  # the limits describe a process that has just changed
         outlook = f"The target was consistently {assurance} before, but not in the latest month."

@@ -1,6 +1,7 @@
 """Loads the state of months, for the list of months and for the notes of a report."""
 
 import asyncio
+from collections.abc import Iterator
 from datetime import date
 
 from sqlalchemy.ext.asyncio import AsyncConnection
@@ -8,8 +9,10 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.competency.closing import ledger, open_months
 from services.competency.closing.open_months import OpenMonth
 from services.competency.closing.statements import describe_entries, describe_provisional
+from services.competency.closing.waits import DOUBTS_LAPSE_AFTER, REJECTED
 from services.competency.compliance.month_ends import MonthEnd, list_stored_days, load_month_ends
 from services.competency.compliance.reporting.figures import add_counts, compute_percent
+from shared.common.clock import LONDON, format_day
 from shared.contracts.months import MonthEntry, MonthState, MonthStatus
 
 
@@ -51,7 +54,7 @@ def _describe_month(
         percent = compute_percent(total.valid, total.required) if total.required else None
         notes += figures.lacks
     if waiting:
-        notes += waiting.waits
+        notes += [*waiting.waits, *_advise(waiting)]
     return MonthStatus(
         day=day,
         name=f"{day:%B %Y}",
@@ -60,3 +63,11 @@ def _describe_month(
         notes=notes,
         entries=entries,
     )
+
+
+def _advise(month: OpenMonth) -> Iterator[str]:
+    if any(wait.endswith(REJECTED) for wait in month.waits):
+        yield "The list of files shows which. If its rows have been sent again, discard it."
+    if month.waiting_since and month.order is None:
+        lapses_on = month.waiting_since.astimezone(LONDON).date() + DOUBTS_LAPSE_AFTER
+        yield f"From {format_day(lapses_on)}, it waits only for ESR's file and a read of the LMS."

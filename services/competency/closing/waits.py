@@ -21,6 +21,8 @@ MIN_FAILED_SHARE: Final = 0.01
 ESR_SOURCES: Final[tuple[Source, ...]] = ("esr", "posts", "non-staff")
 LMS_SOURCES: Final[tuple[Source, ...]] = ("lms", "lms-files")
 
+REJECTED: Final = "had been held or rejected, and may not have been replaced."
+
 _SENDERS: Final[dict[Source, str]] = {
     "esr": "from ESR",
     "posts": "of posts",
@@ -77,7 +79,7 @@ def list_gaps(applied: SourcesApplied, sources: Collection[Source], day: date, s
             gaps.append(_describe_missing(mark, day))
         if mark.rejected_files:
             files = format_count(mark.rejected_files, "file")
-            gaps.append(Gap("doubt", f"{files} {_SENDERS[mark.source]} had been held or rejected, and not replaced."))
+            gaps.append(Gap("doubt", f"{files} {_SENDERS[mark.source]} {REJECTED}"))
         if failed := _count_failed(mark, day):
             sentence = f"{format_count(failed, 'record')} {_SENDERS[mark.source]} could not be processed."
             gaps.append(Gap("doubt" if failed >= MIN_FAILED_SHARE * staff else "note", sentence))

@@ -76,6 +76,8 @@ def take_census(requirements: Requirements, individuals: Sequence[Individual], d
     lacking = find_missing_facts(individuals)
     if requirements.is_lms_unread or (requirements.settings.is_assumed and not requirements.from_esr):
         lacking.add("requirements")
+    if requirements.settings.is_assumed:
+        lacking.add("source")
     return Census(
         counts=dict(counts),
         titles=titles,

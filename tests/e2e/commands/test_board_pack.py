@@ -119,6 +119,7 @@ def test_charts_have_only_imported_and_stored_months_and_mark_the_new_requiremen
     assert [point["basis"] for point in overall] == ["imported"] * 12 + ["stored"] * 2
     assert [(point["percent"], point["starts_limits"]) for point in overall[-2:]] == [(40, False), (33.3, True)]
     assert [(point["percent"], point["starts_limits"]) for point in fire[-2:]] == [(40, False), (66.7, False)]
+    assert overall == read_pack(folder)["overall"]["points"]
     division = read_pack(folder, "--organisation", "10")
     assert (division["covers"], [point["percent"] for point in division["overall"]["points"]]) == ("Unit 10", [25, 50])
 

@@ -37,7 +37,7 @@ async def test_a_month_waits_for_esrs_file_and_then_changes_only_by_a_decision(t
 
         assert (await trust.decide(months.LEAVE_OUT_MONTH)).state == "left_out"
         today = await trust.read_pack(day=None)
-        assert (today.overall.points, "It had been 75.0%" in today.chart_notes[1]) == ([], True)
+        assert (today.overall.points, "It had been 75.0%" in today.chart_notes[0]) == ([], True)
         assert (await trust.decide(months.KEEP_MONTH)).percent == 75
         month = await trust.decide(months.KEEP_MONTH, entry=1)
         assert [entry.percent for entry in month.entries] == [50, 75, None, 75, 50]
@@ -60,13 +60,13 @@ async def test_a_month_that_closes_in_doubt_says_what_it_lacks(trust, is_forced)
         trust.send_lms("again", [(2, day(-9))])
         await trust.run(morning(1))
         await trust.run(morning(30))
-        assert (await trust.read_month()).state == "provisional"
+        assert "discard it. From 31 October 2026, it waits only" in " ".join((await trust.read_month()).notes)
 
         await (trust.decide(months.RESTATE_MONTH) if is_forced else trust.run(morning(31)))
 
         pack = await trust.read_pack()
         assert (pack.basis, pack.total.percent) == ("stored", 50)
-        assert "1 file from the LMS had been held or rejected, and not replaced." in pack.caveats
+        assert "1 file from the LMS had been held or rejected, and may not have been replaced." in pack.caveats
         assert ("closed by an approver" in pack.caveats[0]) == is_forced
 
 
@@ -99,7 +99,7 @@ async def test_a_recall_holds_an_open_month_and_puts_a_closed_one_in_doubt(trust
         trust.send_esr(day(1))
         trust.send_lms("october", [(3, day(1))])
         await trust.run(morning(1))
-        assert (await trust.read_month()).notes == ["A recall of training had not been decided."]
+        assert (await trust.read_month()).notes[0] == "A recall of training had not been decided."
         await trust.call(recalls.REJECT_HOLD, hold, **decision)
         await trust.run()
 
