@@ -316,7 +316,7 @@ MONTH_PEOPLE: Final = Table(
     Column("day", Date, primary_key=True),
     Column("person_id", Text, primary_key=True),
     Column("posts", JSONB, nullable=False),
-    Column("training", JSON, nullable=False, server_default="[]"),
+    Column("training", JSONB, nullable=False, server_default="[]"),
 )
 """ESR's data on the staff of an open month, until it is counted."""
 

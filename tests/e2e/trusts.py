@@ -77,12 +77,12 @@ class Trust:
         return trust | {"exit": report["exit"]}
 
     async def snapshot(self) -> dict[str, Any]:
-        """Return all the trust's data in the bridge and the LMS, except the list of files."""
+        """Return all the trust's data in the bridge and the LMS, except the list of files and its summary."""
         rows: dict[str, Any] = {}
         for service, store in STORES.items():
             async with self.bridge.components[service].work.engine.connect() as connection:
                 for table in store.METADATA.sorted_tables:
-                    if table.name not in ("outbox", "sites"):
+                    if table.name not in ("outbox", "sites", "source_marks"):
                         result = await connection.execute(select(table).where(table.c.vpd == self.vpd))
                         rows[table.fullname] = sorted(map(repr, result))
         lms = open_lms(self.folder, self.vpd)

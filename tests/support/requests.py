@@ -5,11 +5,12 @@ from enum import Enum
 from types import NoneType, UnionType
 from typing import Annotated, Literal, Union, get_args, get_origin
 
-from pydantic import BaseModel
+from pydantic import AwareDatetime, BaseModel
 
 _CHOICES = ("ids", "id", "reference", "only")
 """Optional fields of which a request needs one."""
 _SCALARS = {str: "1", int: 1, bool: False, date: "2026-03-04", datetime: "2026-03-04T06:00:00Z"}
+_SCALARS[AwareDatetime] = _SCALARS[datetime]
 SAMPLES = {
     "day": "2099-01-01",
     "step": "retention",

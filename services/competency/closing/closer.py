@@ -104,9 +104,10 @@ class MonthCloser:
         """Open a month in which this release never ran, such as one that an earlier release had yet to store."""
         trust = self._config.trust(run.vpd)
         if trust and run.day == find_month_end(run.day):
-            async with self._work.engine.begin() as connection:
-                await open_months.open_up_to(connection, trust, self._work.clock.today())
-                await open_months.open_month(connection, run.vpd, run.day, {"is_planning": trust.is_planning})
+            async with self._work.unit() as uow:
+                await open_months.open_up_to(uow.connection, trust, self._work.clock.today())
+                await open_months.open_month(uow.connection, run.vpd, run.day, {"is_planning": trust.is_planning})
+                await publish_cut_off(uow, run.vpd)
         return {"stored": 0}
 
 

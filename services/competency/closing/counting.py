@@ -145,7 +145,7 @@ ON CONFLICT DO NOTHING
 # The rows exist. An upsert finds each by its key, whereas a join on a table without statistics can be quadratic.
 _SAVE_TRAINING: Final = text("""
 INSERT INTO competency.month_people (vpd, day, person_id, posts, training)
-SELECT :vpd, :day, person_id, jsonb_build_object('person_id', person_id), CAST(training AS json)
+SELECT :vpd, :day, person_id, jsonb_build_object('person_id', person_id), CAST(training AS jsonb)
 FROM unnest(CAST(:people AS text[]), CAST(:training AS text[])) AS t(person_id, training)
 ON CONFLICT (vpd, day, person_id) DO UPDATE SET training = excluded.training
 """)

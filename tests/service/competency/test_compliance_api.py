@@ -4,6 +4,7 @@ import csv
 import io
 import json
 from collections.abc import Iterator
+from datetime import date
 from pathlib import Path
 from typing import Any
 
@@ -15,7 +16,7 @@ from sqlalchemy import text
 from services.competency.compliance.export import MEDIA_TYPES, as_csv, as_xlsx
 from shared.contracts.compliance import CompliancePeople
 from shared.db.engine import make_engine
-from tests.e2e import story
+from tests.e2e import feed, story
 from tests.service.conftest import Serve
 from tests.service.harness import listening
 from tests.support.cli import run_cli
@@ -211,6 +212,8 @@ def test_once_stores_a_month_end_that_has_passed_after_applying_waiting_files(fo
     with keep_database_running(fresh):
         run_cli("once", fresh, "--now", "2026-03-31T06:00", code=None)
         story.put(fresh, "999", story.FULL, story.sample("999", story.FULL))
+        april = date(2026, 4, 1)
+        story.put(fresh, "999", feed.name("999", april, 2), feed.feed("999", april, 2, [], since=date(2026, 3, 2)))
         run_cli("once", fresh, "--now", "2026-04-01T06:00", code=None)
         arguments = (str(fresh), "--now", "2026-04-01T07:00", "--format", "json")
         stored, current = (json.loads(run(*arguments, "--day", day)) for day in ("31/03/2026", "01/04/2026"))

@@ -36,7 +36,7 @@ def upgrade() -> None:
         sa.Column("day", sa.Date, primary_key=True),
         sa.Column("person_id", sa.Text, primary_key=True),
         sa.Column("posts", JSONB, nullable=False),
-        sa.Column("training", sa.JSON, nullable=False, server_default="[]"),
+        sa.Column("training", JSONB, nullable=False, server_default="[]"),
         schema=SCHEMA,
     )
     op.create_table(
