@@ -83,6 +83,11 @@ def _format_time(moment: datetime | None) -> str:
 
 _IS_DATED: Final = f"f.stream IN ('{FEED_STREAM}', '{POSTS_STREAM}')"
 
+# After an outage, a file is read days after it was written. A time from before the bridge began is not a real one.
+_WRITTEN_AT: Final = """CASE WHEN to_timestamp(f.mtime_ns / 1e9) BETWEEN
+    (SELECT watched_since AT TIME ZONE 'Europe/London' FROM ingest.feeds WHERE vpd = :vpd) AND f.received_at
+    THEN to_timestamp(f.mtime_ns / 1e9) ELSE f.received_at END"""
+
 # A file of a later night than the last one applied says nothing about the time before the mark.
 _FILES: Final = text(f"""
 WITH recent AS (
@@ -100,7 +105,7 @@ WITH recent AS (
             OR ({IS_REJECTED} OR {LEAVES_GAP}) AND NOT {IS_REPLACED})) AS rejected,
         sum(CAST(f.fates ->> '{Fate.DEAD_LETTERED.value}' AS integer)) AS failed,
         min(f.received_at) AS first_of_day,
-        max(f.received_at) FILTER (WHERE f.status = 'complete') AS last_applied,
+        max({_WRITTEN_AT}) FILTER (WHERE f.status = 'complete') AS last_applied,
         max(f.number) FILTER (WHERE f.status = 'complete' AND {_IS_DATED}) AS feed_file_no
     FROM files f GROUP BY 1, 2
 )

@@ -6,6 +6,7 @@ from datetime import timedelta
 
 import pytest
 
+from shared.common.clock import LONDON
 from shared.messaging.memory import Chaos
 from tests.e2e import feed
 from tests.e2e.months.trust import (
@@ -90,7 +91,8 @@ async def close_month(folder, history, runs, *, lms_back_on=0, chaos=None):
                 if offset in esr:
                     trust.send_esr(day(offset), esr.pop(offset))
                 if offset in lms and (offset < -1 or lms_back_on in arrived):
-                    trust.send_lms(f"lms-{day(offset)}", lms.pop(offset))
+                    written = (morning(offset) - timedelta(hours=2)).replace(tzinfo=LONDON).timestamp()
+                    os.utime(trust.send_lms(f"lms-{day(offset)}", lms.pop(offset)), (written, written))
             if chaos and at.date() > day(0):
                 trust.settings |= LATER_SETTINGS
             async with trust.running(at, chaos=chaos):

@@ -71,7 +71,7 @@ class MonthTrust:
     def send_lms(self, name, completions, heading="completed_at"):
         lines = [f"reference,user_idnumber,certification_idnumber,{heading}"]
         lines += [f"R{person_id}-{day},{VPD}-{person_id},FIRE,{day}" for person_id, day in completions]
-        story.put(self.folder, VPD, f"{name}.csv", "\n".join([*lines, ""]).encode())
+        return story.put(self.folder, VPD, f"{name}.csv", "\n".join([*lines, ""]).encode())
 
     @asynccontextmanager
     async def running(self, at, **options):
