@@ -104,7 +104,8 @@ class Interviewer:
     def _complete_requirements(self, answers: Answers) -> None:
         if answers.lms == "files" and answers.requirements == "lms":
             raise ConfigurationError(
-                "--requirements: only the LMS's plugin can read its assignments. With files, enter esr, rules or later"
+                "--requirements: only the LMS's plugin can read its assignments. "
+                "With files, enter one of esr, rules, later"
             )
         sources = ("esr", "rules") if answers.lms == "files" else ("lms", "esr", "rules")
         question = f"What says who needs which training ({', '.join(sources)}, or later to decide later)"

@@ -106,7 +106,7 @@ def test_existing_settings_are_not_overwritten(tmp_path):
 @pytest.mark.parametrize(("source", "esr"), [("", "added"), ("esr", "only"), ("rules", "added")])
 def test_requirements_are_assumed_unless_a_source_is_given(tmp_path, source, esr):
     command = ["init", str(tmp_path), "--vpd", "999", "--lms", "files", "--requirements"]
-    assert "--requirements: enter one of esr" in CliRunner().invoke(app, [*command, "lms"]).output
+    assert "only the LMS's plugin" in CliRunner().invoke(app, [*command, "lms"]).output
     assert CliRunner().invoke(app, [*command, source]).exit_code == 0
     settings = load_trust(tmp_path).compliance
     assert (settings.is_assumed, settings.esr_requirements) == (not source, esr)
