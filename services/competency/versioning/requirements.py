@@ -30,10 +30,3 @@ async def load_settings(connection: AsyncConnection, vpd: str, config: BridgeCon
     """Return the settings for a report on ``day``: the active version, or a scheduled one that begins by then."""
     status = await REQUIREMENTS.get_active(connection, vpd)
     return await load_version(connection, vpd, config, status.select_version(day))
-
-
-async def load_past_settings(
-    connection: AsyncConnection, vpd: str, config: BridgeConfig, day: date
-) -> ComplianceSettings:
-    """Return the version that was in force at the end of ``day``. ``bridge.yaml`` has no history, so it is today's."""
-    return await load_version(connection, vpd, config, await REQUIREMENTS.find_past_version(connection, vpd, day))
