@@ -5,22 +5,8 @@ from datetime import timedelta
 import pytest
 
 from tests.acceptance.trust import FIRE, account
+from tests.support.acceptance.holds import WHY, decide, list_holds, show
 from tests.support.cli import run_cli
-
-WHY = ("--why", "agreed with HR")
-
-
-def list_holds(trust):
-    return {hold["id"]: hold for hold in trust.run("approvals list", "--json")["holds"]}
-
-
-def show(trust, hold_id, *options):
-    return trust.run("approvals show", hold_id, *options, "--json")
-
-
-def decide(trust, decision, hold, *options, code=0):
-    arguments = (hold["id"], "--checksum", hold["checksum"], *WHY, *options, "--json")
-    return trust.run(f"approvals {decision}", *arguments, code=code)
 
 
 def run_for_text(trust, command, *options, code=0):

@@ -3,15 +3,7 @@
 import pytest
 
 from tests.acceptance.trust import FIRE, RESUSCITATION, account, add_years
-
-
-def complete_and_confirm(trust, day, certification="FIRE"):
-    """Return a person whose completion ESR has loaded and shown in its next file."""
-    person = trust.employ()
-    trust.run_nights()
-    trust.lms.complete(account(person), certification, day)
-    trust.run_nights(2)
-    return person
+from tests.support.acceptance.training import complete_and_confirm
 
 
 def test_removed_completion_is_withdrawn_from_esr(trust):

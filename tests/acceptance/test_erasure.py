@@ -1,29 +1,19 @@
 """An erased person is gone from the bridge and stays gone, while ESR, the LMS and other trusts keep what they have."""
 
-import asyncio
 from datetime import timedelta
 
 import pytest
 
 from tests.acceptance.trust import FIRE, RESUSCITATION, SAFEGUARDING, account
-from tests.support.personal_data import connect_to_folder, search_files, search_tables
+from tests.support.acceptance.erasure import ERASE, list_causes, search
+from tests.support.personal_data import search_files
 
-ERASE = ("--yes", "--why", "request 17", "--json")
 REGISTERS = {"settings.erased_people", "settings.erasure_tasks", "outbound.erased_suspensions"}
 IDENTITY = {"first_name": "Zebedee", "last_name": "Quillfeather", "office_email": "zq.1971@trust.example"}
 
 
-def search(trust, values):
-    with connect_to_folder(trust.folder) as url:
-        return asyncio.run(search_tables(url, values, trust.vpd))
-
-
 def list_issues(trust):
     return [issue["what"] for issue in trust.report["trusts"][trust.vpd]["needs_somebody"]]
-
-
-def list_causes(trust):
-    return [(issue["what"], issue["code"]) for issue in trust.report["trusts"][trust.vpd]["needs_somebody"]]
 
 
 @pytest.mark.own_bridge

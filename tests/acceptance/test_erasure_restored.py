@@ -1,28 +1,12 @@
 """A database that is restored, or rebuilt from the archive, does not bring erased people back."""
 
-import asyncio
 import shutil
 
-import asyncpg
 import pytest
-from sqlalchemy.engine import make_url
 
-from tests.acceptance.test_erasure import ERASE, list_causes, search
 from tests.acceptance.trust import FIRE, account
-from tests.support.personal_data import connect_to_folder, search_files
-
-
-def copy_database(trust, source="", target=""):
-    """Replace one database of the folder's server with a copy of another. The default is the bridge's."""
-
-    async def copy(url):
-        connection = await asyncpg.connect(url.set(database="template1").render_as_string(hide_password=False))
-        await connection.execute(f"DROP DATABASE IF EXISTS {target or url.database} WITH (FORCE)")
-        await connection.execute(f"CREATE DATABASE {target or url.database} TEMPLATE {source or url.database}")
-        await connection.close()
-
-    with connect_to_folder(trust.folder) as url:
-        asyncio.run(copy(make_url(url)))
+from tests.support.acceptance.erasure import ERASE, copy_database, list_causes, search
+from tests.support.personal_data import search_files
 
 
 @pytest.mark.own_bridge

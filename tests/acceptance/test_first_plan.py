@@ -2,18 +2,10 @@
 
 import pytest
 
-from tests.acceptance.established import LINK_BY_NUMBER, add_old_account
-from tests.acceptance.test_go_live import WHY, apply, list_items
+from tests.acceptance.established import LINK_BY_NUMBER
 from tests.acceptance.trust import FIRE
-
-
-def set_up_trained_people(trust, *days):
-    """Return a person for each day, whose old account completed fire safety on it before the plugin was installed."""
-    trust.settings |= {"mode": "plan", "accounts": LINK_BY_NUMBER}
-    people = [trust.employ() for _ in days]
-    for person, day in zip(people, days, strict=True):
-        trust.lms.complete(add_old_account(trust, person), "FIRE", day)
-    return people
+from tests.support.acceptance.plans import WHY, apply, list_items
+from tests.support.acceptance.training import set_up_trained_people
 
 
 @pytest.mark.own_bridge

@@ -11,11 +11,11 @@ from datetime import date
 from tests.acceptance.established import LINK_BY_NUMBER, add_old_account
 from tests.acceptance.site_interface import NewAccount, SiteJob
 from tests.acceptance.trust import FIRE, LOCAL, SAFEGUARDING, account
+from tests.support.acceptance.plans import WHY, apply, list_items
 
 PEOPLE = int(os.environ.get("GO_LIVE_PEOPLE", "30"))
 NIGHTS = int(os.environ.get("GO_LIVE_NIGHTS", "2"))
 MAX_TRAINED = 24
-WHY = ("--why", "agreed with the trust", "--json")
 VALUES = ("idnumber", "username", "first_name", "middle_names", "last_name", "email")
 
 
@@ -83,17 +83,6 @@ def read_training(trust, user_ids):
         (person, str(item.completed_on)) for person, user_id in user_ids.items() for item in trust.lms.evidence(user_id)
     }
     return certifications, evidence
-
-
-def list_items(plan, kind, *keys):
-    return sorted(tuple(item[key] for key in keys) for item in plan["items"] if item["kind"] == kind)
-
-
-def apply(trust, stage):
-    status = trust.run("apply", "--stage", stage, *WHY, code=None)  # open questions give exit code 1
-    (progress,) = (entry for entry in status["stages"] if entry["stage"] == stage)
-    assert (progress["state"], progress["remaining"], progress["refused"]) == ("approved", 0, 0), status
-    return status
 
 
 def test_go_live_does_what_the_plan_listed_and_can_be_rolled_back(trust):

@@ -3,8 +3,8 @@
 import pytest
 
 from tests.acceptance.established import LINK_BY_NUMBER, add_old_account, edit_person
-from tests.acceptance.test_erasure_restored import copy_database
 from tests.acceptance.trust import FIRE, RESUSCITATION, SAFEGUARDING, account
+from tests.support.acceptance.erasure import copy_database
 
 WARD = "ward7@trust.example"
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from tests.acceptance.test_approvals import decide, list_holds, show
 from tests.acceptance.trust import FIRE, RESUSCITATION, SAFEGUARDING, account
+from tests.support.acceptance.holds import decide, list_holds, show
 from tests.support.serving import UNTHROTTLED
 
 HOLD = "assignment-removals"

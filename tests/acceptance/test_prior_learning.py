@@ -3,15 +3,7 @@
 import pytest
 
 from tests.acceptance.trust import RESUSCITATION, account
-
-
-def list_held(trust):
-    return {change["person_id"] for change in trust.run("approvals show", "esr-completions", "--json")["changes"]}
-
-
-def decide(trust, verdict, *options, hold="esr-completions"):
-    checksum = trust.run("approvals show", hold, "--json")["checksum"]
-    trust.run(f"approvals {verdict}", hold, "--checksum", checksum, "--why", "checked", "--json", *options)
+from tests.support.acceptance.prior_learning import decide, list_held
 
 
 def list_trained(trust, people):

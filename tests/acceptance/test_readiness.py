@@ -3,7 +3,7 @@
 import json
 
 from tests.acceptance.established import read_person
-from tests.acceptance.test_first_plan import set_up_trained_people
+from tests.support.acceptance.training import set_up_trained_people
 from tests.support.cli import run_cli
 
 FIRE_NAME = "NHS|CSTF|Fire Safety - 2 Years|"

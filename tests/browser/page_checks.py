@@ -128,3 +128,11 @@ def sign_in(
             }
         ]
     )  # fmt: skip
+
+
+def check_page(browser: Browser, axe: str, served: RunningConsole, path: str, name: str, *roles: RoleName) -> None:
+    with open_console_page(browser, axe, served) as checker:
+        if roles:
+            sign_in(served, checker.page.context, *roles)
+        checker.page.goto(path)
+        checker.check(name)

@@ -8,8 +8,8 @@ from services.console.dead_letters.actions import DeadLetterCommands
 from services.console.dead_letters.search import Search, Selection
 from tests.browser.conftest import RunningConsole
 from tests.browser.page_checks import open_console_page, sign_in
-from tests.browser.test_journeys import press, tab_to, type_in
 from tests.service.console.web.rig import ConsoleRig
+from tests.support.keyboard import press, tab_to, type_in
 
 AUDIT = "/trusts/991/audit"
 

@@ -4,10 +4,9 @@ import pytest
 from playwright.sync_api import Browser, expect
 
 from tests.browser.conftest import RunningConsole
-from tests.browser.page_checks import open_console_page, sign_in
-from tests.browser.test_journeys import press, tab_to, type_in
-from tests.browser.test_pages import check_page
-from tests.service.console.web.test_completions import COMPLETIONS_PAGE, FILE, HISTORY_PAGE, LEDGER, PERSON
+from tests.browser.page_checks import check_page, open_console_page, sign_in
+from tests.support.console.completions import COMPLETIONS_PAGE, FILE, HISTORY_PAGE, LEDGER, PERSON
+from tests.support.keyboard import press, tab_to, type_in
 
 EMPTY = {
     "confirmations/completions": [], "confirmations/completions/nights": [], "confirmations/completions/refused": [],

@@ -9,8 +9,8 @@ from playwright.sync_api import Browser, expect
 from shared.formats.parsing.workbooks import read_sheets
 from tests.browser.conftest import RunningConsole
 from tests.browser.page_checks import open_console_page, sign_in
-from tests.browser.test_journeys import press, tab_to, type_in
-from tests.service.console.web.test_compliance import FIGURES, HISTORY, NAME, ROW, people_list
+from tests.support.console.compliance import FIGURES, HISTORY, NAME, ROW, people_list
+from tests.support.keyboard import press, tab_to, type_in
 
 PAGE = "/trusts/991/compliance"
 SUBJECTS = ("Fire safety", "Resuscitation", "Infection prevention and control", "Moving and handling")

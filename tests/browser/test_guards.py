@@ -4,10 +4,9 @@ import pytest
 from playwright.sync_api import Browser, expect
 
 from tests.browser.conftest import RunningConsole
-from tests.browser.page_checks import open_console_page, sign_in
-from tests.browser.test_journeys import tab_to, type_in
-from tests.browser.test_pages import check_page
-from tests.service.console.web.test_guards import HOLDS, PAGE, RESPONSES, list_holds, stub_hold
+from tests.browser.page_checks import check_page, open_console_page, sign_in
+from tests.support.console.guards import HOLDS, PAGE, RESPONSES, list_holds, stub_hold
+from tests.support.keyboard import tab_to, type_in
 
 
 @pytest.fixture

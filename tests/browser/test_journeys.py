@@ -1,39 +1,13 @@
 """The main user journeys, with the keyboard only and again without JavaScript."""
 
-from playwright.sync_api import Browser, Page, expect
+from playwright.sync_api import Browser, expect
 
 from tests.browser.conftest import RunningConsole
 from tests.browser.page_checks import open_console_page, sign_in
 from tests.service.console.web.rig import FIELDS, FILE, HEALTHY_RESPONSES
+from tests.support.keyboard import press, type_in
 
-MAX_TAB_PRESSES = 120
 """An element counts as unreachable after this many presses of Tab."""
-
-
-def tab_to(page: Page, selector: str) -> None:
-    """Press Tab until the element has the focus, and assert that the focus is visible."""
-    for _ in range(MAX_TAB_PRESSES):
-        page.keyboard.press("Tab")
-        if page.evaluate(
-            "wanted => document.activeElement !== null && document.activeElement.matches(wanted)", selector
-        ):
-            focus_visible = page.evaluate(
-                "() => { const s = getComputedStyle(document.activeElement);"
-                " return s.outlineStyle !== 'none' || s.boxShadow !== 'none'; }"
-            )
-            assert (selector, focus_visible) == (selector, True)
-            return
-    raise AssertionError(f"{selector} cannot be reached with the Tab key")
-
-
-def type_in(page: Page, selector: str, text: str) -> None:
-    tab_to(page, selector)
-    page.keyboard.type(text)
-
-
-def press(page: Page, selector: str, key: str = "Enter") -> None:
-    tab_to(page, selector)
-    page.keyboard.press(key)
 
 
 def test_sign_in_open_tonight_and_sign_out(browser: Browser, axe: str, demo: RunningConsole) -> None:

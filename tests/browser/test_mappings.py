@@ -6,10 +6,9 @@ import pytest
 from playwright.sync_api import Browser, expect
 
 from tests.browser.conftest import RunningConsole
-from tests.browser.page_checks import open_console_page, sign_in
-from tests.browser.test_journeys import press, type_in
-from tests.browser.test_pages import check_page
-from tests.service.console.web.test_mappings import CONTENT, DRAFT, LINE, MAPPINGS, MAPPINGS_PAGE, OVERVIEW
+from tests.browser.page_checks import check_page, open_console_page, sign_in
+from tests.support.console.mappings import CONTENT, DRAFT, LINE, MAPPINGS, MAPPINGS_PAGE, OVERVIEW
+from tests.support.keyboard import press, type_in
 
 EMPTY = {
     "competency/mappings": {"version": 0, "in_force": {}, "later": None, "draft": None},

@@ -15,7 +15,7 @@ from shared.config import BridgeConfig
 from tests.browser.conftest import RunningConsole
 from tests.browser.page_checks import open_console_page, sign_in
 from tests.service.competency.compliance_rig import VPD, running_rig
-from tests.service.competency.test_compliance_board import seed_hospital
+from tests.support.competency.hospital import seed_hospital
 
 PAGE = f"/trusts/{VPD}/compliance"
 

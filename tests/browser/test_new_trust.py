@@ -8,7 +8,7 @@ from playwright.sync_api import Browser, expect
 from esrbridge.lms import IN_PROCESS
 from tests.browser.demonstration import running_demo, sign_in_to_demo
 from tests.browser.page_checks import open_page
-from tests.browser.test_journeys import press, tab_to, type_in
+from tests.support.keyboard import press, tab_to, type_in
 
 MAPPINGS_PAGE = "/trusts/999/mappings"
 

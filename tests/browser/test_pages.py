@@ -5,9 +5,8 @@ from typing import Any
 import pytest
 from playwright.sync_api import Browser, Page, expect
 
-from shared.config.console import RoleName
 from tests.browser.conftest import RunningConsole
-from tests.browser.page_checks import PageChecker, open_console_page, sign_in
+from tests.browser.page_checks import PageChecker, check_page, open_console_page, sign_in
 from tests.service.console.web.rig import FILE, HEALTHY_RESPONSES
 
 (VALID_FILE,) = HEALTHY_RESPONSES["ingest/files"]
@@ -78,14 +77,6 @@ def busy(console: RunningConsole) -> RunningConsole:
         "ingest/files?status=held": [],
     }
     return console
-
-
-def check_page(browser: Browser, axe: str, served: RunningConsole, path: str, name: str, *roles: RoleName) -> None:
-    with open_console_page(browser, axe, served) as checker:
-        if roles:
-            sign_in(served, checker.page.context, *roles)
-        checker.page.goto(path)
-        checker.check(name)
 
 
 @pytest.mark.parametrize(

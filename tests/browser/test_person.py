@@ -9,8 +9,8 @@ from playwright.sync_api import Browser, expect
 from services.console.subject_access import SERVICES
 from tests.browser.conftest import RunningConsole
 from tests.browser.page_checks import open_console_page, sign_in
-from tests.browser.test_journeys import press, type_in
 from tests.service.console.web.rig import FIELDS
+from tests.support.keyboard import press, type_in
 
 PERSON = "/trusts/991/person"
 ID = FIELDS["person_id"]

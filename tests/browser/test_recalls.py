@@ -3,7 +3,7 @@
 from playwright.sync_api import expect
 
 from tests.browser.page_checks import open_console_page, sign_in
-from tests.service.console.web.test_recalls import PAGE, RESPONSES
+from tests.support.console.recalls import PAGE, RESPONSES
 
 
 def test_an_approval_carries_the_checksum_of_the_list_that_was_shown(browser, axe, console):

@@ -3,9 +3,8 @@
 from playwright.sync_api import Browser, expect
 
 from tests.browser.conftest import RunningConsole
-from tests.browser.page_checks import open_console_page, sign_in
-from tests.browser.test_pages import check_page
-from tests.service.console.web.test_reconciliation import PAGE, RESPONSES
+from tests.browser.page_checks import check_page, open_console_page, sign_in
+from tests.support.console.reconciliation import PAGE, RESPONSES
 
 
 def test_page_for_a_viewer_and_without_the_service(browser: Browser, axe: str, console: RunningConsole) -> None:

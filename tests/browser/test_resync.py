@@ -4,8 +4,8 @@ from playwright.sync_api import Browser, expect
 
 from tests.browser.conftest import RunningConsole
 from tests.browser.page_checks import open_console_page, sign_in
-from tests.browser.test_journeys import type_in
-from tests.service.console.web.test_resync import PAGE, RESPONSES
+from tests.support.console.resync import PAGE, RESPONSES
+from tests.support.keyboard import type_in
 
 
 def test_resync_is_started_by_keyboard(browser: Browser, axe: str, console: RunningConsole) -> None:

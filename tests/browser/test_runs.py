@@ -10,8 +10,8 @@ from services.console.runs.running import BulkRunner
 from shared.config.console import RoleName
 from tests.browser.conftest import RunningConsole
 from tests.browser.page_checks import open_console_page, sign_in
-from tests.browser.test_journeys import press, tab_to, type_in
 from tests.service.console.web.rig import ConsoleRig
+from tests.support.keyboard import press, tab_to, type_in
 
 LIST = "/trusts/991/dead-letters"
 RUNS = "/trusts/991/dead-letter-runs"

@@ -3,7 +3,7 @@
 from playwright.sync_api import expect
 
 from tests.browser.page_checks import open_console_page, sign_in
-from tests.service.console.web.test_worklist import ENTRY, PAGE
+from tests.support.console.worklist import ENTRY, PAGE
 
 
 def test_an_entry_is_closed_only_once_it_is_selected(browser, axe, console):

@@ -7,10 +7,10 @@ from pathlib import Path
 from typing import Any
 
 from tests.e2e import story
-from tests.e2e.test_moodle_learning import FERN, VPD, competences_sent
 from tests.e2e.trusts import (
     write_settings,
 )
+from tests.support.e2e.moodle_learning import FERN, VPD, competences_sent
 
 
 def run_once(folder: Path, lms: dict[str, Any], now: str) -> subprocess.CompletedProcess[str]:

@@ -11,7 +11,7 @@ from esrbridge.local.processes import free_ports
 from sandbox import database
 from tests.e2e import story
 from tests.e2e.stack import running_stack
-from tests.e2e.test_replicas import FIELDS, RECORDING_TRIGGERS, VPD, build_file, lms_matches_file
+from tests.support.e2e.replicas import FIELDS, RECORDING_TRIGGERS, VPD, build_file, lms_matches_file
 
 pytestmark = pytest.mark.release
 

@@ -15,11 +15,10 @@ from sandbox.products import KNOWN_USER_IDNUMBER, create_moodle_site, create_tot
 from sandbox.totara import http as totara_http
 from tests.e2e import feed
 from tests.e2e.trusts import Trust, advance_clock, open_trust
+from tests.support.e2e.staff import FIRST, SECOND, THIRD, VPD, applicant, employee
 from tests.support.serving import serve_app
 
-VPD = "999"
 FERN, ROWAN = 9_000_001, 9_000_002
-FIRST, SECOND, THIRD = date(2026, 3, 3), date(2026, 3, 4), date(2026, 3, 5)
 FIELDS = [
     {"from": "account_type", "to": "accounttype", "kind": "menu", "options": ["TEMP", "PERM"]},
     {"from": "employee_number", "to": "nino", "applicants": False},
@@ -33,30 +32,6 @@ async def open_logged_trust(folder: Path, lms: dict[str, Any]) -> AsyncIterator[
     with log_file(folder):
         async with open_trust(folder, VPD, lms=lms, accounts={"fields": FIELDS}) as trust:
             yield trust
-
-
-def applicant(person_id: int) -> list[tuple[str, dict[str, str]]]:
-    person_type = {"system_person_type": "APL", "user_person_type": "Applicant", "hire_date": "", "employee_number": ""}
-    offered = {
-        "assignment_type": "A",
-        "system_assignment_status": "OFFER",
-        "user_assignment_status": "Offered Post Conditional",
-        "assignment_number": "",
-    }
-    details = {"applicant_number": "77", "contact_email": f"p{person_id}@mail.example", "last_name": "Sampleton"}
-    return [
-        _without_blanks(feed.person(person_id, **(person_type | details))),
-        _without_blanks(feed.assignment(person_id, **offered)),
-    ]
-
-
-def employee(person_id: int, **details: str) -> list[tuple[str, dict[str, str]]]:
-    mail = {"office_email": f"p{person_id}@trust.example", "last_name": "Sampleton"}
-    return [feed.person(person_id, **(mail | details)), feed.assignment(person_id)]
-
-
-def _without_blanks(record: tuple[str, dict[str, str]]) -> tuple[str, dict[str, str]]:
-    return record[0], {name: value for name, value in record[1].items() if value}
 
 
 async def run_employment_lifecycle(trust: Trust, account: AccountLookup, run_import: Callable[[], None]) -> None:

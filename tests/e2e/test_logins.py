@@ -15,10 +15,11 @@ from services.outbound.rules import account_values
 from services.outbound.store.reconciliation import run_store
 from services.outbound.store.reports import view_store
 from tests.e2e import feed
-from tests.e2e.test_lms_products import FIRST, VPD, applicant, employee, serve_app
 from tests.e2e.trusts import advance_clock, open_trust
 from tests.service.outbound.bench import AccountCommands
+from tests.support.e2e.staff import FIRST, VPD, applicant, employee
 from tests.support.embedded import keep_database_running
+from tests.support.serving import serve_app
 
 LDAP = {
     "username": "directory",

@@ -17,11 +17,10 @@ from sandbox.moodle.site import SandboxMoodle
 from sandbox.products import KNOWN_USER_IDNUMBER, create_moodle_site
 from shared.common.clock import FixedClock
 from tests.e2e import story
-from tests.e2e.test_lms_products import serve_app
 from tests.e2e.trusts import write_settings
+from tests.support.e2e.moodle_learning import FERN, VPD, competences_sent
+from tests.support.serving import serve_app
 
-VPD = "999"
-FERN = f"{VPD}-9000001"
 COMPLETED_AT = datetime(2026, 3, 4, 9, 30, 17, tzinfo=UTC)
 
 
@@ -71,18 +70,6 @@ async def run_night(folder: Path, site: MoodleSite, now: datetime) -> dict[str, 
     trust: dict[str, Any] = report["trusts"][VPD]
     assert all(file["adds_up"] for file in trust["files"] if file["status"] == "complete")
     return trust
-
-
-def competences_sent(folder: Path) -> list[tuple[str, str]]:
-    """Return person and competence of each line of the completion files to ESR."""
-    lines = [
-        line.split("~")
-        for path in sorted((folder / VPD / "to-esr").glob("*_CMP_*"))
-        for line in path.read_bytes().decode("iso-8859-1").split("\r\n")
-        if line.startswith("TCA~")
-    ]
-    return [(person, competence) for line in lines for person in line if person == FERN.partition("-")[2]
-            for competence in line if competence.startswith("NHS|")]  # fmt: skip
 
 
 async def test_competence_becomes_a_rating_and_a_course_becomes_a_competence(tmp_path: Path, site: MoodleSite) -> None:

@@ -14,12 +14,12 @@ from sqlalchemy import select
 
 from services.console.schema import AUDIT_EVENTS
 from tests.e2e import story
-from tests.e2e.test_tenants import TwoTrustBridge, discover_endpoints
 from tests.e2e.trusts import (
     open_folder,
     open_lms,
     write_settings,
 )
+from tests.support.e2e.tenants import TwoTrustBridge, discover_endpoints
 
 OURS, PARTNER, THIRD = "991", "739", "628"
 ID_PREFIXES = {OURS: "90000", PARTNER: "77300", THIRD: "66200"}

@@ -1,9 +1,6 @@
 """An LMS receives the token only if its certificate is valid. Uses real TLS and the services' own clients."""
 
 import asyncio
-import ssl
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
 from pathlib import Path
 
 import httpx2
@@ -23,26 +20,8 @@ from shared.lms.web_services.client import MoodleClient
 from shared.messaging.tracing.spans import Spans
 from shared.network.service_client import ServiceClient
 from tests.integration.network.transport.servers import LOOPBACK, Authority, make_authority
+from tests.support.tls_site import TOKEN, serve_tls_site
 from tests.support.waiting import TIMEOUT_SECONDS
-
-TOKEN = "canary-token-4711"
-
-
-@asynccontextmanager
-async def serve_tls_site(certificate: Path) -> AsyncIterator[tuple[str, list[bytes]]]:
-    """Serve a site that responds ``7`` to everything. Yield its URL and the requests received."""
-    received: list[bytes] = []
-
-    async def respond(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        received.append(await reader.readuntil(b"json"))
-        writer.write(b"HTTP/1.1 200 OK\r\nContent-Length: 1\r\nConnection: close\r\n\r\n7")
-        await writer.drain()
-        writer.close()
-
-    context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
-    context.load_cert_chain(certificate)
-    async with await asyncio.start_server(respond, "127.0.0.1", 0, ssl=context) as server:
-        yield f"https://127.0.0.1:{server.sockets[0].getsockname()[1]}", received
 
 
 async def query_site_info(url: str) -> object:

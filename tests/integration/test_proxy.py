@@ -17,7 +17,7 @@ from shared.contracts.people import LIST_DUE_PEOPLE
 from shared.errors import BridgeError
 from shared.network.service_client import ServiceClient
 from tests.integration.network.transport.servers import make_authority
-from tests.integration.test_lms_tls import TOKEN, serve_tls_site
+from tests.support.tls_site import TOKEN, serve_tls_site
 
 
 @pytest.fixture(autouse=True)

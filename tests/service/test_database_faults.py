@@ -25,7 +25,7 @@ from shared.messaging.message import Message
 from tests.integration.db.pgbouncer import pgbouncer
 from tests.service.conftest import Serve
 from tests.service.console.dead_letters.rig import NOON, QUEUE, VPD, record
-from tests.service.test_service_apis import parse_metrics
+from tests.support.service_apis import parse_metrics
 from tests.support.waiting import TIMEOUT_SECONDS, eventually
 
 

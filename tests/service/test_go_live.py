@@ -10,8 +10,8 @@ from sqlalchemy import text
 from services.console.peers import SERVICES
 from shared.db.engine import make_engine
 from tests.service.harness import TOKEN, bearer, listening, running
-from tests.service.test_settings_reload import write_settings
 from tests.support.cli import run_cli
+from tests.support.settings_files import write_settings
 from tests.support.waiting import eventually
 
 OWN_TOKEN = "the-token-of-an-operator"

@@ -14,9 +14,9 @@ from shared.db.engine import make_engine
 from shared.db.releases import SERVICES
 from shared.platform.service.ports import bind_ports
 from tests.service.harness import TOKEN, bearer, running
-from tests.service.ingest.test_completions_api import item
-from tests.service.test_service_apis import api_routes
-from tests.service.test_settings_reload import write_settings
+from tests.support.ingest.completions import item
+from tests.support.service_apis import api_routes
+from tests.support.settings_files import write_settings
 from tests.support.waiting import eventually
 
 OLD, NEW, OTHER = (f"a-sender-token-for-tests-{name}" for name in ("old", "new", "other"))

@@ -2,14 +2,13 @@
 
 import asyncio
 import base64
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Mapping
 
 import httpx2
 import pytest
 from fastapi import FastAPI
 from fastapi.routing import APIRoute
 from sqlalchemy import text
-from starlette.routing import BaseRoute
 
 from esrbridge.embedded import as_role
 from shared.db.engine import make_engine
@@ -21,6 +20,7 @@ from tests.integration.faulty_network import FaultyNetwork
 from tests.service.conftest import Serve
 from tests.service.harness import TOKEN, RunningService, bearer
 from tests.support.requests import make_sample
+from tests.support.service_apis import api_routes, parse_metrics
 from tests.support.waiting import TIMEOUT_SECONDS, eventually
 
 each_service = pytest.mark.parametrize("service", SERVICES)
@@ -115,11 +115,6 @@ async def test_a_service_waits_for_backends_that_come_up_after_it(
 # --- metrics ----------------------------------------------------------------------------------------------------
 
 
-def parse_metrics(response: httpx2.Response) -> dict[str, float]:
-    lines = [line for line in response.text.splitlines() if line and not line.startswith("#")]
-    return {name: float(value) for name, _, value in (line.rpartition(" ") for line in lines)}
-
-
 @each_service
 async def test_metrics_name_the_service_and_every_loop_it_has(serve: Serve, service: str) -> None:
     async with serve(service) as running:
@@ -184,16 +179,6 @@ async def test_job_failure_during_a_database_outage_is_counted(serve: Serve, mod
 
 
 # --- OpenAPI and authentication ---
-
-
-def api_routes(all_routes: Iterable[BaseRoute]) -> Iterator[APIRoute]:
-    """Every route with its whole path; FastAPI may keep included routers as branches of a tree."""
-    for route in all_routes:
-        if isinstance(route, APIRoute):
-            yield route
-        else:
-            branch = getattr(route, "original_router", route)
-            yield from api_routes(getattr(branch, "routes", ()))
 
 
 def is_own(route: APIRoute) -> bool:

@@ -7,7 +7,6 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-import yaml
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncEngine
 
@@ -18,18 +17,12 @@ from shared.messaging.rabbitmq import RabbitBroker
 from shared.messaging.topology import EVENTS, RECORDS
 from tests.service.harness import RunningService, bearer, running
 from tests.service.outbound.bench import make_person
+from tests.support.settings_files import write_settings
 from tests.support.waiting import eventually
 
 Start = Callable[[str], Any]
 
 PROFILE = Path(__file__).parents[2] / "shared" / "esr" / "profiles" / "esr-cstf.yaml"
-
-
-def write_settings(folder: Path, *trusts: Mapping[str, Any], **other_settings: Any) -> None:
-    """Replace ``bridge.yaml`` atomically, as an editor does."""
-    new = folder / "bridge.yaml.new"
-    new.write_text(yaml.safe_dump({"trusts": list(trusts)} | other_settings))
-    new.replace(folder / "bridge.yaml")
 
 
 @pytest.fixture

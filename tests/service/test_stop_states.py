@@ -25,8 +25,8 @@ from shared.db.engine import TrustReader, make_engine
 from shared.db.releases import SERVICES
 from shared.esr.faults import RecordCode
 from shared.settings.schema import ERASED_PEOPLE, ERASURE_TASKS
-from tests.integration.db.test_migrations import TABLES, sample_row
 from tests.service.stop_states import STOP_STATES
+from tests.support.tables import TABLES, sample_row
 
 VPD = "991"
 NOW = datetime(2026, 3, 20, 11, tzinfo=UTC)

@@ -14,6 +14,7 @@ from tests.support.tiers import JOURNEYS, TIERS, choose_tier
 from tests.support.waiting import eventually
 
 ROOT = Path(__file__).parents[2]
+IMPORT = re.compile(r"^ *from (tests[\w.]*) import (\([^)]*\)|.*)", re.MULTILINE)
 NEEDS_A_PROGRAM = """
 from tests.support.prerequisites import require_program
 def test_server(): require_program("no-such-server", "its-package")
@@ -169,3 +170,15 @@ def test_seeded_examples_do_not_depend_on_which_modules_are_loaded(tmp_path, mon
     monkeypatch.syspath_prepend(tmp_path)
     importlib.import_module("literals")
     assert list_examples() == before
+
+
+def test_no_helper_is_imported_from_a_test_module():
+    """Shared helpers belong in ``tests/support``. A test itself may be imported, to run it with other fixtures."""
+    found = []
+    for path in (ROOT / "tests").rglob("*.py"):
+        for module, names in IMPORT.findall(path.read_text(encoding="utf-8")):
+            is_test_module = ".test_" in module
+            helpers = [name for name in re.findall(r"\w+", names) if name.startswith("test_") != is_test_module]
+            if helpers:
+                found.append(f"{path.relative_to(ROOT)} imports {helpers} from {module}")
+    assert found == []

@@ -6,8 +6,8 @@ import pytest
 
 from tests.acceptance.moodle.real_site import wants_real_site
 from tests.acceptance.moodle.renewals import COURSE, add_course, add_trained, go_to, show, train
-from tests.acceptance.moodle.test_resets import list_issues
 from tests.acceptance.trust import FIRE, account
+from tests.support.acceptance.moodle_steps import list_issues
 
 pytestmark = pytest.mark.skipif(not wants_real_site(), reason="Only a real Moodle site has course backups.")
 

@@ -1,8 +1,8 @@
 """Moodle's cron awards badges for training from ESR, and e-mails each."""
 
 from tests.acceptance.established import LINK_BY_NUMBER, add_old_account
-from tests.acceptance.test_go_live import apply, list_items
 from tests.acceptance.trust import FIRE, RESUSCITATION, SAFEGUARDING, account
+from tests.support.acceptance.plans import apply, list_items
 
 
 def test_plan_counts_the_emails_about_badges(trust):

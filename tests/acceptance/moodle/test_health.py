@@ -3,8 +3,8 @@
 import pytest
 
 from tests.acceptance.established import edit_person
-from tests.acceptance.moodle.test_resets import list_issues
 from tests.acceptance.trust import FIRE, SAFEGUARDING
+from tests.support.acceptance.moodle_steps import list_issues
 
 FAULTS = (
     "idnumber-missing",

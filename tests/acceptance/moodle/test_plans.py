@@ -1,9 +1,9 @@
 """A site goes live, or changes from ratings to course completions, through a plan that can be rolled back."""
 
 from tests.acceptance.established import LINK_BY_NUMBER, add_old_account
-from tests.acceptance.moodle.test_training import show, skip_to
-from tests.acceptance.test_go_live import WHY, apply, list_items
 from tests.acceptance.trust import CERTIFICATIONS, FIRE, RESUSCITATION, SAFEGUARDING, account
+from tests.support.acceptance.moodle_steps import show, skip_to
+from tests.support.acceptance.plans import WHY, apply, list_items
 
 
 def test_go_live_does_what_the_plan_listed_and_can_be_rolled_back(trust):

@@ -4,8 +4,8 @@ import pytest
 
 from tests.acceptance.moodle.real_site import wants_real_site
 from tests.acceptance.moodle.renewals import COURSE, add_course, add_trained, go_to, train
-from tests.acceptance.test_prior_learning import decide
 from tests.acceptance.trust import account
+from tests.support.acceptance.prior_learning import decide
 from tests.support.cli import run_cli
 
 pytestmark = pytest.mark.skipif(not wants_real_site(), reason="Only a real Moodle site has the plugin's commands.")

@@ -3,10 +3,10 @@
 from datetime import timedelta
 
 from tests.acceptance.established import LINK_BY_NUMBER, add_old_account
-from tests.acceptance.moodle.test_training import skip_to
-from tests.acceptance.test_approvals import decide, list_holds
-from tests.acceptance.test_go_live import WHY, apply, list_items
 from tests.acceptance.trust import FIRE, add_years
+from tests.support.acceptance.holds import decide, list_holds
+from tests.support.acceptance.moodle_steps import list_issues, skip_to
+from tests.support.acceptance.plans import WHY, apply, list_items
 
 COURSE = "QUIZ"
 EXPIRED = 800
@@ -37,11 +37,6 @@ def do_other_work(trust, user):
 
 def show(trust, *users):
     return [trust.lms.certified_on(user, COURSE) for user in users]
-
-
-def list_issues(trust):
-    issues = trust.report["trusts"][trust.vpd]["needs_somebody"]
-    return {(issue["what"], issue["code"]): issue["number"] for issue in issues}
 
 
 def test_resets_are_planned_begin_with_the_training_stage_and_are_rolled_back(trust):

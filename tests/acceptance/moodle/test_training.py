@@ -4,18 +4,9 @@ from datetime import timedelta
 
 import pytest
 
-from tests.acceptance.test_corrections_in_lms import complete_and_confirm
 from tests.acceptance.trust import FIRE, LOCAL, RESUSCITATION, SAFEGUARDING, account, add_years
-
-
-def skip_to(trust, day):
-    """Let time pass until noon of a day, with Moodle's cron but without the bridge."""
-    trust.clock.set(trust.clock.now().replace(year=day.year, month=day.month, day=day.day, hour=12))
-    trust.lms.run_cron()
-
-
-def show(trust, person, course="FIRE"):
-    return trust.lms.certified_on(account(person), course), trust.lms.is_proficient(account(person), course)
+from tests.support.acceptance.moodle_steps import show, skip_to
+from tests.support.acceptance.training import complete_and_confirm
 
 
 def test_course_is_complete_then_due_then_retaken(trust):

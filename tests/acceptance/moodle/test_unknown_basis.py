@@ -1,8 +1,8 @@
 """The plugin cannot tell what a learner did in an activity that it does not know, so the trust decides."""
 
 from tests.acceptance.moodle.renewals import COURSE, add_course, add_trained, go_to, show, train
-from tests.acceptance.test_prior_learning import decide, list_held
 from tests.acceptance.trust import FIRE, account, add_years
+from tests.support.acceptance.prior_learning import decide, list_held
 
 
 def renew_by_forum(trust, count):

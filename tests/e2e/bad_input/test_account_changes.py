@@ -9,9 +9,9 @@ from esrbridge.once import log_file
 from sandbox.products import create_totara_site
 from services.outbound.store.reports import view_store
 from tests.e2e import feed
-from tests.e2e.bad_input.test_accounts import open_moodle, open_totara
-from tests.e2e.test_lms_products import FIRST, VPD, employee
 from tests.e2e.trusts import advance_clock, open_trust
+from tests.support.e2e.lms_sites import open_moodle, open_totara
+from tests.support.e2e.staff import FIRST, VPD, employee
 
 
 @contextmanager

@@ -5,37 +5,12 @@ from contextlib import contextmanager
 import pytest
 
 from esrbridge.once import log_file
-from sandbox.moodle import http as moodle_http
-from sandbox.moodle.schema import TOKEN
-from sandbox.products import KNOWN_USER_IDNUMBER, create_moodle_site, create_totara_site
-from sandbox.totara import http as totara_http
+from sandbox.products import create_totara_site
 from services.outbound.store.reports import view_store
 from tests.e2e import feed
-from tests.e2e.test_lms_products import FIRST, SECOND, VPD, employee, serve_app
 from tests.e2e.trusts import advance_clock, open_trust
-
-
-@contextmanager
-def open_moodle(folder):
-    site = create_moodle_site(folder / "moodle.sqlite")
-    (folder / "token").write_text(TOKEN)
-    with serve_app(moodle_http.create_app(site)) as url:
-        lms = {
-            "driver": "moodle-rest",
-            "url": url,
-            "token_file": folder / "token",
-            "moodle": {"known_user": KNOWN_USER_IDNUMBER},
-        }
-        yield lms, site.accounts
-
-
-@contextmanager
-def open_totara(folder):
-    site = create_totara_site(folder / "totara.sqlite")
-    (folder / "secret").write_text(site.settings.client_secret)
-    client = {"client_id": site.settings.client_id, "client_secret_file": folder / "secret"}
-    with serve_app(totara_http.create_app(site)) as url:
-        yield {"driver": "totara-graphql", "url": url, "graphql": client}, site.users
+from tests.support.e2e.lms_sites import open_moodle, open_totara
+from tests.support.e2e.staff import FIRST, SECOND, VPD, employee
 
 
 @contextmanager

@@ -13,12 +13,12 @@ from sandbox.lms.operations import EnsureAccount
 from sandbox.lms.site import SandboxLms
 from shared.config import BridgeConfig, TrustConfig
 from tests.e2e import feed, story
-from tests.e2e.commands.test_files import run
 from tests.e2e.trusts import (
     open_lms,
     write_settings,
 )
 from tests.service.harness import running
+from tests.support.e2e.commands import run
 from tests.support.embedded import copied_bridge, keep_database_running
 
 VPD = "999"

@@ -10,9 +10,9 @@ import yaml
 
 from esrbridge.lms import IN_PROCESS
 from tests.e2e import feed, story
-from tests.e2e.commands.test_starters import FIRE, IG, definition, hire, organisation, training
 from tests.support.board_pack import find_missing_numbers, list_cells, read_text
 from tests.support.cli import run_cli
+from tests.support.e2e.starters import FIRE, IG, definition, hire, organisation, training
 from tests.support.embedded import keep_database_running
 
 VPD, FIRST_DAY, NOW = "999", date(2026, 3, 2), ("--now", "12/05/2026 06:00")

@@ -13,17 +13,12 @@ from tests.e2e.trusts import (
     FILES_LMS,
     write_settings,
 )
-from tests.support.cli import run_cli
+from tests.support.e2e.commands import run
 from tests.support.embedded import copied_bridge, keep_database_running
 
 VPD = "999"
 NOW = ("--now", "2026-03-05T18:30")
 HELD = feed.name(VPD, date(2026, 3, 5), 4)
-
-
-def run(*arguments: str | Path, code: int = 0, token: str = "") -> str:
-    result = run_cli(*arguments, code=code, env={"ESRBRIDGE_API_TOKEN": token})
-    return result.stdout if code < 2 else result.stderr
 
 
 @pytest.fixture(scope="module")

@@ -10,9 +10,9 @@ import pytest
 
 from shared.config import BridgeConfig, TrustConfig
 from tests.e2e import feed, story
-from tests.e2e.commands.test_files import run
 from tests.e2e.trusts import LMS, open_lms, write_settings
 from tests.service.harness import listening, running
+from tests.support.e2e.commands import run
 from tests.support.embedded import copied_bridge, keep_database_running
 
 VPD = "999"

@@ -6,8 +6,8 @@ from datetime import date
 import yaml
 
 from tests.e2e import feed, story
-from tests.e2e.commands.test_starters import FIRE, IG, definition, organisation, training
 from tests.support.cli import run_cli
+from tests.support.e2e.starters import FIRE, IG, definition, organisation, training
 from tests.support.embedded import keep_database_running
 
 VPD, NOW = "999", ("--now", "2026-03-03T06:00")

@@ -10,40 +10,16 @@ import yaml
 from esrbridge.lms import IN_PROCESS
 from tests.e2e import feed, story
 from tests.support.cli import run_cli
+from tests.support.e2e.starters import FIRE, IG, definition, hire, organisation, training
 from tests.support.embedded import keep_database_running
 
 VPD, TODAY, NOW = "999", date(2026, 3, 2), ("--now", "02/03/2026 18:00")
-FIRE, IG = "NHS|CSTF|Fire Safety - 2 Years|", "NHS|CSTF|Information Governance and Data Security - 1 Year|"
-IDS = {FIRE: "3100001", IG: "3100009"}
 MANAGER, APPLICANT, FUTURE_HIRE, UNDATED, OVERDUE, REPEATER, LEAVER, VANISHED, POSTPONED, REHIRED = range(1, 11)
 LEFT = {"system_person_type": "EX_EMP", "effective_start": "2026-02-01", "actual_termination_date": "2026-01-31"}
 NON_STAFF = """reference,kind,first_name,last_name,start,organisation_id,employer_vpd,employee_number
 V1,volunteer,Vera,Invented,16/03/2026,12,,
 P1,honorary,Paul,Invented,23/03/2026,12,998,123
 """
-
-
-def organisation(key, parent=""):
-    columns = {"organisation_id": key, "organisation_name": f"Unit {key}", "parent_organisation_id": parent}
-    return "ORA", columns | {"effective_from": "2020-01-01"}
-
-
-def definition(name, years):
-    period = {"renewal_period_frequency": str(years), "renewal_period_units": "Year"}
-    return "CDA", {"competence_id": IDS[name], "competence_name": name, "date_from": "2020-01-01", **period}
-
-
-def training(person_id, name, day):
-    key = f"{person_id}{IDS[name]}{day.replace('-', '')}"
-    columns = {"person_id": str(person_id), "competency_element_id": key, "competency_type": "PERSONAL"}
-    return "CMA", columns | {"competency_name": name, "competence_id": IDS[name], "date_from": day}
-
-
-def hire(person_id, day, **columns):
-    return [
-        feed.person(person_id, effective_start=day, hire_date=day, **columns),
-        feed.assignment(person_id, effective_start=day, organisation_id="12"),
-    ]
 
 
 def applicant(person_id, day, **columns):

@@ -1,10 +1,7 @@
 """A migrated database has the tables that the code declares, and isolates services and trusts."""
 
 import asyncio
-import importlib
 from collections.abc import AsyncIterator, Mapping
-from contextlib import asynccontextmanager
-from datetime import UTC, date, datetime
 from typing import Any, Final
 
 import asyncpg
@@ -13,55 +10,37 @@ from alembic import command
 from alembic.autogenerate import compare_metadata
 from alembic.migration import MigrationContext
 from sqlalchemy import (
-    JSON,
-    BigInteger,
-    Boolean,
     Connection,
-    Date,
-    DateTime,
-    Integer,
-    LargeBinary,
-    MetaData,
     Table,
-    Text,
     insert,
     select,
     text,
     update,
 )
 from sqlalchemy import delete as delete_rows
-from sqlalchemy.dialects.postgresql import ARRAY, INT4MULTIRANGE, JSONB, Range
 from sqlalchemy.dialects.postgresql import insert as upsert
 from sqlalchemy.exc import DBAPIError, ProgrammingError
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from esrbridge.embedded import as_role
-from shared.db.engine import TrustReader, make_engine
+from shared.db.engine import TrustReader
 from shared.db.migrate import build_alembic_config, migrate
 from shared.db.releases import SERVICES
+from tests.support.tables import (
+    APPEND_ONLY_TABLES,
+    METADATA,
+    TABLES,
+    catalogue,
+    engine_of,
+    every_catalogue,
+    sample_row,
+)
 
-METADATA: Final[dict[str, MetaData]] = {
-    service: importlib.import_module(f"services.{service}{'.store' * (service == 'outbound')}.schema").METADATA
-    for service in SERVICES
-}
-TABLES: Final[list[tuple[str, Table]]] = [
-    (service, table) for service in SERVICES for table in METADATA[service].sorted_tables
-]
-APPEND_ONLY_TABLES: Final = {"console.actions", "console.deeds", "console.edits"}
 """Tables in which the database forbids updates and deletes."""
 each_service = pytest.mark.parametrize("service", SERVICES)
 each_table = pytest.mark.parametrize(
     ("service", "table"), TABLES, ids=[f"{service}.{table.name}" for service, table in TABLES]
 )
-
-
-@asynccontextmanager
-async def engine_of(url: str, *, pool: int = 4) -> AsyncIterator[AsyncEngine]:
-    engine = make_engine(url, name="test", pool=pool)
-    try:
-        yield engine
-    finally:
-        await engine.dispose()
 
 
 @pytest.fixture
@@ -89,34 +68,6 @@ async def test_autogenerate_finds_no_difference_after_migrating(admin: AsyncEngi
         assert await connection.run_sync(difference) == []
 
 
-_COLUMNS: Final = """
-SELECT c.relname, a.attname, format_type(a.atttypid, a.atttypmod), a.attnotnull, a.attidentity,
-    pg_get_expr(d.adbin, d.adrelid), col_description(c.oid, a.attnum)
-FROM pg_class c JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
-LEFT JOIN pg_attrdef d ON (d.adrelid, d.adnum) = (c.oid, a.attnum)
-WHERE c.relnamespace = CAST(:schema AS regnamespace) AND c.relkind = 'r' AND c.relname <> 'alembic_version'
-ORDER BY 1, 2
-"""
-_INDEXES: Final = (
-    "SELECT indexdef FROM pg_indexes WHERE schemaname = :schema AND tablename <> 'alembic_version' ORDER BY 1"
-)
-_CONSTRAINTS: Final = """
-SELECT conrelid::regclass::text, conname, pg_get_constraintdef(oid) FROM pg_constraint
-WHERE connamespace = CAST(:schema AS regnamespace) AND conrelid::regclass::text NOT LIKE '%alembic_version'
-ORDER BY 1, 2
-"""
-
-
-async def catalogue(engine: AsyncEngine, service: str) -> dict[str, list[tuple[Any, ...]]]:
-    """Return PostgreSQL's description of a schema's tables, including defaults, index conditions and comments."""
-    async with engine.connect() as connection:
-        queries = {"columns": _COLUMNS, "indexes": _INDEXES, "constraints": _CONSTRAINTS}
-        return {
-            name: [tuple(row) for row in await connection.execute(text(query), {"schema": service})]
-            for name, query in queries.items()
-        }
-
-
 @each_service
 async def test_migrations_create_exactly_the_declared_tables(
     admin: AsyncEngine, empty_database: str, service: str
@@ -131,10 +82,6 @@ async def test_migrations_create_exactly_the_declared_tables(
 
 
 # --- migrating --------------------------------------------------------------------------------------------------
-
-
-async def every_catalogue(engine: AsyncEngine) -> dict[str, Any]:
-    return {service: await catalogue(engine, service) for service in SERVICES}
 
 
 async def test_migrating_again_changes_nothing_and_keeps_the_rows(database: str, passwords: Mapping[str, str]) -> None:
@@ -316,31 +263,6 @@ async def test_roles_have_no_special_attributes(admin: AsyncEngine) -> None:
 
 
 # --- isolation between trusts ---
-
-
-def sample_row(table: Table, vpd: str) -> dict[str, Any]:
-    """Return a sample row for a table."""
-    samples: dict[type[Any], Any] = {
-        BigInteger: 1,
-        Integer: 1,
-        Boolean: True,
-        Text: "x",
-        JSON: {"a": 1},
-        JSONB: {"a": 1},
-        ARRAY: ["x"],
-        INT4MULTIRANGE: [Range(1, 2)],
-        LargeBinary: b"x",
-        Date: date(2026, 3, 3),
-    }
-    values: dict[str, Any] = {}
-    for column in table.columns:
-        if column.name == "vpd":
-            values["vpd"] = vpd
-        elif isinstance(column.type, DateTime):
-            values[column.name] = datetime(2026, 3, 3, tzinfo=UTC if column.type.timezone else None)
-        elif column.identity is None:
-            values[column.name] = samples[type(column.type)]
-    return values
 
 
 async def test_every_table_of_every_service_has_a_trust_and_row_security(admin: AsyncEngine) -> None:

@@ -14,8 +14,8 @@ from typer.testing import Result
 from shared.db.engine import make_engine
 from shared.db.export_trust import OMITTED_TABLES
 from shared.db.releases import SERVICES
-from tests.integration.db.test_migrations import APPEND_ONLY_TABLES, TABLES, sample_row
 from tests.support.cli import run_cli
+from tests.support.tables import APPEND_ONLY_TABLES, TABLES, sample_row
 
 LEFT, STAYS = "991", "992"
 

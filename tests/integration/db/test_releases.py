@@ -28,9 +28,9 @@ from shared.db.engine import make_engine
 from shared.db.migrate import migrate
 from shared.db.releases import MIGRATION_PACKAGES
 from tests.e2e import feed
-from tests.integration.db.test_migrations import every_catalogue
 from tests.released.recordings import list_releases, read_recording
 from tests.support.cli import run_cli
+from tests.support.tables import every_catalogue
 
 RELEASES = list_releases("database.sql")
 LAST = RELEASES[-1]

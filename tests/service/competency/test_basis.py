@@ -6,8 +6,8 @@ from services.competency.attention import find_issues
 from shared import events
 from shared.config import TrustConfig
 from shared.contracts.issues import Issue, IssueKind
-from tests.service.competency.test_comparison import SECOND, confirmation, deliver_events
-from tests.service.competency.test_mapping_versions import VPD, running_rig
+from tests.support.competency.confirmations import SECOND, confirmation, deliver_events
+from tests.support.competency.mapping_rig import VPD, running_rig
 
 DAY, OTHER_DAY = "2026-03-02", "2026-03-01"
 

@@ -11,7 +11,7 @@ from services.competency.recalls import store as recalls
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.mappings import mappings_from_json
 from shared.errors import DecisionError
-from tests.service.competency.test_mapping_versions import FIRE, NAMES, SAFE, VPD, completed, definition, running_rig
+from tests.support.competency.mapping_rig import FIRE, NAMES, SAFE, VPD, completed, definition, running_rig
 
 ROW = {"competence_id": FIRE, "certification": "FIRE"}
 OTHER_LEVEL = {"competence_id": SAFE, "certification": "SGA-L3"}

@@ -7,16 +7,7 @@ from shared import events
 from shared.config.mappings import mappings_from_json
 from shared.messaging.message import Message
 from shared.messaging.topology import EVENTS
-from tests.service.competency.test_mapping_versions import (
-    BOTH,
-    COOKING,
-    FIRE,
-    SAFE,
-    VPD,
-    MappingRig,
-    achieved,
-    running_rig,
-)
+from tests.support.competency.mapping_rig import BOTH, COOKING, FIRE, SAFE, VPD, MappingRig, achieved, running_rig
 
 
 async def deliver_certification_list(rig: MappingRig, *names: str) -> None:

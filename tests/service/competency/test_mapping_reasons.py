@@ -6,7 +6,7 @@ from typing import Any
 from services.competency import views
 from shared import events
 from shared.config.mappings import MappingSet, mappings_from_json
-from tests.service.competency.test_mapping_versions import FIRE, VPD, MappingRig, RawRecord, achieved, running_rig
+from tests.support.competency.mapping_rig import FIRE, VPD, MappingRig, RawRecord, achieved, running_rig
 
 RENEWED: MappingSet = mappings_from_json(
     {

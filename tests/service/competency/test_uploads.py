@@ -9,8 +9,8 @@ import pytest
 from services.competency import queue, views
 from services.competency.uploads.verifier import MAX_WRITE_ATTEMPTS, REPORT_GRACE_PERIOD
 from shared import events
-from tests.service.competency.test_comparison import deliver_events
-from tests.service.competency.test_mapping_versions import VPD, MappingRig, RawRecord, running_rig
+from tests.support.competency.confirmations import deliver_events
+from tests.support.competency.mapping_rig import VPD, MappingRig, RawRecord, running_rig
 
 NO_CAUSE = events.Cause("", "", 0)
 BY_FILES: Any = {"driver": "files", "routes": {"learning": "totara-completion-upload"}}

@@ -19,8 +19,7 @@ from shared.platform.bundles.bundle import decode_bundle
 from tests.e2e import feed
 from tests.integration.messaging.queues import drain, wait_for_depth
 from tests.service.harness import running
-from tests.service.ingest.test_splitter import SplitterRig, ingest
-from tests.service.ingest.test_stalled import LONG_AGO
+from tests.support.ingest.splitter_rig import LONG_AGO, SplitterRig, ingest
 from tests.support.waiting import eventually
 
 __all__ = ["ingest"]

@@ -28,6 +28,7 @@ from shared.db.ledger import OutcomeLedger
 from tests.integration.faulty_network import FaultyNetwork
 from tests.service.conftest import Serve
 from tests.service.harness import RunningService, running
+from tests.support.ingest.completions import item
 from tests.support.waiting import TIMEOUT_SECONDS
 
 CONFIG = BridgeConfig.model_validate(
@@ -47,17 +48,6 @@ CONFIG = BridgeConfig.model_validate(
     }
 )
 FIRE = {"competence_id": "3100001", "competence_name": "NHS|CSTF|Fire Safety - 2 Years|", "date_from": "2020-01-01"}
-
-
-def item(vpd: str, number: int, **overrides: object) -> dict[str, Any]:
-    return {
-        "reference": f"r{number}",
-        "user_idnumber": f"{vpd}-{9000000 + number}",
-        "certification_idnumber": "FIRE",
-        "completed_at": "2026-03-03T14:22:10+00:00",
-        "expires_on": "2028-03-03",
-        **overrides,
-    }
 
 
 async def post(running: RunningService, vpd: str, *items: object, status: int = 202) -> dict[str, Any]:

@@ -5,22 +5,12 @@ from pathlib import Path
 
 from tests.service.conftest import Serve
 from tests.support.disks import full_disk
-
-SAMPLES = Path(__file__).parents[2] / "samples"
-FULL = "CS_991_CST_CSF_20260302_00000001.DAT"
-FULL_BYTES = (SAMPLES / FULL.replace("991", "999")).read_bytes().replace(b"999", b"991")
+from tests.support.ingest.files import FULL, drop_file
 
 COMPLETION = {
     "reference": "r1", "person_id": "9000001", "certification_idnumber": "FIRE",
     "completed_at": "2026-03-03T14:22:10+00:00",
 }  # fmt: skip
-
-
-def drop_file(folder: Path, name: str = FULL, content: bytes = FULL_BYTES) -> Path:
-    path = folder / "991" / "from-esr" / name
-    path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_bytes(content)
-    return path
 
 
 async def test_full_archive_is_reported_and_recovers_when_space_is_freed(serve: Serve, tmp_path: Path) -> None:

@@ -3,7 +3,7 @@
 from pathlib import Path
 
 from tests.service.conftest import Serve
-from tests.service.ingest.test_disks import FULL, drop_file
+from tests.support.ingest.files import FULL, drop_file
 
 NAMES = (".hidden.DAT", f"{FULL}.filepart", f"{FULL}.PART", "a.crdownload", "a.tmp", "Thumbs.db", "desktop.ini", "~$a")
 LAST = "~~.txt"

@@ -15,8 +15,8 @@ from services.ingest.lms.assignment_store import DatabaseAssignmentStore, republ
 from shared import events
 from shared.db.engine import make_engine
 from shared.platform.subject_access import DataSubject
-from tests.service.ingest.test_reports import ingest
-from tests.service.ingest.test_totara_statuses import TODAY, TotaraRig, change_link
+from tests.support.ingest.report_rig import ingest
+from tests.support.ingest.totara_rig import TODAY, TotaraRig, change_link
 
 __all__ = ["ingest"]
 

@@ -5,11 +5,9 @@ import pytest
 from services.ingest.splitting import splitter
 from services.ingest.splitting.stalled import StalledFileMonitor
 from shared.messaging.message import Message
-from tests.service.ingest.test_splitter import SplitterRig, ingest
+from tests.support.ingest.splitter_rig import LONG_AGO, SplitterRig, ingest
 
 __all__ = ["ingest"]
-
-LONG_AGO = "UPDATE ingest.files SET last_turn = now() - interval '31 minutes'"
 
 
 @pytest.fixture

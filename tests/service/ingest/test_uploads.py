@@ -3,7 +3,7 @@
 from pathlib import Path
 
 from tests.service.conftest import Serve
-from tests.service.ingest.test_disks import FULL, FULL_BYTES
+from tests.support.ingest.files import FULL, FULL_BYTES
 
 
 async def test_uploaded_file_is_processed_like_any_other(serve: Serve, tmp_path: Path) -> None:

@@ -6,7 +6,7 @@ from services.outbound.store.reports import report_store
 from services.outbound.sync.assignments import apply_earlier_default
 from shared.config import TrustConfig
 from tests.service.outbound.bench import VPD
-from tests.service.outbound.test_learning_corrections import EARLY, achieved, set_up
+from tests.support.outbound.corrections import EARLY, achieved, set_up
 
 SITE = {"url": "https://lms.trust.example", "graphql": {"client_id": "bridge", "client_secret_file": "secret"}}
 

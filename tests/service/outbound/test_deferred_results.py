@@ -12,26 +12,8 @@ from shared import events
 from shared.lms.writer_port import DeferredResult, OperationResult
 from tests.service.outbound.bench import FEED, VPD, OutboundBench, make_person
 from tests.service.outbound.conftest import BenchFactory
-from tests.service.outbound.test_learning_withdrawn import achieved, states
-
-
-class DeferredSource:
-    """A driver that returns its deferred results until they are acknowledged."""
-
-    def __init__(self, *results: DeferredResult) -> None:
-        self.results = list(results)
-
-    async def check(self) -> list[Any]:
-        return []
-
-    async def fetch_deferred_results(self) -> list[DeferredResult]:
-        return list(self.results)
-
-    async def acknowledge_results(self) -> None:
-        self.results.clear()
-
-    async def close(self) -> None:
-        pass
+from tests.support.outbound.deferred_source import DeferredSource
+from tests.support.outbound.withdrawals import achieved, states
 
 
 def refusal(kind: Literal["account", "evidence"], key: str) -> DeferredResult:

@@ -19,8 +19,8 @@ from shared.config import TrustConfig
 from shared.db.engine import make_engine
 from tests.service.outbound.bench import advance_site_time, make_person
 from tests.service.outbound.replicas import Replica, replicas
+from tests.support.lms.totara import RELEASED
 from tests.unit.shared.lms.conformance.rig_totara import ImportSite
-from tests.unit.shared.lms.products.totara.hr_import.test_state import RELEASED
 
 FERN = make_person()
 

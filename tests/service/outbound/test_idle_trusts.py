@@ -9,7 +9,7 @@ from sqlalchemy import event, text
 from shared.lms.writer_port import DeferredResult, OperationResult
 from tests.service.outbound.bench import VPD, OutboundBench, make_person
 from tests.service.outbound.conftest import BenchFactory
-from tests.service.outbound.test_deferred_results import DeferredSource
+from tests.support.outbound.deferred_source import DeferredSource
 
 
 @contextmanager

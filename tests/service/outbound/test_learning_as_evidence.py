@@ -8,7 +8,7 @@ from shared.lms.products.sandbox.writer import SandboxDriver
 from shared.lms.writer_port import Certification, OperationResult
 from tests.service.outbound.bench import make_person
 from tests.service.outbound.conftest import BenchFactory
-from tests.service.outbound.test_learning_withdrawn import achieved, states
+from tests.support.outbound.withdrawals import achieved, states
 
 
 class RejectsExpiredDriver:

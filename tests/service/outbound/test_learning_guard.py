@@ -8,17 +8,8 @@ from shared.errors import DecisionError
 from shared.events import TrainingCopy
 from tests.service.outbound.bench import VPD, OutboundBench
 from tests.service.outbound.conftest import BenchFactory
-from tests.service.outbound.test_learning_corrections import (
-    EARLY,
-    LATE,
-    WRONG,
-    achieved,
-    deleted,
-    evidence,
-    list_copies,
-    set_up,
-)
-from tests.service.outbound.test_learning_withdrawn import states
+from tests.support.outbound.corrections import EARLY, LATE, WRONG, achieved, deleted, evidence, list_copies, set_up
+from tests.support.outbound.withdrawals import states
 
 LIMIT = 50
 

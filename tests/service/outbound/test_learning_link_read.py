@@ -11,7 +11,7 @@ from shared.lms.products.sandbox.writer import SandboxDriver
 from shared.lms.writer_port import Certification, ListingUnsupportedError, ObservedTraining
 from tests.service.outbound.bench import VPD, OutboundBench, make_person
 from tests.service.outbound.conftest import BenchFactory
-from tests.service.outbound.test_learning_corrections import (
+from tests.support.outbound.corrections import (
     EARLY,
     LATE,
     PERSON,

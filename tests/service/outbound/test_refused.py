@@ -16,11 +16,11 @@ from shared.contracts.issues import IssueKind
 from shared.db.engine import TrustReader
 from shared.lms.writer_port import DeferredResult
 from tests.service.outbound.accounts.conftest import count_suspended, make_people
-from tests.service.outbound.accounts.test_attention import current_issues
-from tests.service.outbound.accounts.test_jobs import WITH_JOBS, job, organisation
 from tests.service.outbound.bench import VPD, OutboundBench, make_person
 from tests.service.outbound.conftest import BenchFactory
-from tests.service.outbound.test_learning_withdrawn import NoWithdrawalDriver, achieved, states
+from tests.support.outbound.issues import current_issues
+from tests.support.outbound.jobs import WITH_JOBS, job, organisation
+from tests.support.outbound.withdrawals import NoWithdrawalDriver, achieved, states
 
 
 class RefusingLms:

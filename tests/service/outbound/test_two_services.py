@@ -12,11 +12,11 @@ from sandbox.lms.http import create_app
 from sandbox.lms.site import SandboxLms
 from shared.config import TrustConfig
 from shared.events import Person
-from tests.e2e.test_lms_products import serve_app
 from tests.service.harness import RunningService, running
 from tests.service.outbound.bench import make_person
 from tests.service.outbound.replicas import replicas, revised
-from tests.service.test_settings_reload import write_settings
+from tests.support.serving import serve_app
+from tests.support.settings_files import write_settings
 from tests.support.waiting import eventually
 
 TOKEN = "the-right-token"

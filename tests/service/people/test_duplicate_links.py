@@ -9,9 +9,9 @@ from sqlalchemy import text
 
 from shared.db.migrate import build_alembic_config, migrate
 from shared.events import PersonEvent, RecordLink
-from tests.integration.db.test_migrations import engine_of
 from tests.service.people.rig import VPD, PeopleRig, deletion, people_rigs, person
-from tests.service.people.test_duplicates import WHO, same_person
+from tests.support.people.duplicates import WHO, same_person
+from tests.support.tables import engine_of
 
 
 @pytest.fixture

@@ -15,7 +15,6 @@ from shared.events import DuplicatePersonSuspected, PersonEvent
 from tests.service.people.rig import (
     VPD,
     PeopleRig,
-    RawRecord,
     application,
     assignment,
     deletion,
@@ -23,13 +22,7 @@ from tests.service.people.rig import (
     people_rigs,
     person,
 )
-
-IDENTITY = {"last_name": "Mockford", "date_of_birth": "1990-01-15", "ni_number": "QQ123456C"}
-WHO = {"who": "sam", "why": "checked the papers"}
-
-
-def same_person(person_id: str, kind: str = "EMP", **overrides: str) -> RawRecord:
-    return person(person_id, kind, **(IDENTITY | overrides))
+from tests.support.people.duplicates import WHO, same_person
 
 
 @pytest.fixture

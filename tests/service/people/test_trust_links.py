@@ -19,7 +19,7 @@ from shared.db.facts import FactStore
 from shared.errors import DecisionError
 from shared.events import PersonEvent, RecordLink
 from tests.service.people.rig import PeopleRig, RawRecord, deletion, non_staff_record, people_rigs, person
-from tests.service.people.test_duplicates import WHO, same_person
+from tests.support.people.duplicates import WHO, same_person
 
 OURS, THEIRS, THIRD = "991", "992", "993"
 SHARED_SITE = {OURS: {"trust": THEIRS, "purpose": "shared-site"}, THEIRS: {"trust": OURS, "purpose": "shared-site"}}

@@ -25,7 +25,7 @@ from shared.contracts.common import PersonalDataSection
 from shared.db.engine import TrustReader, make_engine
 from shared.platform.subject_access import PersonalDataTable
 from shared.platform.subject_access_api import add_export_route
-from tests.integration.db.test_migrations import sample_row
+from tests.support.tables import sample_row
 
 SERVICES: Final = {
     "people": (PEOPLE, people.PERSONAL_DATA),

@@ -9,7 +9,7 @@ from esrbridge.cli import app
 from esrbridge.targets.target import Target
 from shared.contracts.issues import IssueKind
 from tests.support.cli import run_cli
-from tests.unit.esrbridge.test_reports import FILE, NAME, printed, with_issue
+from tests.support.file_reports import FILE, NAME, printed, with_issue
 
 
 def make_file(status, **changes):

@@ -7,7 +7,7 @@ import pytest
 
 from services.console.runs.lost_replays import LostReplayResender
 from tests.service.console.dead_letters.rig import NOON, QUEUE, VPD, DeadLetterRig, running_rig
-from tests.service.console.dead_letters.test_runs import create_fixed_letters, start_run
+from tests.support.console.replay_runs import create_fixed_letters, start_run
 
 AFTER_TIMEOUT = timedelta(minutes=31)
 

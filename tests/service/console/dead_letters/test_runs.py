@@ -4,7 +4,6 @@ from collections import Counter
 from collections.abc import AsyncIterator, Mapping
 from datetime import timedelta
 from itertools import pairwise
-from typing import Any
 
 import msgspec
 import pytest
@@ -15,7 +14,6 @@ from services.console.dead_letters.search import Search, Selection
 from services.console.domain import DeadLetterError
 from services.console.limits import DeadLetterLimits
 from services.console.runs import views
-from services.console.runs.planning import RunOptions
 from shared import events
 from shared.messaging.message import Message
 from tests.service.console.dead_letters.rig import (
@@ -29,30 +27,13 @@ from tests.service.console.dead_letters.rig import (
     record,
     running_rig,
 )
+from tests.support.console.replay_runs import create_fixed_letters, create_plan, start_run
 
 
 @pytest.fixture
 async def rig(module_database: str, passwords: Mapping[str, str]) -> AsyncIterator[DeadLetterRig]:
     async with running_rig(module_database, passwords, replicas=2) as new_rig:
         yield new_rig
-
-
-async def create_fixed_letters(rig: DeadLetterRig, *names: str) -> list[str]:
-    """Create dead letters whose cause is then fixed, so that both the profile and the record service accept them."""
-    letters = await rig.create_letters(*names)
-    rig.owner.error_code_for = lambda fields: "R103" if "?" in fields["last_name"] else ""
-    return letters
-
-
-async def create_plan(rig: DeadLetterRig, selection: Selection = ALL_OPEN, **options: Any) -> int:
-    plan = await rig.planner.plan(VPD, "replay", selection, "ann", "the owner was mended", RunOptions(**options))
-    return int(plan.operation)
-
-
-async def start_run(rig: DeadLetterRig, selection: Selection = ALL_OPEN, **options: Any) -> int:
-    number = await create_plan(rig, selection, **options)
-    await rig.planner.start(VPD, number, "ann", "go")
-    return number
 
 
 # --- the plan ---------------------------------------------------------------------------------------------------

@@ -13,9 +13,9 @@ from services.competency.rules.api import add_requirement_routes
 from services.competency.versioning.mappings import save_configured
 from shared.config import TrustConfig
 from shared.config.mappings import mappings_from_json
-from tests.service.competency.test_mapping_versions import CONFIGURED, FIRE, INITIAL_DECISIONS, SAFE, VPD, running_rig
 from tests.service.console.web.rig import open_console_rig
-from tests.service.console.web.test_mappings import DRAFT, FORM, LINE, MAPPINGS_PAGE, seen_hash
+from tests.support.competency.mapping_rig import CONFIGURED, FIRE, INITIAL_DECISIONS, SAFE, VPD, running_rig
+from tests.support.console.mappings import DRAFT, FORM, LINE, MAPPINGS_PAGE, seen_hash
 
 REASON = {"who": "sam", "why": "a test"}
 FIRE_AS_GOVERNANCE = {"competence_id": FIRE, "certification": "IG-1Y"}

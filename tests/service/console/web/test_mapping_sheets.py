@@ -17,7 +17,7 @@ from shared.config.mappings import Acceptance, MappingRow, MappingSet, mappings_
 from shared.contracts.mappings import CertificationChoice
 from shared.formats.spreadsheets import write_csv
 from tests.service.console.web.rig import ConsoleRig, open_console_rig
-from tests.service.console.web.test_mappings import CONTENT, FIRE, MAPPINGS, MAPPINGS_PAGE, SGA, posted_draft, seen_hash
+from tests.support.console.mappings import CONTENT, FIRE, MAPPINGS, MAPPINGS_PAGE, SGA, posted_draft, seen_hash
 
 PAGE = f"{MAPPINGS_PAGE}/spreadsheet"
 NAMES = DisplayNames(

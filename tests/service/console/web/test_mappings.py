@@ -3,7 +3,6 @@
 import asyncio
 import tempfile
 from collections.abc import AsyncIterator, Mapping
-from typing import Any
 
 import httpx2
 import pytest
@@ -17,82 +16,27 @@ from shared.config.mappings import Acceptance, MappingRow, mappings_from_json, m
 from shared.contracts.mappings import PreviewTotals
 from tests.service.conftest import Serve
 from tests.service.console.web.rig import ConsoleRig, open_console_rig
-from tests.service.console.web.test_completions import get_page, use_real_services
+from tests.support.console.completions import get_page, use_real_services
+from tests.support.console.mappings import (
+    ACTIVE,
+    CONTENT,
+    DRAFT,
+    DRAFT_VERSION,
+    FINDING,
+    FIRE,
+    FORM,
+    LINE,
+    MAPPINGS,
+    MAPPINGS_PAGE,
+    NO_CHANGE,
+    OVERVIEW,
+    SGA,
+    posted_draft,
+    seen_hash,
+)
 from tests.support.responses import build_model
 
 DIRECTIONS = ("to-lms", "to-esr", "evidence")
-MAPPINGS_PAGE = "/trusts/991/mappings"
-DRAFT = f"{MAPPINGS_PAGE}/draft"
-LINE = f"{DRAFT}/lines/1"
-FIRE = {"competence": "NHS|CSTF|Fire Safety - 2 Years|", "certification": "FIRE"}
-SGA = {"competence_id": "3100002", "certification": "SGA1", "direction": "to-lms"}
-ACTIVE = {"mappings": [FIRE], "for_esr": ["3100900"]}
-CONTENT = {"mappings": [FIRE, SGA], "for_esr": ["3100900"]}
-DRAFT_VERSION = {
-    "version": 4,
-    "who": "sam",
-    "why": "safeguarding",
-    "at": "2026-03-03T10:00:00+00:00",
-    "content": CONTENT,
-}
-OVERVIEW = {"version": 3, "in_force": ACTIVE, "later": None, "draft": DRAFT_VERSION, "checksum": "c1"}
-FINDING = {"code": "ME02", "level": "error", "mappings": [2], "sentence": "Mapped twice. Remove one."}
-CHANGE = {
-    "direction": "to-lms", "competence_id": "3100002", "competence": "Safeguarding", "certification": "SGA1",
-    "gain": {"people": 1214, "person_ids": ["9000001", "9000002"]}, "lose": {"people": 0, "person_ids": []},
-}  # fmt: skip
-NO_CHANGE = {"gain": 0, "lose": 0}
-SAFE2 = {
-    "competence_id": "3100003", "competence": "Safeguarding 2", "subject": "Safeguarding adults, level 2",
-    "period": "3 years", "people": 87, "direction": "both", "certification": "SGA2", "sure": True,
-    "reason": "The same subject, level and period", "others": [], "ended": False,
-}  # fmt: skip
-CONFLICT = SAFE2 | {
-    "competence_id": "3100004", "competence": "Conflict", "subject": "Conflict resolution", "people": 0,
-    "certification": "", "sure": False, "reason": "2 certifications fit: choose one", "others": ["CR1", "CR2"],
-}  # fmt: skip
-MAPPINGS: dict[str, Any] = {
-    "competency/mappings": OVERVIEW,
-    "competency/mappings/missing": [
-        {"kind": "competence", "name": "Safeguarding", "competence_id": "3100002", "records": 1214, "people": 1200},
-        {"kind": "certification", "name": "MOVE1", "competence_id": "", "records": 3, "people": 3},
-    ],
-    "competency/mappings/history": [
-        {"at": "2026-03-03T10:00:00+00:00", "action": "draft", "version": 4, "who": "sam", "why": "safeguarding"}
-    ],
-    "competency/mappings/check": {"version": 4, "errors": 1, "findings": [FINDING]},
-    "competency/mappings/preview": {
-        "version": 4, "in_place_of": 3, "people_looked_at": 1214, "changes": [CHANGE],
-        "people": {"to-lms": {"gain": 1214, "lose": 0}, "to-esr": NO_CHANGE, "evidence": {"gain": 0, "lose": 1214}},
-    },
-    "competency/mappings/definitions": [
-        {"competence_id": "3100001", "competence": "NHS|CSTF|Fire Safety - 2 Years|"},
-        {"competence_id": "3100002", "competence": "Safeguarding"},
-        {"competence_id": "3100003", "competence": "Safeguarding 2"},
-        {"competence_id": "3100004", "competence": "Conflict"},
-    ],
-    "competency/mappings/proposal": {
-        "version": 4, "listed": True,
-        "certifications": [
-            {"idnumber": "FIRE", "name": "Fire safety", "period": "2 year"},
-            {"idnumber": "SGA1", "name": "Safeguarding adults, level 1", "period": "3 year"},
-            {"idnumber": "SGA2", "name": "Safeguarding adults, level 2", "period": "3 year"},
-            {"idnumber": "CR1", "name": "Conflict resolution", "period": ""},
-            {"idnumber": "CR2", "name": "Conflict resolution", "period": ""},
-        ],
-        "competences": [SAFE2, CONFLICT],
-    },
-    "competency/mappings/versions/3": ACTIVE,
-    "competency/mappings/versions/9": "there is no version 9",
-    "POST competency/mappings/draft": {"version": 4, "mappings": 2},
-    "POST competency/mappings/apply": {"version": 4, "from": "2026-03-04", "people": 1214},
-    "POST competency/mappings/discard": {"discarded": 4},
-    "POST competency/mappings/undo": {"undone": 3, "version": 2, "people": 0},
-}  # fmt: skip
-FORM = {
-    "competence_id": "3100003", "competence": "", "certification": "SGA2", "direction": "both", "from": "", "until": "",
-    "expiry": "lms", "period": "",
-}  # fmt: skip
 
 
 @pytest.fixture
@@ -101,12 +45,6 @@ async def site(module_database: str, passwords: Mapping[str, str]) -> AsyncItera
         console.responses |= MAPPINGS
         await console.sign_in("learning manager", "approver")
         yield console
-
-
-def posted_draft(site: ConsoleRig) -> Any:
-    path, payload = site.posted[-1]
-    assert (path, payload["who"]) == ("competency/mappings/draft", "person-1")
-    return payload["content"]
 
 
 # --- viewing ----------------------------------------------------------------------------------------------------
@@ -227,10 +165,6 @@ async def test_downloaded_yaml_can_be_read_back(site: ConsoleRig) -> None:
 
 
 # --- editing ----------------------------------------------------------------------------------------------------
-
-
-async def seen_hash(site: ConsoleRig, page: str) -> str:
-    return (await get_page(site, page)).partition('name="seen" value="')[2].partition('"')[0]
 
 
 async def test_adding_editing_or_removing_a_mapping_keeps_the_others(site: ConsoleRig) -> None:

@@ -4,11 +4,10 @@ import io
 
 from openpyxl import load_workbook
 
-from tests.service.console.web import test_matches
-from tests.service.console.web.test_completions import get_page
-from tests.service.console.web.test_matches import PAGE, PERSON, PERSONAL
+from tests.support.console.completions import get_page
+from tests.support.console.matches import PAGE, PERSON, PERSONAL, site
 
-site = test_matches.site
+__all__ = ["site"]
 SHEET = f"{PAGE}/spreadsheet"
 LINK_18 = [{"person_id": PERSON, "decision": "link", "lms_id": "18"}]
 

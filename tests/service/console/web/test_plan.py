@@ -6,7 +6,7 @@ import openpyxl
 import pytest
 
 from tests.service.console.web.rig import open_console_rig
-from tests.service.console.web.test_completions import get_page
+from tests.support.console.completions import get_page
 
 PAGE = "/trusts/991/plan"
 COUNTS = {"accounts": {"value": 1200, "suspension": 8}, "training": {}, "completions": {"esr-row": 45}}

@@ -9,7 +9,7 @@ from services.console.web.pages.accounts.lms import secret_file_paths
 from shared.config import BridgeConfig
 from shared.config.lms import LmsSettings
 from tests.service.console.web.rig import HEALTHY_RESPONSES, ConsoleRig, open_console_rig
-from tests.service.console.web.test_completions import get_page
+from tests.support.console.completions import get_page
 
 FILE = "CS_991_CST_CSC_20260304_00000005.DAT"
 (VALID_FILE,) = HEALTHY_RESPONSES["ingest/files"]

@@ -6,12 +6,7 @@ import pytest
 
 from services.console.peers import SERVICES as PEERS
 from tests.service.console.web.rig import ConsoleRig, open_console_rig
-
-PAGE = "/trusts/991/retelling"
-PENDING = [{"part": "people", "asked_at": "2026-03-04T07:00:00+00:00", "who": "sam", "why": "a lost broker"}]
-RESPONSES = {f"{service}/retelling": [] for service in PEERS} | {
-    f"POST {service}/retelling": PENDING for service in PEERS
-}
+from tests.support.console.resync import PAGE, PENDING, RESPONSES
 
 
 @pytest.fixture

@@ -22,7 +22,7 @@ from shared.platform.service.component import Context
 from tests.service.conftest import Serve
 from tests.service.console.web.rig import ConsoleRig, open_console_rig
 from tests.service.harness import bearer
-from tests.service.test_service_apis import api_routes
+from tests.support.service_apis import api_routes
 
 RIGHTS = {route: page.right for route, page in PAGES.items()}
 PUBLIC_PATHS = {"/static/{path:path}", "/health/live", "/health/ready", "/health/serving", "/metrics", "/openapi.json"}

@@ -6,7 +6,7 @@ from urllib.parse import parse_qs, urlsplit
 from structlog.testing import capture_logs
 
 from tests.service.console.web.rig import open_console_rig
-from tests.unit.services.console.web.test_oidc import GROUPS_OVERAGE, ISSUER, FakeIdp, provider
+from tests.support.console.identity_provider import GROUPS_OVERAGE, ISSUER, FakeIdp, provider
 
 
 async def test_too_many_groups_shows_guidance_and_logs_no_identity(

@@ -1,10 +1,7 @@
 """The page of the worklist for ESR's administrator."""
 
-from shared.contracts.outbound import WorklistEntry
 from tests.service.console.web.rig import open_console_rig
-
-PAGE = "/trusts/991/worklist"
-ENTRY = dict.fromkeys(WorklistEntry.model_fields, "1") | {"action": "delete", "competence_name": "=<b>Fire"}
+from tests.support.console.worklist import ENTRY, PAGE
 
 
 async def test_operator_sees_downloads_and_closes_entries(module_database, passwords):

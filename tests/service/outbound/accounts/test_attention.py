@@ -6,19 +6,11 @@ import pytest
 from sqlalchemy import text
 
 from sandbox.lms.validation import SandboxResult
-from services.outbound.store.reports import report_store
-from shared.config import TrustConfig
 from shared.contracts.issues import IssueKind
 from tests.service.outbound.accounts.conftest import make_people
-from tests.service.outbound.bench import VPD, OutboundBench, make_person
+from tests.service.outbound.bench import make_person
 from tests.service.outbound.conftest import BenchFactory
-
-
-async def current_issues(outbound: OutboundBench) -> set[tuple[IssueKind, int, str]]:
-    async with outbound.work.engine.connect() as connection:
-        issues = await report_store.find_issues(connection, [TrustConfig(vpd=VPD)], outbound.clock.now())
-    assert {issue.vpd for issue in issues} <= {VPD}
-    return {(issue.what, issue.number, issue.code) for issue in issues if issue.number}
+from tests.support.outbound.issues import current_issues
 
 
 async def test_outage_is_an_issue_and_so_are_accounts_missing_for_a_day(

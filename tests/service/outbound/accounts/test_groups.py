@@ -10,8 +10,8 @@ from services.outbound.store.reports import report_store
 from shared import events
 from shared.errors import DecisionError
 from shared.events import RecordLink
-from tests.service.outbound.accounts.test_jobs import job
 from tests.service.outbound.bench import FEED, VPD, make_person
+from tests.support.outbound.jobs import job
 
 OLD, NEW, REPORT = "9000001", "9000002", "9000003"
 LEFT = {"state": "leaver", "termination_date": "2026-02-01"}

@@ -3,32 +3,9 @@
 from typing import Any
 
 from shared import events
-from shared.events import Job
-from tests.service.outbound.bench import FEED, VPD, make_person
+from tests.service.outbound.bench import make_person
 from tests.service.outbound.conftest import BenchFactory
-
-WITH_JOBS = {"jobs": True, "hierarchies": True}
-
-
-def organisation(key: str, parent: str = "", revision: int = 1, **details: Any) -> events.HierarchyChanged:
-    fields = {"name": f"Ward {key}"} | details
-    return events.HierarchyChanged(
-        vpd=VPD, cause=FEED, kind="organisation", key=key, revision=revision, parent=parent, **fields
-    )
-
-
-def position(key: str) -> events.HierarchyChanged:
-    return events.HierarchyChanged(
-        vpd=VPD, cause=FEED, kind="position", key=key, revision=1, name=f"{key}|Porter|Estates|Porter"
-    )
-
-
-def job(key: str, manager: str = "", manager_job: str = "", **details: Any) -> Job:
-    return Job(
-        assignment_id=key, primary=True, position_id="P1", position_name="P1|Porter|Estates|Porter",
-        organisation_id="O1", start="2020-01-06", manager_person_id=manager, manager_assignment_id=manager_job,
-        **details,
-    )  # fmt: skip
+from tests.support.outbound.jobs import WITH_JOBS, job, organisation, position
 
 
 async def test_organisations_positions_jobs_and_managers_follow_esr(bench: BenchFactory) -> None:

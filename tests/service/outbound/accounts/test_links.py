@@ -1,17 +1,14 @@
 """Existing LMS accounts: finding and linking them, referring doubtful matches to an operator, and unlinking."""
 
 import json
-from collections.abc import Callable, Mapping, Sequence
-from contextlib import AbstractAsyncContextManager
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
 import pytest
 from sqlalchemy import text
 
-from sandbox.lms.operations import Adopt, EnsureAccount, Reactivate, Suspend
-from sandbox.lms.site import SandboxLms
-from services.outbound.api.matches import list_open_matches
+from sandbox.lms.operations import Adopt, Reactivate, Suspend
 from services.outbound.lms.directory import Directory
 from services.outbound.store import decision_store
 from services.outbound.store.decision_store import AuditedDecision
@@ -20,47 +17,20 @@ from shared import events
 from shared.config.accounts import DirectorySettings
 from shared.errors import DecisionError, DirectoryUnavailableError
 from shared.lms.products.sandbox.writer import SandboxDriver
-from shared.lms.writer_port import AccountSearchCriteria, Candidate, ListingUnsupportedError
-from tests.service.outbound.bench import FEED, VPD, OutboundBench, make_person, outbound_bench
+from shared.lms.writer_port import AccountSearchCriteria, Candidate
+from tests.service.outbound.bench import FEED, VPD, make_person, outbound_bench
+from tests.support.outbound.links import (
+    BY_NI,
+    FERN,
+    BenchFactory,
+    add_existing_account,
+    bench,
+    idnumbers,
+    open_matches,
+    refuse_listing,
+)
 
-BenchFactory = Callable[..., AbstractAsyncContextManager[OutboundBench]]
-
-BY_NI = {"link": {"by": "ni_number", "ni_number_field": "nino", "birth_date_field": "dob"}}
-FERN = make_person(ni_number="QQ123456A")
-
-
-@pytest.fixture
-def bench(database: str, passwords: Mapping[str, str], tmp_path: Path) -> BenchFactory:
-    def open_(**settings: Any) -> AbstractAsyncContextManager[OutboundBench]:
-        return outbound_bench(database, passwords, tmp_path, **({"accounts": BY_NI} | settings))
-
-    return open_
-
-
-def add_existing_account(lms: SandboxLms, key: str = "old-17", **overrides: str) -> None:
-    """Add a manually created account to the LMS, with Fern's details unless overridden."""
-    values = {"username": f"u-{key}", "last": "Placeholder", "nino": "QQ123456A", "dob": "1990-02-01"} | overrides
-    results = lms.apply([
-        EnsureAccount(
-            operation="ensure_account", idnumber=key, username=values["username"], firstname="Fern",
-            lastname=values["last"], email=values.get("email", f"{key}@lms.example"), account_type="PERM",
-            fields={"nino": values["nino"], "dob": values["dob"]},
-        )
-    ])  # fmt: skip
-    assert results[0].status == "applied"
-
-
-def refuse_listing(_: SandboxDriver) -> None:
-    raise ListingUnsupportedError("too old")
-
-
-def idnumbers(outbound: OutboundBench) -> set[str]:
-    return {account["idnumber"] for account in outbound.lms.accounts()}
-
-
-async def open_matches(outbound: OutboundBench, *, reveal: bool = False) -> list[dict[str, Any]]:
-    async with outbound.work.engine.connect() as connection:
-        return [match.to_json() for match in await list_open_matches(connection, VPD, reveal=reveal)]
+__all__ = ["bench"]
 
 
 async def test_exact_match_is_linked_and_keeps_its_username(bench: BenchFactory) -> None:

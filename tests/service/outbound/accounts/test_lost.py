@@ -8,16 +8,9 @@ from sandbox.lms.operations import Adopt, UpdateAccount
 from shared import events
 from shared.lms.products.sandbox.writer import SandboxDriver
 from shared.lms.writer_port import Account, OperationResult
-from tests.service.outbound.accounts.test_links import (
-    FERN,
-    BenchFactory,
-    add_existing_account,
-    bench,
-    idnumbers,
-    open_matches,
-)
 from tests.service.outbound.bench import OutboundBench, make_person
-from tests.service.outbound.test_learning_withdrawn import achieved, evidence, states, withdrawal
+from tests.support.outbound.links import FERN, BenchFactory, add_existing_account, bench, idnumbers, open_matches
+from tests.support.outbound.withdrawals import achieved, evidence, states, withdrawal
 from tests.support.waiting import TIMEOUT_SECONDS
 
 __all__ = ["bench"]

@@ -6,9 +6,9 @@ import pytest
 
 from shared.events.terms import Leaving
 from tests.service.outbound.accounts.conftest import count_suspended
-from tests.service.outbound.accounts.test_jobs import job
 from tests.service.outbound.bench import make_person
 from tests.service.outbound.decisions import count_issues, decide
+from tests.support.outbound.jobs import job
 
 TEAM, MANAGERS = "123", "456"
 LIMIT_OF_2 = {"max_updates_always": 2}

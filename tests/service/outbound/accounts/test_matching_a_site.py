@@ -16,8 +16,8 @@ from services.outbound.sync.linking import AccountLinker
 from shared import events
 from shared.errors import DecisionError
 from shared.lms.products.sandbox.writer import SandboxDriver
-from tests.service.outbound.accounts.test_links import add_existing_account, idnumbers, open_matches, refuse_listing
 from tests.service.outbound.bench import VPD, make_person, outbound_bench
+from tests.support.outbound.links import add_existing_account, idnumbers, open_matches, refuse_listing
 
 AUTO = {"link": {"by": "auto", "ni_number_field": "nino", "birth_date_field": "dob"}}
 NAMES_ONLY = {"nino": "", "dob": ""}

@@ -9,9 +9,9 @@ import pytest
 
 from sandbox.lms.site import SandboxLms
 from sandbox.lms.validation import SandboxResult
-from tests.service.outbound.accounts.test_jobs import WITH_JOBS, job, organisation, position
 from tests.service.outbound.bench import make_person
 from tests.service.outbound.conftest import BenchFactory
+from tests.support.outbound.jobs import WITH_JOBS, job, organisation, position
 
 MAX_PASSES = 60
 

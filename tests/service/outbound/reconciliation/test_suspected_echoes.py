@@ -6,9 +6,9 @@ import pytest
 from sqlalchemy import insert, text
 
 from services.outbound.store.schema import COMPLETIONS, DELIVERIES, ITEMS
-from tests.integration.db.test_migrations import sample_row
 from tests.service.outbound.bench import VPD
 from tests.service.outbound.reconciliation.conftest import FERN
+from tests.support.tables import sample_row
 
 MARK_SUSPECTS = import_module("services.outbound.migrations.versions.0025_suspected_echoes").MARK_SUSPECTS
 

@@ -4,9 +4,9 @@ import pytest
 
 from services.outbound.decisions.stages import start_rollback
 from services.outbound.modes.plan import preview_completions
-from services.outbound.store.go_live import stage_store
 from shared.contracts.plan import StageRollback
 from tests.service.outbound.to_esr.bench import FERN, ROWAN, VPD, completion_bench
+from tests.support.outbound.esr_decisions import approve
 
 
 @pytest.fixture
@@ -18,11 +18,6 @@ async def bench(database, passwords, tmp_path):
             await bench.send_person(person, organisation_id=organisation)
             await bench.send_completion(person)
         yield bench
-
-
-async def approve(bench, organisations=None):
-    async with bench.work.engine.begin() as connection:
-        await stage_store.save_stage(connection, VPD, "completions", "approved", organisations, bench.clock.now())
 
 
 async def run_night(bench):

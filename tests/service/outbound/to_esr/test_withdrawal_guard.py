@@ -5,12 +5,11 @@ from pathlib import Path
 
 import pytest
 
-from services.outbound.holds.trust_holds import TrustHolds
 from services.outbound.store.reports import report_store
 from shared import events
-from shared.contracts.withdrawals import WithdrawalDecision
 from shared.errors import DecisionError
 from tests.service.outbound.to_esr.bench import FERN, VPD, CompletionBench, completion_bench
+from tests.support.outbound.esr_decisions import decide
 
 KEYS = ("a", "b", "c", "d")
 
@@ -41,11 +40,6 @@ async def list_issues(bench: CompletionBench) -> list[tuple[str, int]]:
     async with bench.work.reading() as connection:
         issues = await report_store.find_issues(connection, [bench.trust], bench.clock.now())
     return [(issue.what, issue.number) for issue in issues if "withdrawals" in issue.what]
-
-
-async def decide(bench: CompletionBench, verdict: str, expected: int) -> None:
-    request = WithdrawalDecision(who="a.nother", why="checked", system="esr", expected=expected)
-    await TrustHolds(bench.work, bench.trust).decide("esr-withdrawals", verdict, request, expected=expected)
 
 
 async def test_withdrawals_within_the_limit_leave_each_day(bench: CompletionBench) -> None:

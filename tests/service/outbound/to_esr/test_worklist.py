@@ -13,8 +13,7 @@ from shared import events
 from shared.config.trust_profiles import load_profiles
 from shared.contracts.plan import StageRollback
 from tests.service.outbound.to_esr.bench import FERN, LMS, VPD, completion_bench
-from tests.service.outbound.to_esr.test_plan_mode import approve
-from tests.service.outbound.to_esr.test_withdrawal_guard import decide
+from tests.support.outbound.esr_decisions import approve, decide
 
 EXAMPLE = Path(__file__).parents[4] / "docs" / "examples" / "example-esr.yaml"
 ECHO = events.EsrRecord("E1", "5001", "2026-03-01")

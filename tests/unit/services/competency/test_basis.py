@@ -8,9 +8,9 @@ from services.competency.mappings.validation import validate_mappings
 from services.competency.recalls.selection import Criteria, select_records
 from services.competency.translation.history import summarise_history
 from shared.config.mappings import BasisRules
-from tests.unit.services.competency.test_domain import FIRE_NAME, MAPPED, MOVING_NAME, catalogue, mapped
-from tests.unit.services.competency.test_provenance import FIRST, SECOND, TODAY, Rounds, row
-from tests.unit.services.competency.test_shared_training import export
+from tests.support.competency.facts import FIRE_NAME, MAPPED, MOVING_NAME, catalogue, mapped
+from tests.support.competency.rounds import FIRST, SECOND, TODAY, Rounds, row
+from tests.support.competency.shared_training import export
 
 WAIVER = row(FIRST, 2, basis="prior-learning")
 

@@ -7,8 +7,8 @@ import pytest
 
 from services.competency.renewal.periods import midnight, uk_day
 from services.competency.renewal.totara_expiry import RenewalRules, dates_for_upload
-from tests.unit.services.competency.test_domain import element
-from tests.unit.services.competency.test_provenance import FIRST, Rounds, row
+from tests.support.competency.facts import element
+from tests.support.competency.rounds import FIRST, Rounds, row
 
 ESR_EXPIRY = date(2028, 3, 3)
 ACHIEVEMENT = element(day=FIRST, date_to=str(ESR_EXPIRY))

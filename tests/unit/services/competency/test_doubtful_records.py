@@ -12,7 +12,7 @@ from services.competency.translation.provenance import NO_PROVENANCE
 from shared.config.mappings import MappingSet
 from shared.events import ListedCertification
 from shared.facts import Version
-from tests.unit.services.competency.test_domain import FIRE, KNOWN, completion, element
+from tests.support.competency.facts import FIRE, KNOWN, completion, element
 
 TODAY = date(2026, 3, 10)
 YEARLY = {FIRE: replace(KNOWN[FIRE], renewal_period_frequency="1", renewal_period_units="Year")}

@@ -9,8 +9,8 @@ from services.competency.translation.provenance import Provenance
 from services.competency.translation.recall_effects import is_caused_by_recall
 from services.competency.translation.recall_marks import NO_MARKS, RecallMark, RecallMarks
 from shared.config.mappings import mappings_from_json
-from tests.unit.services.competency.test_domain import MAPPED
-from tests.unit.services.competency.test_provenance import FIRST, SECOND, TODAY, row
+from tests.support.competency.facts import MAPPED
+from tests.support.competency.rounds import FIRST, SECOND, TODAY, row
 
 
 def derive(before, *facts, recalls=NO_MARKS):

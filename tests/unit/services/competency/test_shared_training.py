@@ -12,9 +12,9 @@ from services.competency.translation.history import summarise_history
 from services.competency.translation.lms_records import read_lms_records
 from services.competency.translation.shared_exports import TrainingSource, list_exports
 from services.competency.translation.shared_training import ENTITY, PersonLinks
-from shared.events import RecordLink, TrainingCopy
+from shared.events import TrainingCopy
 from shared.facts import Fact, Version
-from tests.unit.services.competency.test_domain import (
+from tests.support.competency.facts import (
     DAY,
     FIRE_NAME,
     MAPPED,
@@ -25,17 +25,11 @@ from tests.unit.services.competency.test_domain import (
     element,
     mapped,
 )
+from tests.support.competency.shared_training import DUPLICATE, TODAY, export
 
-TODAY, SOURCE = date(2026, 3, 10), "999-9000001"
-DUPLICATE = RecordLink("999", "9000001", "duplicate", "active")
 SHARED_SITE = replace(DUPLICATE, purpose="shared-site")
 AT_EMPLOYER = replace(DUPLICATE, purpose="placement", start="2026-02-01", end="2026-03-05")
 AT_HOST = replace(AT_EMPLOYER, is_host=True)
-
-
-def export(*facts, link=DUPLICATE, mappings=MAPPED, earlier=()):
-    decisions = list(decide(PersonState("employee"), facts, mappings, {}, TODAY).values())
-    return list_exports(TrainingSource(SOURCE, decisions, read_lms_records(facts).live, mappings), link, earlier)
 
 
 class Recipient:

@@ -6,14 +6,7 @@ import pytest
 
 from services.competency.domain import Decision
 from shared import events
-from tests.unit.services.competency.test_domain import (
-    completion,
-    decide_facts,
-    element,
-    only,
-    published_events,
-    verdicts,
-)
+from tests.support.competency.facts import completion, decide_facts, element, only, published_events, verdicts
 
 KEY = "999-9000001|FIRE|2026-03-03T10:00:00"
 

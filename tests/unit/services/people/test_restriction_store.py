@@ -16,7 +16,7 @@ from services.people.duplicates.rules import Identity, agreeing_columns, build_i
 from shared.config.people import PeopleSettings
 from shared.events import Person
 from shared.facts import Fact, Version
-from tests.unit.services.people.test_cases import TODAY, TOMORROW, YESTERDAY, application, assignment, iso, person
+from tests.support.people.facts import TODAY, TOMORROW, YESTERDAY, application, assignment, iso, person
 
 NURSE = Post(
     payroll="Monthly", position_id="P1", position_name="Nurse", organisation_id="O1", staff_group="Nursing",

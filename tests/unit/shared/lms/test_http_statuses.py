@@ -15,9 +15,9 @@ from shared.lms.products.totara.plugin_client import GraphqlPluginClient, RestPl
 from shared.lms.products.totara.plugin_writer import TotaraPlugin
 from shared.lms.web_services.client import MoodleClient
 from shared.lms.writer_port import Certification
+from tests.support.lms.totara import CLOCK
 from tests.unit.shared.lms.conformance.rig_totara import GRAPHQL, new_graphql, new_plugin, new_site
 from tests.unit.shared.lms.products.totara.graphql.conftest import APPLIED, ZOE
-from tests.unit.shared.lms.products.totara.test_plugin import CLOCK
 
 MANUAL = (Path(__file__).parents[4] / "docs" / "lms-codes.md").read_text("utf-8")
 PEOPLE = [replace(ZOE, idnumber=f"999-{n}", username=f"user{n}", email=f"user{n}@trust.example") for n in range(40)]

@@ -6,72 +6,16 @@ import time
 from typing import Any
 from urllib.parse import parse_qs, urlsplit
 
-import httpx2
 import pytest
-from joserfc import jwt
 from joserfc.jwk import OctKey, RSAKey
 
-from services.console.web.access.oidc import GroupsOmittedError, IdentityProvider, ProviderUnavailableError, SignInError
+from services.console.web.access.oidc import GroupsOmittedError, ProviderUnavailableError, SignInError
 from services.console.web.access.sessions import PendingSignIn
-from shared.config.console import ConsoleSettings, Grant, SignIn
+from tests.support.console.identity_provider import GROUPS_OVERAGE, ISSUER, KEY, FakeIdp, provider
 
-ISSUER = "https://id.example/realm"
 PENDING = PendingSignIn("the state", "the nonce", "a verifier that is long enough to be one of PKCE's", "/")
-KEY = RSAKey.generate_key(2048, {"kid": "one"})
 OTHER_KEY = RSAKey.generate_key(2048, {"kid": "two"})
 CALLBACK = {"code": "a code", "state": "the state", "iss": ISSUER}
-
-
-class FakeIdp:
-    """A minimal identity provider. ``claims`` is the content of its ID tokens."""
-
-    def __init__(self) -> None:
-        now = int(time.time())
-        self.claims: dict[str, Any] = {
-            "iss": ISSUER, "aud": "console", "sub": "person-1", "name": "A Person", "nonce": "the nonce",
-            "iat": now, "exp": now + 300, "groups": ["operators"],
-        }  # fmt: skip
-        self.keys = [KEY]
-        self.extra_keys: list[Any] = []
-        self.sign_with: Any = KEY
-        self.header: dict[str, Any] = {"alg": "RS256", "kid": "one"}
-        self.userinfo: dict[str, Any] = {"sub": "person-1", "groups": ["operators"]}
-        self.discovery: dict[str, Any] = {
-            "issuer": ISSUER,
-            "authorization_endpoint": f"{ISSUER}/authorize",
-            "token_endpoint": f"{ISSUER}/token",
-            "jwks_uri": f"{ISSUER}/keys",
-            "userinfo_endpoint": f"{ISSUER}/userinfo",
-            "end_session_endpoint": f"{ISSUER}/end",
-            "authorization_response_iss_parameter_supported": True,
-        }
-        self.token = ""
-        self.requests: list[httpx2.Request] = []
-        self.status = 200
-
-    def __call__(self, request: httpx2.Request) -> httpx2.Response:
-        self.requests.append(request)
-        if self.status != 200:
-            return httpx2.Response(self.status)
-        responses = {
-            "/realm/.well-known/openid-configuration": self.discovery,
-            "/realm/keys": {"keys": self.extra_keys + [key.as_dict(private=False) for key in self.keys]},
-            "/realm/userinfo": self.userinfo,
-            "/realm/token": {"id_token": self.token or self.sign_token(), "access_token": "an access token"},
-        }
-        return httpx2.Response(200, json=responses[request.url.path])
-
-    def sign_token(self) -> str:
-        return jwt.encode(self.header, self.claims, self.sign_with, algorithms=[self.header["alg"]])
-
-
-def provider(idp: FakeIdp, **overrides: Any) -> IdentityProvider:
-    settings = ConsoleSettings(
-        address="https://console.example",
-        sign_in=SignIn(issuer=ISSUER, client_id="console", **overrides),
-        grants=(Grant(group="operators", trust="991", roles=("operator",)),),
-    )
-    return IdentityProvider(settings, lambda: "the secret", ["991", "992"], httpx2.MockTransport(idp))
 
 
 async def test_valid_callback_signs_in_with_the_roles_of_the_groups() -> None:
@@ -228,9 +172,6 @@ async def test_groups_missing_from_the_token_are_read_from_userinfo() -> None:
     idp.userinfo["sub"] = "somebody else"
     with pytest.raises(SignInError):
         await provider(idp).finish(PENDING, CALLBACK)
-
-
-GROUPS_OVERAGE = {"_claim_names": {"groups": "src1"}, "_claim_sources": {"src1": {"endpoint": "https://graph.example"}}}
 
 
 @pytest.mark.parametrize("said", [GROUPS_OVERAGE, {"hasgroups": True}, {"hasgroups": "true"}])

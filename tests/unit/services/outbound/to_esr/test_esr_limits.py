@@ -14,7 +14,7 @@ from services.outbound.rules.completions import decide_next_step
 from shared.config import CompletionPolicy
 from shared.esr.abilities import Abilities
 from shared.events import EsrRecord
-from tests.unit.services.outbound.to_esr.test_rules import DAY, FERN, FIRE, LATER, item, overdue, rejected
+from tests.support.outbound.esr_items import DAY, FERN, FIRE, LATER, item, overdue, rejected
 
 POLICY = CompletionPolicy()
 REDATED = CompletionContent("5001", "Fire", "2026-03-05", "2027-03-05")

@@ -11,14 +11,9 @@ from sandbox.moodle.plugin import ask
 from sandbox.moodle.site import SandboxMoodle
 from shared.errors import LmsMisconfiguredError
 from shared.lms.writer_port import Certification, OperationResult
-from tests.unit.shared.lms.products.moodle import test_ratings
+from tests.support.lms import moodle_ratings
+from tests.support.lms.moodle_ratings import APPLIED, FIRE, GRADE, LOST, RatingHarness, site
 from tests.unit.shared.lms.products.moodle.test_ratings import (
-    APPLIED,
-    FIRE,
-    GRADE,
-    LOST,
-    RatingHarness,
-    site,
     test_a_certification_becomes_a_rating_whose_note_tells_the_dates,
     test_a_competency_is_found_in_its_framework_letter_by_letter,
     test_a_corrected_expiry_is_told_once,
@@ -43,7 +38,7 @@ __all__ = [
 @pytest.fixture
 async def rating_harness(site: SandboxMoodle) -> AsyncIterator[RatingHarness]:
     site.offer(*FUNCTIONS, PLUGIN)
-    async for harness in test_ratings.rating_harness.__wrapped__(site):
+    async for harness in moodle_ratings.rating_harness.__wrapped__(site):
         yield harness
 
 

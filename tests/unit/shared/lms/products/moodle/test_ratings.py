@@ -2,10 +2,8 @@
 
 import asyncio
 import json
-from collections.abc import AsyncIterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from pathlib import Path
-from typing import Any
 
 import httpx2
 import pytest
@@ -15,73 +13,28 @@ from hypothesis import strategies as st
 from sandbox.moodle.access import CAPABILITIES, FUNCTIONS
 from sandbox.moodle.http import create_app
 from sandbox.moodle.site import TOKEN, SandboxMoodle
-from shared.config.lms import LmsSettings
 from shared.errors import LmsMisconfiguredError, LmsUnavailableError
 from shared.lms.products.moodle.learning import checks as moodle_learning_checks
 from shared.lms.products.moodle.learning import notes as moodle_notes
 from shared.lms.products.moodle.learning import ratings as moodle_ratings
 from shared.lms.products.moodle.learning.notes import Note
 from shared.lms.products.moodle.writer import MoodleRest
-from shared.lms.writer_port import Certification, Evidence, OperationResult
-from tests.unit.shared.lms.conformance.rig_moodle import FIELDS, KNOWN, ManualClock, create_site, settings
+from shared.lms.writer_port import Evidence, OperationResult
+from tests.support.lms.moodle_ratings import (
+    APPLIED,
+    FIRE,
+    GRADE,
+    LOST,
+    RatingHarness,
+    create_driver,
+    rating_harness,
+    site,
+)
+from tests.unit.shared.lms.conformance.rig_moodle import FIELDS, KNOWN, settings
 
-APPLIED = OperationResult("applied")
-LOST = OperationResult("unknown", "outcome-unknown")
-FIRE = Certification("999-1", "FIRE", "2026-03-02", "2027-03-02")
+__all__ = ["rating_harness", "site"]
+
 ITEM = Evidence("999-1", "E77", "Local <Induction> & more", "2026-03-02", "")
-GRADE = moodle_ratings.GRADE
-
-
-@dataclass(frozen=True, slots=True)
-class RatingHarness:
-    """A driver, its site, an account and the competency FIRE."""
-
-    driver: MoodleRest
-    site: SandboxMoodle
-    clock: ManualClock
-    framework: int
-    user: int
-    fire: int
-
-    async def record(self, *certifications: Certification) -> list[OperationResult]:
-        return await self.driver.record_completion(certifications)
-
-    @property
-    def notes(self) -> list[Any]:
-        return [json.loads(note) for note in self.site.competencies.notes(self.user, self.fire)]
-
-    @property
-    def rating(self) -> int | None:
-        return self.site.competencies.rating(self.user, self.fire)
-
-    def count_grade_calls(self) -> int:
-        return sum(name == GRADE for name, _ in self.site.calls)
-
-
-def create_driver(site: SandboxMoodle, clock: ManualClock, **moodle: Any) -> MoodleRest:
-    lms_settings: LmsSettings = settings(**moodle)
-    transport = httpx2.ASGITransport(create_app(site))
-    return MoodleRest(lms_settings, FIELDS, lambda: TOKEN, transport=transport, clock=clock)
-
-
-@pytest.fixture
-def site(tmp_path: Path) -> SandboxMoodle:
-    return create_site(tmp_path)
-
-
-@pytest.fixture
-async def rating_harness(site: SandboxMoodle) -> AsyncIterator[RatingHarness]:
-    framework = site.competencies.add_framework("CSTF")
-    fire = site.competencies.add(framework, "FIRE")
-    site.competencies.add(framework, "fire")
-    site.competencies.add(site.competencies.add_framework("OTHER"), "MOVING")
-    user = site.add_account(
-        username="u1", firstname="Fern", lastname="Mockford", email="u1@x.example", idnumber="999-1"
-    )
-    clock = ManualClock()
-    driver = create_driver(site, clock, framework=framework)
-    yield RatingHarness(driver, site, clock, framework, user, fire)
-    await driver.close()
 
 
 async def test_a_certification_becomes_a_rating_whose_note_tells_the_dates(rating_harness: RatingHarness) -> None:

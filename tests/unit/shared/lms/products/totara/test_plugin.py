@@ -10,7 +10,7 @@ from graphql import build_schema, parse, validate
 
 from sandbox.totara.schema import PLUGIN, SDL
 from sandbox.totara.site import SandboxTotara
-from shared.common.clock import LONDON, FixedClock
+from shared.common.clock import LONDON
 from shared.errors import LmsMisconfiguredError
 from shared.lms.account_settings import LinkSettings
 from shared.lms.linking_port import AccountLink
@@ -25,10 +25,9 @@ from shared.lms.writer_port import (
     ListingUnsupportedError,
     OperationResult,
 )
+from tests.support.lms.totara import CLOCK
 from tests.unit.shared.lms.conformance.rig_totara import IMPORT, ImportSite, new_graphql, new_plugin, new_site
 from tests.unit.shared.lms.products.totara.graphql.conftest import APPLIED, TOM, ZOE, rejected
-
-CLOCK = FixedClock(datetime(2026, 11, 22, 6, tzinfo=LONDON))
 
 
 @pytest.fixture

@@ -2,7 +2,6 @@
 
 from dataclasses import replace
 from pathlib import Path
-from typing import Final
 
 import pytest
 
@@ -10,6 +9,7 @@ from shared.errors import ConfigurationError
 from shared.lms.products.totara.hr_import import state as memory
 from shared.lms.products.totara.hr_import.writer import HrImport
 from shared.lms.writer_port import AccountSearchCriteria, ProfileField
+from tests.support.lms.totara import RELEASED
 from tests.unit.shared.lms.conformance.rig_totara import ImportSite
 from tests.unit.shared.lms.products.totara.hr_import.conftest import (
     ACCEPTED,
@@ -24,11 +24,6 @@ from tests.unit.shared.lms.products.totara.hr_import.conftest import (
     ward,
 )
 
-RELEASED: Final = (
-    '{"last_log_id": 0, "last_time": 1795328100, "shipments": {"org": [], "user": [[{"key": "999-1", "quiet": false}]]}'
-    ', "rows": {"org:W1": ["97bc6dfcf7769a37017c90dc46998cab", 1795327200], '
-    '"user:999-1": ["af7b992d923fb605290a51faee9bd02a", 1795328100]}, "items": {"org:W1": true}, "heard": []}'
-)
 """The state file of release 0.1.0 after sending ZOE and a ward."""
 
 

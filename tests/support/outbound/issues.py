@@ -1,0 +1,13 @@
+"""The issues that outbound reports."""
+
+from services.outbound.store.reports import report_store
+from shared.config import TrustConfig
+from shared.contracts.issues import IssueKind
+from tests.service.outbound.bench import VPD, OutboundBench
+
+
+async def current_issues(outbound: OutboundBench) -> set[tuple[IssueKind, int, str]]:
+    async with outbound.work.engine.connect() as connection:
+        issues = await report_store.find_issues(connection, [TrustConfig(vpd=VPD)], outbound.clock.now())
+    assert {issue.vpd for issue in issues} <= {VPD}
+    return {(issue.what, issue.number, issue.code) for issue in issues if issue.number}
