@@ -19,6 +19,7 @@ def sessions(metadata: MetaData) -> Table:
         Column("name", Text, nullable=False),
         Column("roles", JSONB, nullable=False, comment="role names by trust"),
         Column("grants", JSONB, comment="all roles, and a manager's organisations, by trust"),
+        Column("identity", JSONB, comment="the provider's issuer, groups and ID token"),
         Column("csrf", Text, nullable=False),
         Column("started_at", DateTime(timezone=True), nullable=False),
         Column("seen_at", DateTime(timezone=True), nullable=False),
