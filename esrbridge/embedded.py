@@ -7,7 +7,7 @@ finishes a killed one.
 
 import asyncio
 from collections import Counter, defaultdict
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import dataclass, field
 from functools import partial
@@ -21,7 +21,7 @@ from esrbridge.compaction import compact_after_erasure
 from esrbridge.folder import STATE, archive_of
 from esrbridge.folder_database import apply_go_lives, get_url, open_database, reset_passwords
 from esrbridge.last_run import record_run
-from esrbridge.task_runner import LMS_ATTEMPTS, LMS_PAUSE, TaskRunner
+from esrbridge.task_runner import LMS_ATTEMPTS, LMS_PAUSE, TaskFailure, TaskRunner
 from services.competency import main as competency
 from services.confirmations import main as confirmations
 from services.console import main as console
@@ -36,6 +36,7 @@ from services.outbound.store.to_lms import delivery_store, site_store
 from services.outbound.store.to_lms.delivery_store import HAS_AWAITING
 from services.people import main as people
 from shared.common.clock import Clock
+from shared.common.transient_errors import get_error_code
 from shared.common.upgrade import RELEASE
 from shared.config import BridgeConfig
 from shared.config.trust_profiles import require_usable_profile
@@ -47,7 +48,10 @@ from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.memory import Chaos, MemoryBroker
 from shared.messaging.message import Message
 from shared.messaging.topology import EVENTS
+from shared.platform.progress.store import MarkKey, save_marks
+from shared.platform.republish.republisher import StateRepublisher
 from shared.platform.service.component import BackgroundTask, Component, Context
+from shared.platform.service.marks import list_causes
 
 if TYPE_CHECKING:
     import httpx2
@@ -100,7 +104,8 @@ class Bridge:
     async def until_idle(self, on_progress: OnProgress | None = None, *, at_once: bool = True) -> None:
         """Process files, messages, reconciliation and completion files until no work remains.
 
-        If ``at_once`` is true, completions are sent immediately instead of at their scheduled cut-off.
+        If ``at_once`` is true, completions are sent immediately instead of at their scheduled cut-off. A disk's
+        error is raised only when everything that does not need that disk has been done.
         """
         consumers = [asyncio.create_task(c.run()) for part in self.components.values() for c in part.consumers]
         watchers = [asyncio.create_task(self._report_progress(on_progress))] if on_progress else []
@@ -113,7 +118,7 @@ class Bridge:
             runner = TaskRunner(
                 self.database,
                 self.clock,
-                [*jobs, *clean_ups],
+                [*jobs, *clean_ups, *self.components["console"].when_idle],
                 [self._has_unapplied_files, leases.HAS_STARTED, site_store.HAS_OPEN_RUN, HAS_AWAITING],
             )
             deadlines = [job for job in jobs if job.checks_deadlines]
@@ -122,6 +127,7 @@ class Bridge:
                 await self._run_pass(runner, stages, consumers)
                 or await self._reread_feeds(runner)
                 or await runner.run(self.components["ingest"].when_idle)
+                or await runner.run(self.components["console"].when_idle)
                 or await runner.run(deadlines)  # whatever is still unread is stuck
                 or await runner.run(self.components["competency"].when_idle)
                 or await runner.run(on_demand)
@@ -134,11 +140,23 @@ class Bridge:
             tasks = [task for part in parts for task in (*part.jobs, *part.when_idle)]
             waits = [code for task in tasks for code in task.waiting().values()]
             self.waiting_for = next(iter(waits), "")
+            await self._save_marks(runner.failures)
             record_run(self.folder, self.clock)
+            if runner.failures:
+                raise runner.failures[0].error
         finally:
             for task in (*consumers, *watchers):
                 task.cancel()
             await asyncio.gather(*consumers, *watchers, return_exceptions=True)
+
+    async def _save_marks(self, failures: Sequence[TaskFailure]) -> None:
+        causes: dict[MarkKey, set[str]] = {}
+        for part in self.components.values():
+            tasks = (*part.jobs, *part.on_demand, *part.when_idle)
+            errors = {task.name: get_error_code(error) for task, error in failures if task in tasks}
+            causes |= list_causes(part, self.config.trusts, errors)
+        async with self.database.begin() as connection:
+            await save_marks(connection, causes, self.clock.now(), is_final=True)
 
     async def _reread_feeds(self, runner: TaskRunner) -> bool:
         """Make the feeds due if training waits for the completions of newly linked accounts. Return whether so."""
@@ -264,6 +282,7 @@ async def open_bridge(
 
             return connect_in_process(components[name], readers[name], config.trusts)
 
+        republishers: dict[str, StateRepublisher] = {}
         contexts = {
             name: Context(
                 config=config,
@@ -276,6 +295,7 @@ async def open_bridge(
                 embedded=True,
                 settle_seconds=settle_seconds,
                 peers=connect_peer,
+                republishers=republishers,
             )
             for name, engine in engines.items()
         }
@@ -287,6 +307,7 @@ async def open_bridge(
             "confirmations": confirmations.build(contexts["confirmations"]),
             "console": console.build(contexts["console"]),
         }
+        republishers |= {name: part.retelling for name, part in components.items() if part.retelling}
         readers: dict[str, TrustReader] = {name: context.reader for name, context in contexts.items()}
         bridge = Bridge(config, folder, broker, components, readers, events, database)
         stack.push_async_callback(components["outbound"].leave)

@@ -19,8 +19,10 @@ from esrbridge.wait_for_uploads import wait_for_writers
 from services.console.issues import acknowledgements, history
 from services.console.notifications.recipients import list_channels
 from shared.common.clock import Clock
+from shared.common.transient_errors import get_error_code
 from shared.config import load_config
 from shared.contracts.issues import Issue
+from shared.errors import StorageUnavailableError
 from shared.settings.secrets import verify_secrets
 
 __all__ = ["CONFIG", "NOW", "STATE", "clock_at", "log_file", "run_once", "with_bridge"]
@@ -30,9 +32,15 @@ async def run_once(folder: Path, now: datetime | None, screen: Console, *, bars:
     """Process all pending work in ``folder`` and return the report."""
 
     async def work(bridge: Bridge) -> dict[str, Any]:
-        with progress_bars(screen, shown=bars) as on_progress:
-            await bridge.until_idle(on_progress)
-        return await collect_report(bridge, on_issues=partial(_record_and_notify, bridge))
+        notify = partial(_record_and_notify, bridge)
+        try:
+            with progress_bars(screen, shown=bars) as on_progress:
+                await bridge.until_idle(on_progress)
+        except (OSError, StorageUnavailableError) as error:
+            if get_error_code(error) == StorageUnavailableError.code:  # nobody may be reading this run's output
+                await collect_report(bridge, on_issues=notify)
+            raise
+        return await collect_report(bridge, on_issues=notify)
 
     await asyncio.to_thread(wait_for_writers, folder, load_config(folder / CONFIG))
     return await with_bridge(folder, clock_at(now), work)

@@ -2,15 +2,16 @@
 
 import asyncio
 from collections.abc import Iterable, Sequence
-from typing import Final
+from typing import Final, NamedTuple
 
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from services.outbound.modes.all_trusts import JOB as RECONCILE
 from shared.common.backoff import compute_backoff
 from shared.common.clock import Clock
+from shared.common.transient_errors import get_error_code
 from shared.db.conditions import ALWAYS, NEVER, check_conditions
-from shared.errors import LmsUnavailableError
+from shared.errors import LmsUnavailableError, StorageUnavailableError
 from shared.platform.service.component import BackgroundTask
 
 LMS_ATTEMPTS: Final = 3
@@ -19,8 +20,15 @@ LMS_PAUSE: Final = 0.3
 
 LMS_MAX_PAUSE_SECONDS: Final = 2.4
 
-SINGLE_STEP_JOBS: Final = ("split", "check-lms", "marks")
+SINGLE_STEP_JOBS: Final = ("split", "check-lms", "marks", "compare-services")
 """Jobs that give way to the others after each step. A plan needs the LMS's feed to be read between its steps."""
+
+
+class TaskFailure(NamedTuple):
+    """A task and what it raised."""
+
+    task: BackgroundTask
+    error: Exception
 
 
 class TaskRunner:
@@ -38,6 +46,8 @@ class TaskRunner:
         self._conditions = conditions
         self._answers: dict[str, bool] = {}
         self._has_run_since_check = False
+        self.failures: list[TaskFailure] = []
+        """Tasks that a disk has stopped. They are not run again, and the others go on."""
 
     async def run(self, tasks: Sequence[BackgroundTask]) -> int:
         """Run each task in turn until it is idle, and return the amount of work done."""
@@ -46,7 +56,7 @@ class TaskRunner:
             attempts = 0
             while await self.holds(task.get_condition(), tasks):
                 self._has_run_since_check = True
-                if done := await task.run():
+                if done := await self._try_task(task):
                     total += done
                     self.forget_answers()
                     if task.name in SINGLE_STEP_JOBS:
@@ -57,6 +67,17 @@ class TaskRunner:
                 else:
                     break
         return total
+
+    async def _try_task(self, task: BackgroundTask) -> int:
+        if any(failure.task is task for failure in self.failures):
+            return 0
+        try:
+            return await task.run()
+        except (OSError, StorageUnavailableError) as error:
+            if get_error_code(error) != StorageUnavailableError.code:
+                raise
+            self.failures.append(TaskFailure(task, error))
+            return 1  # it may have served other trusts
 
     def forget_answers(self) -> None:
         """Check the conditions again when they are next needed, because the tables have changed."""

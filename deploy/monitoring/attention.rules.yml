@@ -14,6 +14,17 @@ groups:
           summary: "Trust {{ $labels.vpd }}: the trust has been removed from the settings, so its data is not being processed ({{ $value }} in total)"
           description: "Add the trust again, or acknowledge that it has left."
           runbook_url: docs/runbook.md#trustremoved
+      - alert: WorkStopped
+        expr: >-
+          max by (vpd, code) (esrbridge_attention{what="work-stopped"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 10m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: work has stopped on its way to the LMS or ESR ({{ $value }} in total; {{ $labels.code }})"
+          description: "Run `esrbridge doctor`, and fix what it or the code names. The bridge then continues by itself."
+          runbook_url: docs/runbook.md#workstopped
       - alert: FileLate
         expr: >-
           max by (vpd) (esrbridge_attention{what="file-late"}
@@ -157,6 +168,17 @@ groups:
           summary: "Trust {{ $labels.vpd }}: a person may already have an account, or theirs was deleted ({{ $value }} in total)"
           description: "Decide which account is theirs, or whether they get a new one."
           runbook_url: docs/runbook.md#matcheswait
+      - alert: LinksRefused
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="links-refused"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: an operator linked a person to an account, but the link could not be made ({{ $value }} in total)"
+          description: "Link the person again, or acknowledge that their present account is right."
+          runbook_url: docs/runbook.md#linksrefused
       - alert: AccountsMissing
         expr: >-
           max by (vpd) (esrbridge_attention{what="accounts-missing"}

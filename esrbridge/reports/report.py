@@ -10,7 +10,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 from esrbridge.exit_codes import ATTENTION, SUCCESS
 from esrbridge.folder import select_trusts
 from esrbridge.last_run import read_last_run
-from esrbridge.reports.issues import CHECKS, list_issues
+from esrbridge.reports.issues import CHECKS, WORK, list_issues
 from esrbridge.reports.late_steps import (
     HAS_DUE_RUNS,
     describe_missed_run,
@@ -31,10 +31,11 @@ from services.outbound.store.reports import reconciliation_report as reconciliat
 from services.outbound.store.reports import report_store
 from services.outbound.store.to_lms import site_store
 from services.people import store as people
-from shared.common.clock import Clock
+from shared.common.clock import LONDON, Clock
 from shared.config import BridgeConfig, TrustConfig
 from shared.contracts.issues import Issue, IssueKind, has_current_issues
 from shared.db.conditions import check_conditions
+from shared.platform.progress.model import Direction, WorkState
 
 
 class ReportSource(Protocol):
@@ -84,10 +85,11 @@ async def collect_report(
     async with bridge.database.execution_options(isolation_level="AUTOCOMMIT").connect() as connection:
         holds = await check_conditions(connection, _CONDITIONS, now)
         late = {trust.vpd: await list_late_steps(connection, trust, bridge.clock, holds) for trust in selected}
+        work = await WORK.load(connection, selected, now)
         stuck = [issue for vpd, steps in late.items() for issue in find_stuck_steps(vpd, steps, last_run)]
-        issues = await list_issues(connection, selected, now, holds) + stuck
+        issues = await list_issues(connection, selected, now, holds, work) + stuck
         if on_issues and await on_issues(issues):
-            issues = await list_issues(connection, selected, now, holds) + stuck
+            issues = await list_issues(connection, selected, now, holds, work) + stuck
         stored = await acknowledgements.load_all(connection) if holds[acknowledgements.HAS_ACKNOWLEDGEMENTS] else {}
         trusts: dict[str, dict[str, Any]] = {}
         for trust in selected:
@@ -96,6 +98,7 @@ async def collect_report(
             trusts[trust.vpd] = {
                 "name": trust.name,
                 "mode": trust.mode,
+                "complete_up_to": _describe_marks(work, trust.vpd),
                 "late_steps": late[trust.vpd],
                 "needs_somebody": [
                     issue.as_json
@@ -110,10 +113,15 @@ async def collect_report(
             }
     if not (last_run and last_run.is_recent(bridge.clock)):
         for trust in selected:
-            if has_overdue_work(bridge.folder / trust.vpd, trusts[trust.vpd], now):
+            if last_run or has_overdue_work(bridge.folder / trust.vpd, trusts[trust.vpd], now):
                 trusts[trust.vpd]["needs_somebody"].insert(0, describe_missed_run(trust.vpd))
     attention = bool(bridge.waiting_for) or any(needs_attention(trust) for trust in trusts.values())
     return {"exit": ATTENTION if attention else SUCCESS, "waiting_for": bridge.waiting_for, "trusts": trusts}
+
+
+def _describe_marks(work: WorkState, vpd: str) -> dict[str, str]:
+    times = {direction.value: work.find_complete_up_to(vpd, direction) for direction in Direction}
+    return {direction: time.astimezone(LONDON).isoformat() if time else "" for direction, time in times.items()}
 
 
 async def _read_incoming(connection: AsyncConnection, vpd: str, holds: Mapping[str, bool]) -> dict[str, Any]:

@@ -5,7 +5,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Final
 
-from esrbridge.folder import CONFIG, clock_at, select_trusts
+from esrbridge.folder import CONFIG, archive_of, clock_at, select_trusts
 from esrbridge.targets.session import Session
 from shared.common.counts import format_count
 from shared.config import load_config
@@ -41,7 +41,7 @@ async def check_folder(folder: Path, vpd: str) -> Results:
         )
     for trust in trusts:
         files, lms = await asyncio.gather(
-            ingest.check_connections(folder, trust),
+            ingest.check_connections(folder, archive_of(folder), trust),
             outbound.check_connections(embedded_site, folder, clock_at(None), trust),
         )
         results[trust.vpd] = [*files, *lms, *shared]

@@ -71,6 +71,7 @@ def build(context: Context) -> Component:
                 runner.JOB,
                 scheduler.run,
                 lambda: scheduler.waiting,
+                has_own_issue=True,
                 checks_deadlines=True,
                 when=scheduler.get_condition,
             ),

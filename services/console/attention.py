@@ -9,10 +9,12 @@ from typing import TYPE_CHECKING, Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.console.comparison.store import BACKLOGS
 from services.console.erasure import attention as erasures
 from services.console.notifications.health import failing_channels
 from shared.config import TrustConfig
 from shared.contracts.issues import Issue, IssueKind
+from shared.platform.progress.store import WorkReader
 
 if TYPE_CHECKING:  # slow to import, and the status of a folder does not need them
     from shared.platform.service.component import Context, IssueReader
@@ -38,7 +40,9 @@ def create_issue_check(get_errors: SettingsErrors, unserved: Callable[[], Sequen
             Issue(trust.vpd, IssueKind.SETTINGS, len(errors[trust.vpd])) for trust in trusts if trust.vpd in errors
         ]
         overdue = await erasures.find_issues(connection, trusts, now)
-        return [*await list_issues(connection, trusts, now), *overdue, *invalid, *unserved()]
+        own = await list_issues(connection, trusts, now)
+        own = await WorkReader(["console"], BACKLOGS).add_issues(connection, trusts, now, own)
+        return [*own, *overdue, *invalid, *unserved()]
 
     return check
 

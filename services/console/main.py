@@ -8,6 +8,9 @@ from typing import TYPE_CHECKING
 
 from services.console import attention, handlers, store
 from services.console.audit_store import AuditStore
+from services.console.comparison import comparer
+from services.console.comparison.peers import Peer, RemotePeer
+from services.console.comparison.store import BACKLOGS
 from services.console.dead_letters.age import AgeMonitor
 from services.console.dead_letters.validation import RecordValidator
 from services.console.erasure import restored
@@ -93,6 +96,7 @@ def build(context: Context) -> Component:
             *([] if context.embedded else [make_gateway_router(client)]),
         )
 
+    comparison = _build_comparison_task(context, client)
     guard, tokens, pages = _build_web_access(context)
     return Component(
         name=NAME,
@@ -118,13 +122,16 @@ def build(context: Context) -> Component:
                 NIGHTS_JOB,
                 scheduler.run,
                 lambda: scheduler.waiting,
+                has_own_issue=True,
                 checks_deadlines=True,
                 when=scheduler.get_condition,
             ),
             BackgroundTask("carry-over", _repeat_until_done(context.broker.carry_over)),
             # An embedded bridge has no services to call over HTTP; see ``esrbridge.notifications``.
-            *([] if context.embedded else [_build_notification_task(get_notifier())]),
+            *([] if context.embedded else [_build_notification_task(get_notifier()), comparison]),
         ),
+        when_idle=(comparison,),
+        backlogs=BACKLOGS,
         nights=scheduler,
         attention=check_issues,
         figures=acknowledgements.read_metrics,
@@ -135,6 +142,16 @@ def build(context: Context) -> Component:
         public_tokens=tokens,
         pages=pages,
     )
+
+
+def _build_comparison_task(context: Context, client: ServiceClient) -> BackgroundTask:
+    def get_peer(service: str) -> Peer:
+        return context.republishers[service] if context.republishers else RemotePeer(client, service)
+
+    # Two releases may not share the same things.
+    vpds = [] if context.config.upgrade.is_unfinished else [trust.vpd for trust in context.config.trusts]
+    services = comparer.ServiceComparer(context.work, vpds, get_peer, is_embedded=context.embedded)
+    return BackgroundTask(comparer.JOB, services.run, seldom=True, when=services.get_condition)
 
 
 def _build_notification_task(notices: Notifier) -> BackgroundTask:

@@ -208,6 +208,18 @@ KEYS: Final = Table(
     Column("key", LargeBinary, nullable=False, comment="of the hashes of this trust's staff numbers"),
 )
 
+COMPARISONS: Final = Table(
+    "comparisons",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("due_at", DateTime(timezone=True), nullable=False),
+    Column("began_at", DateTime(timezone=True), comment="on the database's clock, until there is a result"),
+    Column("retry_at", DateTime(timezone=True), comment="on the database's clock"),
+    Column("suspects", ARRAY(BigInteger), nullable=False, server_default="{}"),
+    Column("resynced_at", DateTime(timezone=True)),
+    Column("unrepaired", Integer, nullable=False, server_default="0"),
+)
+
 ISSUES: Final = notices.issues(METADATA)
 NIGHTS: Final = notices.nights(METADATA)
 """Legacy table, used only by earlier releases."""

@@ -20,9 +20,6 @@ from shared.contracts.issues import Issue, IssueKind
 from shared.esr.faults import FileCode
 from shared.esr.specification.layout import SEQUENCE_SPAN
 
-STUCK_AFTER: Final = "1 hour"
-"""By this time a stalled file's records have already been resent without effect."""
-
 FULL_FILE_DUE_AFTER: Final = "2 days"
 """Counted from the requested snapshot time. An older request has not been met."""
 
@@ -134,10 +131,6 @@ UNION ALL
 SELECT f.vpd, '{IssueKind.FILE_LOST}', f.code, count(*), min(f.received_at), max(f.received_at)
 FROM ingest.files f WHERE f.{_IN_TRUSTS} AND f.status IN ({_IN_PROGRESS}) AND f.code = '{FileCode.F019}' GROUP BY
     f.vpd, f.code
-UNION ALL
-SELECT f.vpd, '{IssueKind.FILE_STUCK}', '', count(*), min(COALESCE(f.last_turn, f.received_at)), max(f.received_at)
-FROM ingest.files f WHERE f.{_IN_TRUSTS} AND f.status IN ('ready', 'splitting', 'split') AND f.code <> '{FileCode.F019}'
-    AND COALESCE(f.last_turn, f.received_at) < now() - interval '{STUCK_AFTER}' GROUP BY f.vpd
 UNION ALL
 SELECT a.vpd, '{IssueKind.FILE_LATE}', '', count(*), min(a.raised_at), max(a.raised_at)
 FROM ingest.alarms a CROSS JOIN LATERAL (

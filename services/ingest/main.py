@@ -14,6 +14,7 @@ from services.ingest.arrival.calendar_monitor import CalendarMonitor
 from services.ingest.arrival.collector import JOB, FileCollector
 from services.ingest.arrival.inbox_purge import InboxPurger
 from services.ingest.arrival.inbox_scanner import InboxScanner
+from services.ingest.backlogs import BACKLOGS
 from services.ingest.checking.admission import AdmissionController, build_policy, build_post_policy
 from services.ingest.esr.files import EsrFileSource
 from services.ingest.fair_share import FileSlots
@@ -44,6 +45,7 @@ from shared.lms.registry import list_feeds
 from shared.messaging.consumer import Consumer
 from shared.platform.erasure.eraser import JOB as ERASE_JOB
 from shared.platform.erasure.eraser import Eraser
+from shared.platform.progress.model import Direction
 from shared.platform.republish.republisher import JOB as REPUBLISH_JOB
 from shared.platform.republish.republisher import StateRepublisher
 from shared.platform.scheduler import runner
@@ -62,6 +64,8 @@ SENDER_ROUTES: Final = frozenset(
         ("GET", "/v1/trusts/{vpd}/receipts/{receipt}"),
     }
 )
+
+INBOX_DIRECTIONS: Final = dict.fromkeys(inbox_scanner.INBOX_FOLDERS, Direction.TO_LMS) | {"lms": Direction.TO_ESR}
 
 DOWNSTREAM_GRACE_SECONDS: Final = 30.0
 """Time for other services to consume a completed file's events, unless there is a large backlog."""
@@ -133,14 +137,20 @@ def build(context: Context) -> Component:
             Consumer(context.broker, cut_off.QUEUE, partial(cut_off.save_cut_offs, work), work.dead_letter),
         ),
         jobs=(
-            BackgroundTask(JOB, collector.run, lambda: collector.waiting),
-            *(BackgroundTask(poller.name, poller.run, poller.get_waiting) for poller in pollers),
-            BackgroundTask(inbox_scanner.JOB, reingester.precede(scanner.run), lambda: scanner.waiting),
+            BackgroundTask(JOB, collector.run, lambda: collector.waiting, direction=INBOX_DIRECTIONS),
+            *(
+                BackgroundTask(poller.name, poller.run, poller.get_waiting, direction=Direction.TO_ESR)
+                for poller in pollers
+            ),
+            BackgroundTask(
+                inbox_scanner.JOB, reingester.precede(scanner.run), lambda: scanner.waiting, direction=INBOX_DIRECTIONS
+            ),
             BackgroundTask(reingest.JOB, reingester.run, lambda: reingester.waiting, seldom=True),
             BackgroundTask(
                 archive_recovery.JOB,
                 recovery.run,
                 lambda: recovery.waiting,
+                has_own_issue=True,
                 seldom=True,
                 when=archive_recovery.HAS_NEEDED,
             ),
@@ -151,17 +161,25 @@ def build(context: Context) -> Component:
                 "answers",
                 confirmation_writer.run,
                 lambda: confirmation_writer.waiting,
+                direction=Direction.TO_ESR,
                 prompt=True,
                 checks_deadlines=True,  # a parked line counts as failed, but its person may be on the way
                 when=HAS_UNCONFIRMED,
             ),
-            BackgroundTask("requests", requests.deliver, when=full_file_requests.HAS_UNDELIVERED),
+            BackgroundTask(
+                "requests",
+                requests.deliver,
+                lambda: requests.waiting,
+                direction=Direction.TO_ESR,
+                when=full_file_requests.HAS_UNDELIVERED,
+            ),
             BackgroundTask("calendar", reingester.precede(calendar_monitor.run), checks_deadlines=True),
             *([] if context.embedded else reports),
             BackgroundTask(
                 runner.JOB,
                 scheduler.run,
                 lambda: scheduler.waiting,
+                has_own_issue=True,
                 checks_deadlines=True,
                 when=scheduler.get_condition,
             ),
@@ -181,6 +199,7 @@ def build(context: Context) -> Component:
         when_idle=(BackgroundTask(MARKS_JOB, marks.report_all),),
         feed_resets=tuple(poller.make_due for poller in pollers),
         attention=attention.find_issues,
+        backlogs=BACKLOGS,
         figures=metrics.read_metrics,
         build_router=partial(_build_router, context, sources, requests, archive, has_unread),
         sender_routes=SENDER_ROUTES,
@@ -229,7 +248,7 @@ def _build_router(
     return join_routers(
         add_export_route(router, NAME, context.reader, PERSONAL_DATA),
         make_feed_days_router(context, has_unread),
-        make_connections_router(context.config, partial(check_connections, context.files)),
+        make_connections_router(context.config, partial(check_connections, context.files, context.archive)),
     )
 
 

@@ -16,6 +16,7 @@ from services.outbound.modes.all_trusts import SyncScheduler
 from services.outbound.modes.night import TrustSync
 from services.outbound.store.personal_data import PERSONAL_DATA, erase_people
 from services.outbound.store.reports import report_store
+from services.outbound.store.reports.backlogs import BACKLOGS
 from services.outbound.store.schema import METADATA
 from services.outbound.store.to_lms.site_store import HAS_OPEN_RUN, DriverStore
 from services.outbound.sync.assignments import apply_earlier_default
@@ -27,6 +28,7 @@ from shared.messaging.consumer import Consumer
 from shared.platform.erasure.eraser import JOB as ERASE_JOB
 from shared.platform.erasure.eraser import Eraser
 from shared.platform.erasure.screening import MessageScreen
+from shared.platform.progress.model import Direction
 from shared.platform.republish.republisher import JOB as REPUBLISH_JOB
 from shared.platform.republish.republisher import StateRepublisher
 from shared.platform.scheduler import runner
@@ -107,18 +109,27 @@ def build(context: Context, site: DriverFactory = create_drivers) -> Component:
         consumers=(Consumer(context.broker, QUEUE, on_events, outbound.dead_letter_event, lanes=context.lanes),),
         jobs=(
             BackgroundTask(BARRIER_JOB, outbound.open_barriers, prompt=True, when=outbound.barrier.has_closed),
-            BackgroundTask(SYNC_JOB, syncs.run, lambda: syncs.waiting, prompt=True, when=syncs.get_condition),
+            BackgroundTask(
+                SYNC_JOB, syncs.run, lambda: syncs.waiting, has_own_issue=True, prompt=True, when=syncs.get_condition
+            ),
             BackgroundTask(
                 "completion-files",
                 completions.deliver,
                 lambda: completions.waiting,
+                direction=Direction.TO_ESR,
                 when=completions.get_delivery_condition,
             ),
-            BackgroundTask(JOB, deliverer.run, lambda: deliverer.waiting),
+            BackgroundTask(
+                JOB,
+                deliverer.run,
+                lambda: deliverer.waiting,
+                direction={"esr": Direction.TO_ESR, "lms": Direction.TO_LMS},
+            ),
             BackgroundTask(
                 runner.JOB,
                 scheduler.run,
                 lambda: scheduler.waiting,
+                has_own_issue=True,
                 checks_deadlines=True,
                 when=scheduler.get_condition,
             ),
@@ -127,6 +138,7 @@ def build(context: Context, site: DriverFactory = create_drivers) -> Component:
         ),
         nights=scheduler,
         attention=report_store.find_issues,
+        backlogs=BACKLOGS,
         retelling=republisher,
         on_demand=(
             BackgroundTask("write-completion-files", completions.write_all, when=completions.get_write_condition),

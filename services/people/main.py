@@ -97,7 +97,9 @@ def build(context: Context) -> Component:
         ),
         jobs=(
             BackgroundTask("tick", people.tick, when=people.get_tick_condition),
-            BackgroundTask(runner.JOB, scheduler.run, lambda: scheduler.waiting, when=scheduler.get_condition),
+            BackgroundTask(
+                runner.JOB, scheduler.run, lambda: scheduler.waiting, has_own_issue=True, when=scheduler.get_condition
+            ),
             BackgroundTask(REPUBLISH_JOB, republisher.run, when=republisher.get_condition),
             BackgroundTask(ERASE_JOB, eraser.run, when=eraser.has_tasks),
             BackgroundTask("search-index", partial(indexes.drop_erased, context.work), seldom=True),

@@ -102,6 +102,12 @@ class PendingResync(ResponseModel):
     why: str
 
 
+class SharedDigests(ResponseModel):
+    """Digests of the rows that a service shares with others, in Base64. Null while the service has a backlog."""
+
+    digests: dict[str, str] | None
+
+
 class PersonalDataSection(ResponseModel):
     """A person's rows in one table, with the table's purpose and retention period."""
 
@@ -138,6 +144,7 @@ RUN_STEP: Final = Operation(
 )
 
 GET_RESYNC: Final = Operation("", "GET", f"{TRUST}/retelling", NoParameters, list[PendingResync], right=Right.SEE)
+GET_DIGESTS: Final = Operation("", "GET", f"{TRUST}/digests", NoParameters, SharedDigests, slow=True, since="0.4.0")
 START_RESYNC: Final = Operation(
     "",
     "POST",

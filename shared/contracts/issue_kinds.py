@@ -132,6 +132,34 @@ class IssueKind(StrEnum):
         [has left](go-live.md#when-a-trust-leaves), acknowledge the issue or delete its data.
         """,
     )
+    WORK_STOPPED = Declaration(
+        "work-stopped",
+        since="0.4.0",
+        meaning="work has stopped on its way to the LMS or ESR",
+        advice="Run `esrbridge doctor`, and fix what it or the code names. The bridge then continues by itself.",
+        severity=Severity.URGENT,
+        section="steps",
+        command=Command("doctor"),
+        alert=Alert("WorkStopped", after="10m", critical=True, by_code=True),
+        topic=Topic.INSTALLATION,
+        runbook="""
+        A trust's work [is not getting through](monitoring.md#what-green-means). The code gives the direction (unless
+        both are affected), the service and the place, followed by [the error](codes.md) if there is one. For example,
+        `to-esr outbound deliver/esr TRANSPORT_FOLDER` says that ESR's upload folder cannot be used. The service's log
+        has the details. Nothing is lost, and the issue ends when the work goes on.
+
+        | Place | What to check |
+        |---|---|
+        | `collect/…`, `deliver/…` | That [connection](connections.md), and the trust's folder of the same name |
+        | `door/…` | That `from-` folder and its files, and the space in the archive |
+        | `answers/esr`, `requests`, `completion-files`, `files-not-sent` | `to-esr`, `sent-to-esr` and the archive |
+        | `…/totara`, `…/moodle` | The LMS, and the credentials with which it is read |
+        | `lms-silent` | The LMS's export. Training came on most days, and now none has come for a week |
+        | `unpublished`, `sweep`, or a queue | RabbitMQ |
+        | `services-differ` | A resync has not repaired [lost data](recovery.md#after-a-database-failover) |
+        | `not-running`, `not-compared`, or any other | Each service's `/health/ready` and log |
+        """,
+    )
     FILE_LATE = Declaration(
         "file-late",
         meaning="an expected file has not arrived",
@@ -385,6 +413,22 @@ class IssueKind(StrEnum):
         runbook="""
         Someone may already have an account, or theirs was deleted. They get nothing until you decide.
         [Answer the questions](matching.md#answer-the-questions).
+        """,
+    )
+    LINKS_REFUSED = Declaration(
+        "links-refused",
+        since="0.4.0",
+        meaning="an operator linked a person to an account, but the link could not be made",
+        advice="Link the person again, or acknowledge that their present account is right.",
+        page="lms",
+        command=Command("accounts waiting"),
+        alert=Alert("LinksRefused"),
+        topic=Topic.LMS,
+        runbook="""
+        The account that an operator chose was missing, was someone else's, contradicted the person's details or was
+        refused by the LMS. The person kept their account or was matched afresh, so their earlier training may be in
+        another one. `esrbridge accounts waiting TARGET` lists them with the reason. [Link them again](matching.md), or
+        acknowledge the issue.
         """,
     )
     ACCOUNTS_MISSING = Declaration(

@@ -1,4 +1,4 @@
-"""The tables that all services share: the configuration, and the register of erased people."""
+"""The tables that all services share: the configuration, the register of erased people, and the marks."""
 
 from typing import Final
 
@@ -106,3 +106,17 @@ ERASURES: Final = Table(
     Column("is_recorded", Boolean, nullable=False, server_default=false(), comment="outside the database"),
 )
 """Everyone who was ever erased; see ``shared.platform.erasure.history``."""
+
+MARKS: Final = Table(
+    "marks",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("service", Text, primary_key=True),
+    Column("direction", Text, primary_key=True),
+    Column("checked_at", DateTime(timezone=True), nullable=False),
+    Column("complete_up_to", DateTime(timezone=True)),
+    Column("failing_since", DateTime(timezone=True)),
+    Column("causes", JSONB, nullable=False),
+    Column("expires_at", DateTime(timezone=True), comment="on the database's clock; none in a folder"),
+)
+"""How far each service's work is complete; see ``shared.platform.progress``."""

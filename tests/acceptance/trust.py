@@ -69,6 +69,10 @@ class Trust:
         """Add a trust to this bridge, on this trust's site unless it is given one (the fixture ``another_site``)."""
         return Trust(self.folder.parent, site or self.lms, self.clock, vpd, beside=self)
 
+    def serve_esr_from(self, outgoing: Path, incoming: Path) -> None:
+        """Let ESR use a server's folders instead of the bridge's."""
+        self._from_esr, self._to_esr = outgoing, incoming
+
     def agree(self, other: "Trust", purpose: str, role: str = "", other_role: str = "") -> None:
         """Add both halves of an agreement to the two trusts' settings."""
         for trust, partner, own_role in ((self, other, role), (other, self, other_role)):

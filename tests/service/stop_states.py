@@ -7,6 +7,14 @@ STOP_STATES = {
     "file: in the archive only": "retried",  # ingested again
     "file: missing from the archive": "file-lost",
     "file: `received`, `checked`": "retried",  # it waits for its turn
+    "file: `received`, `checked` for three hours": "work-stopped",
+    "file: not sent for an hour": "work-stopped",
+    "file: none for a week from an LMS that sent them on most days": "work-stopped",
+    "file: none for a week from any other LMS": "policy",  # nothing says when one is due
+    "task: failing": "retried",
+    "task: failing for an hour or at the end of a run, or not running": "work-stopped",
+    "message: unpublished for an hour, lost despite a resync, or not checked": "work-stopped",
+    "account: an operator's link could not be made": "links-refused",
     "file: `ready`, `splitting`, `split` for an hour": "file-stuck",  # its records were sent again after half an hour
     "file: `held`": "file-held",  # after an hour, if it only waits for another file
     "file: `quarantined`": "file-quarantined",  # until it is replaced or discarded, or its retention ends

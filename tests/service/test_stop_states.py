@@ -9,7 +9,7 @@ import pytest
 from sqlalchemy import insert
 
 from esrbridge.embedded import as_role
-from esrbridge.reports.issues import CHECKS, list_issues
+from esrbridge.reports.issues import CHECKS, WORK, list_issues
 from services.competency.renewal.renewal_warnings import NOT_SHOWN_WARNING
 from services.competency.translation.decision import Verdict
 from services.competency.watch.store import accept_findings
@@ -24,7 +24,7 @@ from shared.db.conditions import check_conditions
 from shared.db.engine import TrustReader, make_engine
 from shared.db.releases import SERVICES
 from shared.esr.faults import RecordCode
-from shared.settings.schema import ERASED_PEOPLE, ERASURE_TASKS
+from shared.settings.schema import ERASED_PEOPLE, ERASURE_TASKS, MARKS
 from tests.service.stop_states import STOP_STATES
 from tests.support.tables import TABLES, sample_row
 
@@ -45,6 +45,16 @@ STATES = {
 def file(status, code="", **columns):
     feed = {"stream": "feed", "mode": "changes", "number": 2026031300000002, "received_at": LAST_WEEK, "name": "second"}
     return "ingest.files", feed | {"status": status, "code": code} | columns
+
+
+def lms_files(days_before):
+    times = [LAST_WEEK - timedelta(days=days) for days in days_before]
+    return [file("complete", origin="lms", stream="lms", name=str(at), number=0, received_at=at) for at in times]
+
+
+def mark(**columns):
+    running = {"service": "ingest", "direction": "to-lms", "checked_at": NOW, "expires_at": NOW.replace(year=2999)}
+    return "settings.marks", running | {"causes": []} | columns
 
 
 def account(**columns):
@@ -95,7 +105,27 @@ EXAMPLES = {
     "file: not arrived on its day": [[("ingest.alarms", {"kind": "late", "subject": "2026-03-19"})]],
     "file: none for days": [[("ingest.alarms", {"kind": "silent", "subject": "2026-03-13T06:00:00"})]],
     "file: missing from the archive": [[file("checked", "F019")]],
-    "file: `received`, `checked`": [[file("received")], [file("checked")]],
+    "file: `received`, `checked`": [[file("received", received_at=NOW)], [file("checked", received_at=NOW)]],
+    "file: `received`, `checked` for three hours": [[file("received")], [file("checked")]],
+    "file: not sent for an hour": [
+        [("ingest.answers", {"current_run": LAST_WEEK.replace(tzinfo=None)})],
+        [("ingest.requests", {"asked_at": LAST_WEEK})],
+        [("outbound.outfiles", {"current_run": LAST_WEEK.replace(tzinfo=None), "announced": False})],
+        [file("complete", completed_at=LAST_WEEK)],
+    ],
+    "file: none for a week from an LMS that sent them on most days": [lms_files(range(10))],
+    "file: none for a week from any other LMS": [lms_files(range(0, 70, 7))],
+    "task: failing": [[mark(failing_since=NOW, causes=["sweep BROKER_UNAVAILABLE"])]],
+    "task: failing for an hour or at the end of a run, or not running": [
+        [mark(failing_since=LAST_WEEK, causes=["sweep BROKER_UNAVAILABLE"])],
+        [mark(failing_since=NOW, causes=["door/esr STORAGE_UNAVAILABLE"], expires_at=None)],
+        [mark(expires_at=LAST_WEEK)],
+    ],
+    "message: unpublished for an hour, lost despite a resync, or not checked": [
+        [("people.outbox", {"written_at": LAST_WEEK})],
+        [("console.comparisons", {"due_at": NOW, "unrepaired": 2})],
+        [("console.comparisons", {"began_at": LAST_WEEK})],
+    ],
     "file: `ready`, `splitting`, `split` for an hour": [[file(status)] for status in ("ready", "splitting", "split")],
     "file: `held`": [[file("held", "F006")]],
     "file: `quarantined`": [[file("quarantined", "F005")], [file("quarantined", "L002", stream="lms"), FULL_FILE]],
@@ -252,6 +282,7 @@ EXAMPLES = {
 
 # These are held by running services, not in a trust's tables.
 TESTED_WITH_SERVICES = {
+    "account: an operator's link could not be made": "tests/service/outbound/accounts/test_matching_a_site.py",
     "completion: sent, and then found to be unexplained": "tests/service/competency/test_basis.py",
     "person: erased since a restored backup, and not erased again yet": "tests/acceptance/test_erasure_restored.py",
     "person: in a record of erasures that is damaged or foreign": "tests/acceptance/test_erasure_restored.py",
@@ -297,7 +328,7 @@ class Store:
     async def fill(self, rows) -> None:
         """Replace what the last call stored."""
         tables = {table.fullname: table for _, table in TABLES}
-        tables |= {table.fullname: table for table in (ERASED_PEOPLE, ERASURE_TASKS)}
+        tables |= {table.fullname: table for table in (ERASED_PEOPLE, ERASURE_TASKS, MARKS)}
         async with self.admin.begin() as connection:
             for table in (*self.filled, tables["console.acknowledgements"]):
                 await connection.execute(table.delete())
@@ -309,9 +340,8 @@ class Store:
 
     async def list_issues(self, trust=MAPPED, now=NOW):
         async with self.admin.connect() as connection:
-            issues = await list_issues(
-                connection, [trust], now, await check_conditions(connection, CHECKS.values(), now)
-            )
+            holds = await check_conditions(connection, CHECKS.values(), now)
+            issues = await list_issues(connection, [trust], now, holds, await WORK.load(connection, [trust], now))
             return split_acknowledged(issues, await load_all(connection))[0]
 
     async def list_kinds(self, *rows, **options):
@@ -380,7 +410,10 @@ async def test_a_quarantined_export_is_replaced_by_its_correction_only(store: St
 
 
 async def test_a_request_for_a_full_file_ends_the_issue_until_the_file_is_overdue(store: Store) -> None:
-    request = ("ingest.requests", {"asked_at": NOW, "as_at": datetime.combine(date(2026, 3, 21), datetime.min.time())})
+    request = (
+        "ingest.requests",
+        {"asked_at": NOW, "delivered_at": NOW, "as_at": datetime.combine(date(2026, 3, 21), datetime.min.time())},
+    )
     assert await store.list_kinds(file("discarded", "F018"), request) == []
     assert await store.list_kinds(file("discarded", "F018"), request, now=NOW + timedelta(days=3)) == [
         "full-file-needed"

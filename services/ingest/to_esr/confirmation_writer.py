@@ -20,6 +20,7 @@ from services.ingest.to_esr.details import TEXT_LENGTH, ConfirmationDetail, Reco
 from shared import events
 from shared.accounting import Fate, block_of
 from shared.common.atomic_files import copy_atomically, stream_atomically
+from shared.common.transient_errors import get_error_code
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import ConfigurationError, FileRefusedError, RecordError, StorageUnavailableError
 from shared.esr.contract import prove_file
@@ -85,7 +86,7 @@ class ConfirmationWriter:
         self._grace_seconds = grace_seconds
         self._first_seen: dict[tuple[str, str], float] = {}
         self.waiting: dict[str, str] = {}
-        """An error code for each trust whose profile could not spell a confirmation."""
+        """An error code for each trust whose confirmation could not be written or delivered."""
         self._work = work
         self._profiles = profiles
         self._files = files
@@ -96,7 +97,8 @@ class ConfirmationWriter:
         async with self._work.reading() as connection:
             waiting = await store.list_unconfirmed(connection, sorted(self._profiles))
         written = 0
-        failed: Exception | None = None
+        failed: dict[str, Exception] = {}
+        unspelt: dict[str, str] = {}
         for row in waiting:
             if await self._awaits_companion(row) or self._is_in_grace_period(row):
                 continue
@@ -106,14 +108,17 @@ class ConfirmationWriter:
                 continue
             except (RecordError, ValueError) as error:  # its profile cannot spell it, which must stop no other trust
                 log.warning("failed to spell confirmation", vpd=row.vpd, file=row.name, error=type(error).__name__)
-                self.waiting[f"{row.vpd}/esr"] = ConfigurationError.code
+                unspelt[f"{row.vpd}/esr"] = ConfigurationError.code
             except (OSError, StorageUnavailableError, FileRefusedError) as error:
                 # The disk is full, the file is unreadable, or our output is invalid. Continue with the others.
                 log.warning("failed to write confirmation", vpd=row.vpd, file=row.name, error=type(error).__name__)
-                failed = error
-        written += await self._deliver()
-        if failed is not None:
-            raise failed
+                failed[row.vpd] = error
+        blocked: dict[str, Exception] = {}
+        written += await self._deliver(blocked)
+        failed |= blocked
+        self.waiting = unspelt | {f"{vpd}/esr": get_error_code(error) for vpd, error in failed.items()}
+        if failed:
+            raise next(iter(failed.values()))
         return written
 
     async def _awaits_companion(self, row: AnyRow) -> bool:
@@ -229,12 +234,11 @@ class ConfirmationWriter:
         summary = FileSummary("PARTIAL", row.records, warned, failed, "WARNING", FileCode.F000, text)
         return summary, read_details(detail)
 
-    async def _deliver(self) -> int:
-        """Copy staged confirmations to the folders ESR collects from. One blocked folder does not stop the others."""
+    async def _deliver(self, blocked: dict[str, Exception]) -> int:
+        """Copy staged confirmations to the folders ESR collects from. Adds each trust that fails to ``blocked``."""
         async with self._work.reading() as connection:
             ready = await store.list_undelivered(connection, sorted(self._profiles))
         delivered = 0
-        blocked: dict[str, OSError | StorageUnavailableError] = {}
         for row in ready:
             if row.vpd in blocked:
                 continue
@@ -252,8 +256,6 @@ class ConfirmationWriter:
                     continue
                 delivered += await store.mark_delivered(connection, row, self._work.clock.now())
             log.info("confirmation delivered", vpd=row.vpd, file=row.name)
-        if blocked:
-            raise next(iter(blocked.values()))
         return delivered
 
     def _copy_to_outbox(self, row: AnyRow) -> None:

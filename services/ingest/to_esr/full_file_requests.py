@@ -16,6 +16,7 @@ from services.ingest.store import lock_trust
 from shared import events
 from shared.common.atomic_files import write_atomically
 from shared.common.credentials import describe_credential
+from shared.common.transient_errors import get_error_code
 from shared.db import locks
 from shared.db.conditions import has_rows, one_of
 from shared.db.unit_of_work import UnitOfWorkFactory
@@ -40,6 +41,8 @@ class FullFileRequester:
         self._work = work
         self._profiles = profiles
         self._files = files
+        self.waiting: Mapping[str, str] = {}
+        """The error code of each trust whose request could not be delivered."""
 
     async def request(self, vpd: str, who: str, why: str) -> tuple[str, datetime]:
         """Record a request for a full file and return its file name and snapshot time. Idempotent for that time.
@@ -81,14 +84,15 @@ class FullFileRequester:
         """
         async with self._work.reading() as connection:
             ready = await _undelivered(connection, sorted(self._profiles))
-        failed: list[BridgeError] = []
+        failed: dict[str, Exception] = {}
         for row in ready:
             try:
                 await self._deliver_request(row)
-            except BridgeError as error:
-                failed.append(error)
+            except (BridgeError, OSError) as error:
+                failed[row.vpd] = error
+        self.waiting = {vpd: get_error_code(error) for vpd, error in failed.items()}
         if failed:
-            raise failed[0]
+            raise next(iter(failed.values()))
         return len(ready)
 
     async def _deliver_request(self, row: Row[*tuple[Any, ...]]) -> None:

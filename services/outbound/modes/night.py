@@ -273,7 +273,15 @@ async def list_problems(
 
     Only ``competency`` has the active mappings, but the training that it sends shows what they lead to.
     """
-    problems = [problem for plugin in await describe_plugins(channels) for problem in plugin.problems]
+    plugins = await describe_plugins(channels)
+    problems = [problem for plugin in plugins for problem in plugin.problems]
+    problems += [
+        SiteProblem(
+            "plugin-old", f"The site has {plugin.version}, {plugin.limits}. Install the plugin from this release."
+        )
+        for plugin in plugins
+        if plugin.limits
+    ]
     used = {"", *(mapping.certification for mapping in trust.mappings)}
     others = sorted({problem.certification for problem in problems} - used)
     if others:

@@ -329,6 +329,7 @@ DECISIONS: Final = _define_table(
     Column("decided_at", DateTime(timezone=True), nullable=False),
     Column("details", JSONB, nullable=False),
     Index("decisions_by_subject", "vpd", "subject"),
+    Index("decisions_cancelled", "vpd", postgresql_where=text("decision = 'cancel'")),
 )
 """Decisions made by rules and operators. Append-only."""
 

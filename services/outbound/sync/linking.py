@@ -253,10 +253,19 @@ class AccountLinker(SyncWorker):
                 for match in changed
                 if match.state == "chosen"
             ]
+            links += [
+                AuditedDecision(match.person_id, "cancel", "rule", match.reason, {"lms_id": chosen.lms_id})
+                for match in changed
+                if match.state == "asked" and (chosen := current.get(match.person_id)) and _is_operators_link(chosen)
+            ]
             await decision_store.record_decisions(uow.connection, vpd, links, self._work.clock.now())
             matched = {key: _MATCHED_BY_STATE[match.state] for key, match in saved.items()}
             await account_store.apply(uow.connection, vpd, Transition.MATCH, matched)
         return saved
+
+
+def _is_operators_link(match: StoredMatch) -> bool:
+    return match.state == "chosen" and match.reason == "decided"
 
 
 def has_unconfirmed(match: StoredMatch, lms_id: str, evidence: Evidence) -> bool:

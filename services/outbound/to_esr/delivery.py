@@ -63,6 +63,8 @@ class CompletionFileDelivery:
         for trust in self._trusts.values() if not only else [self._trusts[only]]:
             if trust.vpd in unfinished:
                 done += await self._deliver_trust(trust)
+            else:  # another replica may have delivered what failed here
+                self.waiting.pop(trust.vpd, None)
             await self._purge_expired(trust)
         return done
 

@@ -39,6 +39,11 @@ ATTENTION_SECONDS: Final = SnapshotGauge(
 ACKNOWLEDGED: Final = SnapshotGauge(
     "esrbridge_attention_acknowledged", "Issues that an operator has acknowledged.", ("vpd", "what", "code")
 )
+COMPLETE_UP_TO: Final = SnapshotGauge(
+    "esrbridge_complete_up_to_timestamp_seconds",
+    "The time up to which a service's work for a trust is complete, towards the LMS or ESR. 0 if it never has been.",
+    ("service", "vpd", "direction"),
+)
 TRUSTS: Final = SnapshotGauge("esrbridge_trust", "1 for each trust that is served, with its name.", ("vpd", "name"))
 FILES: Final = SnapshotGauge(
     "esrbridge_recent_files",
@@ -55,7 +60,7 @@ class SnapshotCollector(Collector):
 
     def __init__(self) -> None:
         self._values: dict[SnapshotGauge, GaugeValues] = {
-            gauge: {} for gauge in (ATTENTION, ATTENTION_SECONDS, ACKNOWLEDGED, TRUSTS, FILES, LINES)
+            gauge: {} for gauge in (ATTENTION, ATTENTION_SECONDS, ACKNOWLEDGED, COMPLETE_UP_TO, TRUSTS, FILES, LINES)
         }
 
     def replace_values(self, reading: GaugeReading) -> None:

@@ -19,6 +19,9 @@ from shared.config import TrustConfig
 from shared.db.conditions import ALWAYS, NEVER, any_of, check_condition, has_rows
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.messaging.broker import Broker
+from shared.messaging.consumer import BUSY_MESSAGES
+from shared.messaging.topology import QUEUES
+from shared.platform.republish.digests import Digests, load_digests
 
 JOB: Final = "retelling"
 
@@ -72,6 +75,16 @@ class StateRepublisher:
         """Return the parts of a trust's state that are still to be republished, with who asked and why."""
         table = self._table
         return (await connection.execute(select(table).where(table.c.vpd == vpd).order_by(table.c.part))).all()
+
+    async def read_digests(self, vpd: str) -> Digests | None:
+        """Return this service's side of what it shares of a trust, or None while much is known to be on its way."""
+        queues = [queue.name for queue in QUEUES if queue.owner == self._work.service]
+        if sum([await self._broker.depth(queue) for queue in queues]) > BUSY_MESSAGES:
+            return None
+        async with self._work.reading() as connection:
+            if await self.list_pending(connection, vpd):
+                return None
+            return await load_digests(connection, self._work.service, vpd)
 
     async def run(self) -> int:
         """Check the broker's marker, then republish one page; return 1 if there was one."""

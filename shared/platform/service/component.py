@@ -21,6 +21,7 @@ from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.audit import AuditEntry
 from shared.messaging.broker import Broker
 from shared.messaging.consumer import Consumer
+from shared.platform.progress.model import Backlog, Direction
 from shared.platform.republish.republisher import StateRepublisher
 from shared.platform.scheduler.runner import Scheduler
 
@@ -63,6 +64,8 @@ class Context:
     """The removal time of each trust that was removed from the settings."""
     peers: Callable[[str], httpx2.AsyncClient] | None = None
     """Returns an in-process client for the named service. If None, services are called over HTTP."""
+    republishers: Mapping[str, StateRepublisher] | None = None
+    """Those of all services, if they are embedded. Unlike ``peers``, they need no routes, which are slow to build."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,6 +76,10 @@ class BackgroundTask:
     run: Callable[[], Awaitable[int]]
     waiting: Callable[[], Mapping[str, str]] = dict
     """Returns the blocked parts of the work, with reason codes. They do not affect readiness."""
+    direction: Direction | Mapping[str, Direction] | None = field(default=None, kw_only=True)
+    """The direction that ``waiting`` blocks, or that of each folder in keys such as ``999/esr``. None means both."""
+    has_own_issue: bool = field(default=False, kw_only=True)
+    """Whether another issue reports what ``waiting`` does. Otherwise it stops the trust's mark."""
     prompt: bool = False
     """Whether it polls as soon as a consumer, another task or a request has done something."""
     seldom: bool = False
@@ -132,6 +139,8 @@ class Component:
     retelling: StateRepublisher | None = None
     """Republishes its state after the broker has lost messages; runs as one of the tasks."""
     attention: IssueReader = _no_issues
+    backlogs: tuple[Backlog, ...] = ()
+    """Where its work waits, besides the outbox."""
     figures: MetricsReader = _no_metrics
     build_router: Callable[[], APIRouter] = _build_empty_router
     leave: Callable[[], Awaitable[None]] = _release_nothing

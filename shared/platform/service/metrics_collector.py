@@ -8,11 +8,12 @@ from typing import Final
 
 import structlog
 
-from shared.common.metrics.snapshot import ATTENTION, ATTENTION_SECONDS, GaugeReading
+from shared.common.metrics.snapshot import ATTENTION, ATTENTION_SECONDS, COMPLETE_UP_TO, GaugeReading
 from shared.common.transient_errors import get_error_code, is_transient
 from shared.config import TrustConfig
 from shared.contracts.issues import Issue
 from shared.messaging.broker import Broker
+from shared.platform.progress.store import WorkReader
 from shared.platform.service.attention import collect_service_issues
 from shared.platform.service.component import BackgroundTask, Component
 
@@ -42,6 +43,7 @@ class MetricsCollector:
             "outbox": self._read_outbox,
             "queues": self._read_queues,
             "attention": self._read_attention,
+            "progress": self._read_progress,
             "night": self._read_night,
         }
 
@@ -78,6 +80,17 @@ class MetricsCollector:
         self._metrics.snapshots.replace_values(
             build_issue_gauges(await collect_service_issues(self._component, self._trusts, now), now)
         )
+
+    async def _read_progress(self) -> None:
+        component = self._component
+        reader = WorkReader([component.name], component.backlogs)
+        async with component.work.reading() as connection:
+            state = await reader.load(connection, self._trusts, component.work.clock.now())
+        values: dict[tuple[str, ...], float] = {}
+        for mark in state.marks:
+            up_to = state.find_complete_up_to(mark.vpd, mark.direction)
+            values[mark.service, mark.vpd, mark.direction] = up_to.timestamp() if up_to else 0
+        self._metrics.snapshots.replace_values({COMPLETE_UP_TO: values})
 
     async def _read_night(self) -> None:
         component = self._component

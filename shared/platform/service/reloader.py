@@ -12,6 +12,7 @@ import structlog
 from shared.common.transient_errors import get_error_code, is_transient
 from shared.config import BridgeConfig
 from shared.errors import ConfigurationError
+from shared.platform.service import marks
 from shared.platform.service.component import BackgroundTask, Build, Component, Context
 from shared.platform.service.loops import ServiceLoops
 from shared.platform.service.metrics_collector import create_metrics_task
@@ -90,6 +91,10 @@ class ServiceReloader:
         metrics_task = create_metrics_task(component, self._context.broker, config.trusts)
         if config.upgrade.must_stand_by(component.name):
             component = _stand_by(component, config)
+        else:
+            writer = marks.MarkWriter(component, config.trusts, self._interval_seconds)
+            task = BackgroundTask(marks.JOB, lambda: writer.run(self._loops.progress), when=writer.get_condition)
+            component = replace(component, jobs=(*component.jobs, task))
         component = replace(component, jobs=(*component.jobs, metrics_task))
         known = None if self._follower.is_static else frozenset(trust.vpd for trust in config.known)
         self._loops = ServiceLoops(component, self._interval_seconds, self._wait_for_current_settings, known)

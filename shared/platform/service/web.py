@@ -1,6 +1,7 @@
 """The HTTP routes common to every service, and authentication for the rest."""
 
 import asyncio
+from base64 import b64encode
 from collections import Counter
 from collections.abc import Awaitable, Callable, Sequence
 from typing import Any
@@ -169,6 +170,14 @@ def _make_resync_router(republisher: StateRepublisher, reader: TrustReader) -> A
         """List the parts of a trust's state that have not been republished yet."""
         async with reader.trust(vpd) as connection:
             return _describe(await republisher.list_pending(connection, vpd))
+
+    @handle(router, common.GET_DIGESTS)
+    async def get_digests(vpd: Vpd) -> common.SharedDigests:
+        """Show this service's side of the nightly comparison. The digests are comparable only within a release."""
+        digests = await republisher.read_digests(vpd)
+        if digests is None:
+            return common.SharedDigests(digests=None)
+        return common.SharedDigests(digests={name: b64encode(value).decode() for name, value in digests.items()})
 
     @handle(router, common.START_RESYNC)
     async def start_resync(vpd: Vpd, body: Reason) -> list[common.PendingResync]:

@@ -10,10 +10,12 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from esrbridge.embedded import as_role
 from services.ingest import attention, metrics
+from services.ingest.backlogs import BACKLOGS
 from shared.common.metrics.snapshot import FILES, LINES, TRUSTS
 from shared.config import TrustConfig
 from shared.contracts.issues import IssueKind
 from shared.db.engine import make_engine
+from shared.platform.progress.store import WorkReader
 
 NOW = datetime.now(UTC)
 TODAY, YESTERDAY = NOW.strftime("%Y%m%d"), (NOW - timedelta(days=1)).strftime("%Y%m%d")
@@ -49,6 +51,7 @@ async def add_alarm(connection: AsyncConnection, kind: str, subject: str) -> Non
 
 async def current_issues(connection: AsyncConnection) -> set[tuple[IssueKind, int, str]]:
     issues = await attention.find_issues(connection, TRUSTS_SERVED, NOW)
+    issues = await WorkReader(["ingest"], BACKLOGS).add_issues(connection, TRUSTS_SERVED, NOW, issues)
     assert {issue.vpd for issue in issues} <= {"991"}
     return {(issue.what, issue.number, issue.code) for issue in issues}
 

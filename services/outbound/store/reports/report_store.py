@@ -1,13 +1,13 @@
 """What operators read about accounts: counts, and everything that needs attention."""
 
 from collections.abc import Collection, Sequence
-from datetime import date, datetime, timedelta
+from datetime import date, datetime
 from typing import TYPE_CHECKING, Final
 
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.store.conditions import ACCOUNT_BARRIER, IS_UNDECIDED, build_stage_condition
+from services.outbound.store.conditions import IS_UNDECIDED, build_stage_condition
 from services.outbound.store.holds import suspension_store
 from services.outbound.store.holds.assignment_store import ASSIGNED_BEFORE
 from services.outbound.store.reports.reconciliation_report import RECONCILIATION_ISSUES
@@ -77,7 +77,7 @@ async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig]
     unavailable = {
         vpd: site.circuit.code for vpd, site in sites.items() if site.circuit.code not in ("", LmsBusyError.code)
     }
-    issues = [Issue(vpd, IssueKind.LMS_WAITS, 1, code) for vpd, code in unavailable.items()]
+    issues = [Issue(vpd, IssueKind.LMS_WAITS, 1, code, sites[vpd].pending_since) for vpd, code in unavailable.items()]
     issues += merge_issues(
         Issue(vpd, IssueKind.LMS_UNHEALTHY, problem.count, problem.code)
         for vpd, site in sites.items()
@@ -87,7 +87,7 @@ async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig]
     issues += [Issue(day.vpd, IssueKind.UPCOMING_SUSPENSIONS, day.unapproved, day.day.isoformat()) for day in upcoming]
     vpds = {"vpds": list(sites), "planning": [trust.vpd for trust in trusts if trust.is_planning]}
     vpds["assigning_unset"] = [trust.vpd for trust in trusts if trust.lms.is_assigning_unset]
-    times = {"day": now.date(), "overdue_since": now - MAX_PENDING_TIME, "long_ago": now - GRACE_PERIOD}
+    times = {"day": now.date(), "long_ago": now - GRACE_PERIOD}
     rows = await connection.execute(_ISSUES, {**vpds, **times})
     return issues + [Issue(row.vpd, IssueKind(row.what), row.number, row.code) for row in rows]
 
@@ -164,12 +164,9 @@ WHERE vpd = :vpd AND person_id = ANY(ARRAY(SELECT person_id FROM starters UNION 
 
 OWN_ROWS: Final = "vpd = :vpd AND person_id = ANY(CAST(:people AS text[]))"
 
-MAX_PENDING_TIME: Final = timedelta(days=1)
-"""Work that is still pending after this needs attention, whatever the cause."""
 MAX_COUNTED: Final = 10_000
 """The most items counted per trust. A higher count would not change what to do."""
 
-_IS_PLANNING: Final = "a.vpd = ANY(CAST(:planning AS text[]))"
 _REFUSAL_CODES: Final = {
     IssueKind.ACCOUNTS_REFUSED: "SELECT a.refused AS code FROM outbound.accounts a "
     "WHERE a.vpd = t.vpd AND a.refused <> ''",
@@ -179,22 +176,23 @@ _REFUSAL_CODES: Final = {
     "UNION ALL SELECT h.refused FROM outbound.hierarchy h WHERE h.vpd = t.vpd AND h.refused <> ''",
 }
 _REFUSALS: Final = " UNION ALL ".join(
-    f"SELECT t.vpd, '{kind}', refused.code, count(*) FROM unnest(CAST(:vpds AS text[])) AS t(vpd) "
+    f"SELECT t.vpd, '{kind}' AS what, refused.code, count(*) AS number "
+    "FROM unnest(CAST(:vpds AS text[])) AS t(vpd) "
     f"CROSS JOIN LATERAL ({codes} LIMIT {MAX_COUNTED}) refused GROUP BY t.vpd, refused.code"
     for kind, codes in _REFUSAL_CODES.items()
 )
+# While it is an open question or the account's error, it is reported as that. Both lapse by themselves.
+_REFUSED_LINKS: Final = f"""
+SELECT d.vpd, d.subject, d.why FROM outbound.decisions d
+JOIN outbound.accounts a ON (a.vpd, a.person_id) = (d.vpd, d.subject)
+WHERE d.decision = 'cancel' AND a.refused <> d.why AND a.closed_on IS NULL
+    AND NOT EXISTS (SELECT FROM outbound.decisions n WHERE (n.vpd, n.subject) = (d.vpd, d.subject)
+        AND n.number > d.number AND n.decision IN ('link', 'new', 'undo', 'choose') AND n.who <> 'rule')
+    AND NOT EXISTS (SELECT FROM outbound.matches m WHERE (m.vpd, m.person_id) = (d.vpd, d.subject)
+        AND ({IS_QUESTION} OR m.lms_id = d.details->>'lms_id'))
+"""
 _ISSUES: Final = text(f"""
-SELECT site.vpd, COALESCE(pending.what, '{IssueKind.CHANGES_OVERDUE}') AS what, '' AS code, count(*) AS number
-FROM outbound.sites site LEFT JOIN LATERAL (
-    SELECT CASE WHEN a.seen IS NULL THEN '{IssueKind.ACCOUNTS_MISSING}' END AS what FROM outbound.accounts a
-    WHERE a.vpd = site.vpd AND (a.dirty OR a.look_on <= :day)
-        AND (a.seen IS NOT NULL OR (a.closes_on <= :day) IS NOT TRUE)
-        AND {ACCOUNT_BARRIER} AND {build_stage_condition("accounts", "a", _IS_PLANNING)}
-    UNION ALL SELECT NULL FROM outbound.deliveries d JOIN outbound.accounts a USING (vpd, person_id)
-    WHERE d.vpd = site.vpd AND d.state IN ('wanted', 'withdrawing') AND a.seen IS NOT NULL
-        AND {build_stage_condition("training", "a", _IS_PLANNING)} LIMIT {MAX_COUNTED}
-) pending ON true WHERE site.vpd = ANY(CAST(:vpds AS text[])) AND site.pending_since <= :overdue_since GROUP BY 1, 2
-UNION ALL {_REFUSALS}
+{_REFUSALS}
 UNION ALL
 SELECT c.vpd, '{IssueKind.COMPLETIONS}', c.code, count(*)
 FROM outbound.completions c WHERE c.vpd = ANY(CAST(:vpds AS text[])) AND {COMPLETION_CASES}
@@ -211,6 +209,9 @@ WHERE vpd = ANY(CAST(:vpds AS text[])) AND {CANNOT_SIGN_IN} GROUP BY 1, 3
 UNION ALL
 SELECT vpd, '{IssueKind.MATCHES}', '', count(*) FROM outbound.matches
 WHERE vpd = ANY(CAST(:vpds AS text[])) AND {IS_QUESTION} GROUP BY 1
+UNION ALL
+SELECT vpd, '{IssueKind.LINKS_REFUSED}', why, count(*) FROM ({_REFUSED_LINKS}) links
+WHERE vpd = ANY(CAST(:vpds AS text[])) GROUP BY 1, 3
 UNION ALL
 SELECT vpd, replace(kind, 'erasures', '{IssueKind.ERASURES_HELD}'), '', count(*) FROM outbound.held_changes h
 WHERE vpd = ANY(CAST(:vpds AS text[])) AND {IS_UNDECIDED} AND kind NOT IN ('purged-training', 'resets')
@@ -255,7 +256,9 @@ _POSSIBLE_DUPLICATE: Final = (
 
 _SHOWN: Final = f"""
 SELECT person_id, person->>'state' AS state, seen->>'idnumber' AS idnumber, seen IS NOT NULL AS made,
-    CAST(seen->>'suspended' AS boolean) AS suspended, seen->>'account_type' AS account_type, refused,
+    CAST(seen->>'suspended' AS boolean) AS suspended, seen->>'account_type' AS account_type,
+    COALESCE(NULLIF(refused, ''), (SELECT max(why) FROM ({_REFUSED_LINKS}) l
+        WHERE (l.vpd, l.subject) = (a.vpd, a.person_id)), '') AS refused,
     dirty OR EXISTS (SELECT FROM outbound.held_changes h
         WHERE (h.vpd, h.kind, h.key) = (a.vpd, 'suspensions', a.person_id) AND {IS_UNDECIDED}) AS waiting,
     matched, CASE WHEN seen IS NOT NULL OR COALESCE(person->>'same_as', '') = '' THEN closes_on END AS closes_on,
@@ -274,6 +277,7 @@ ACCOUNTS_WITH_WARNINGS: Final = text(
 
 WAITING_ACCOUNTS: Final = text(
     f"{_SHOWN} AND person_id > :after AND (refused <> '' OR uncleared <> '{{}}' "
+    f"OR person_id IN (SELECT subject FROM ({_REFUSED_LINKS}) l WHERE l.vpd = :vpd) "
     f"OR seen IS NULL AND (dirty OR matched = 'asked' OR {_POSSIBLE_DUPLICATE} IS NOT NULL)) "
     "ORDER BY person_id LIMIT :limit"
 )

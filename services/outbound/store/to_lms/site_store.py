@@ -45,6 +45,8 @@ class LmsConnectionState:
     """Whether a reconciliation or a plan has been requested and has not finished."""
     problems: tuple[SiteProblem, ...] = ()
     """What the plugin last reported about the site's health."""
+    pending_since: datetime | None = None
+    """Since when it has always had work due."""
 
 
 async def load_states(connection: AsyncConnection, vpds: Sequence[str]) -> dict[str, LmsConnectionState]:
@@ -77,6 +79,7 @@ def _to_state(row: Row[*tuple[Any, ...]]) -> LmsConnectionState:
         row.looked_on,
         row.has_open_run,
         msgspec.convert(row.problems, tuple[SiteProblem, ...]),
+        row.pending_since,
     )
 
 
@@ -185,6 +188,7 @@ SELECT vpd, kept_by, COALESCE(kept_until > clock_timestamp(), false) AS kept, co
     CAST(extract(epoch FROM waits_until - clock_timestamp()) AS float8) AS waits,
     CAST(extract(epoch FROM calls_until - clock_timestamp()) AS float8) AS calls,
     CAST(COALESCE(extract(epoch FROM news_at - clock_timestamp()), 0) AS float8) AS news, looked_on, problems,
+    pending_since,
     COALESCE((SELECT true FROM outbound.reconciliations r WHERE r.vpd = s.vpd AND {OPEN_RUN} LIMIT 1),
         (SELECT true FROM outbound.plans p WHERE p.vpd = s.vpd AND {OPEN_PLAN} LIMIT 1), false)
         AS has_open_run

@@ -11,7 +11,6 @@ from sqlalchemy.exc import DBAPIError
 from services.outbound.lms.circuit import MAX_BACKOFF_SECONDS
 from services.outbound.lms.drivers import LmsDrivers
 from services.outbound.modes.night import TrustSync
-from services.outbound.store.reports import report_store
 from services.outbound.store.to_lms import site_store
 from shared import events
 from shared.common.transient_errors import get_error_code
@@ -21,6 +20,7 @@ from shared.lms.responses import create_connection_error
 from shared.lms.writer_port import Finding, OperationResult
 from tests.service.outbound.bench import VPD, OutboundBench, make_person
 from tests.service.outbound.conftest import BenchFactory
+from tests.support.outbound.issues import current_issues
 
 
 async def test_unavailable_lms_backs_off_and_keeps_work_pending(bench: BenchFactory) -> None:
@@ -166,9 +166,7 @@ async def test_change_that_a_busy_lms_keeps_waiting_for_a_day_needs_attention(pa
         outbound.advance_clock(hours=hours)
         await outbound.advance_backoff(hours * 3600)
         await outbound.reconcile()
-        async with outbound.work.reading() as connection:
-            issues = await report_store.find_issues(connection, [outbound.trust], outbound.clock.now())
-        return [issue.what for issue in issues if issue.number]
+        return [what for what, _, _ in await current_issues(outbound)]
 
     await outbound.sync_people(make_person())
     with monkeypatch.context() as busy:

@@ -11,12 +11,15 @@ from services.outbound.decisions.matches import MatchDecision
 from services.outbound.store import desired_store
 from services.outbound.store.accounts import people_store
 from services.outbound.store.reports import report_store
+from services.outbound.store.reports.report_store import WAITING_ACCOUNTS
 from services.outbound.sync.context import SyncContext
 from services.outbound.sync.linking import AccountLinker
 from shared import events
+from shared.contracts.issues import IssueKind
 from shared.errors import DecisionError
 from shared.lms.products.sandbox.writer import SandboxDriver
 from tests.service.outbound.bench import VPD, make_person, outbound_bench
+from tests.support.outbound.issues import current_issues
 from tests.support.outbound.links import add_existing_account, idnumbers, open_matches, refuse_listing
 
 AUTO = {"link": {"by": "auto", "ni_number_field": "nino", "birth_date_field": "dob"}}
@@ -132,6 +135,23 @@ async def test_mistyped_relink_leaves_the_present_account_alone(bench, is_linked
         assert [event.code for event in outbound.events_of(events.DeliveryFailed)] == [code]
         await outbound.sync_people(make_person(revision=2, first_name="Rowan"))
         assert outbound.account()["firstname"] == "Rowan"
+        assert await current_issues(outbound) == {(IssueKind.LINKS_REFUSED, 1, code)}
+
+
+async def test_refused_link_needs_attention_after_its_question_has_lapsed(bench):
+    async with bench() as outbound:
+        add_existing_account(outbound.lms, **STRANGER)
+        await outbound.send_people(make_person())
+        await outbound.commands.decide_match(VPD, "9000001", "link", "a slip", "77")
+        await outbound.reconcile()
+        assert await current_issues(outbound) == {(IssueKind.MATCHES, 1, "")}
+        await outbound.sync_people(make_person(revision=2, first_name="Rowan"))
+        assert await current_issues(outbound) == {(IssueKind.LINKS_REFUSED, 1, "account-not-found")}
+        async with outbound.work.reading() as connection:
+            waiting = await connection.execute(WAITING_ACCOUNTS, {"vpd": VPD, "after": "", "limit": 5})
+        assert [row.refused for row in waiting] == ["account-not-found"]
+        await outbound.commands.decide_match(VPD, "9000001", "link", "the right one", "1", is_confirmed=True)
+        assert await current_issues(outbound) == set()
 
 
 async def test_undo_stands_although_the_next_link_is_mistyped(bench):

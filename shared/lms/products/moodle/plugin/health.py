@@ -2,6 +2,7 @@
 
 from typing import Final
 
+from shared.lms.products.moodle.plugin.reader import BASIS_PROTOCOL_VERSION
 from shared.lms.products.moodle.plugin.responses import Problem, Site
 from shared.lms.writer_port import PluginDescription, SiteProblem
 
@@ -57,7 +58,9 @@ def describe_site(site: Site) -> PluginDescription:
     """Return the plugin's version and the site's problems."""
     problems = [_OLD_PLUGIN] if site.protocol < RESETS_PROTOCOL_VERSION else list(map(_describe_problem, site.problems))
     courses = None if site.courses is None else frozenset(site.courses)
-    return PluginDescription(f"plugin protocol {site.protocol}", problems=problems, certifications=courses)
+    is_limited = RESETS_PROTOCOL_VERSION <= site.protocol < BASIS_PROTOCOL_VERSION
+    limits = "which cannot report what a completion rests on" if is_limited else ""
+    return PluginDescription(f"plugin protocol {site.protocol}", limits, problems, courses)
 
 
 def _describe_problem(problem: Problem) -> SiteProblem:
