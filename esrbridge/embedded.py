@@ -21,7 +21,14 @@ from esrbridge.compaction import compact_after_erasure
 from esrbridge.folder import STATE, archive_of
 from esrbridge.folder_database import apply_go_lives, get_url, open_database, reset_passwords
 from esrbridge.last_run import record_run
-from esrbridge.task_runner import LMS_ATTEMPTS, LMS_PAUSE, TaskFailure, TaskRunner
+from esrbridge.task_runner import (
+    LMS_ATTEMPTS,
+    LMS_MAX_PAUSE_SECONDS,
+    LMS_PAUSE,
+    SINGLE_STEP_JOBS,
+    TaskFailure,
+    TaskRunner,
+)
 from services.competency import main as competency
 from services.confirmations import main as confirmations
 from services.console import main as console
@@ -58,8 +65,10 @@ if TYPE_CHECKING:
 
 __all__ = [
     "LMS_ATTEMPTS",
+    "LMS_MAX_PAUSE_SECONDS",
     "LMS_PAUSE",
     "RECONCILE",
+    "SINGLE_STEP_JOBS",
     "STATE",
     "Bridge",
     "OnProgress",

@@ -4,9 +4,9 @@ from importlib import import_module
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from shared.settings.environment import Settings, load_settings
+    from shared.settings.environment import Settings, Url, load_settings
 
-__all__ = ["Settings", "load_settings"]
+__all__ = ["Settings", "Url", "load_settings"]
 
 
 def __getattr__(name: str) -> object:

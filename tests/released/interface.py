@@ -275,15 +275,14 @@ def _read_rows(page, heading=""):
 def add_offered_names() -> None:
     """Add to ``released_names.json`` what its modules offer now. One without names is promised only as a module."""
     released = json.loads(NAMES.read_text("utf-8"))
-    names = {module: known and sorted({*known, *_list_offered_names(module)}) for module, known in released.items()}
+    names = {module: known and sorted({*known, *list_offered_names(module)}) for module, known in released.items()}
     NAMES.write_text(json.dumps(names, indent=1) + "\n", encoding="utf-8")
 
 
-def _list_offered_names(name):
+def list_offered_names(name):
+    """Return the names in ``__all__``, and the public ones that the module defines: those can be imported too."""
     module = import_module(name)
-    if hasattr(module, "__all__"):
-        return module.__all__
-    names = []
+    names = list(getattr(module, "__all__", ()))
     for node in ast.parse(Path(module.__file__).read_text("utf-8")).body:
         targets = getattr(node, "targets", None) or [getattr(node, "target", node)]
         names += [getattr(target, "name", None) or getattr(target, "id", "_") for target in targets]
