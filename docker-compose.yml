@@ -6,9 +6,6 @@
 
 x-service: &service
   image: ${ESRBRIDGE_IMAGE:-esrbridge:local}
-  build:
-    context: .
-    dockerfile: deploy/image/Dockerfile
   restart: unless-stopped
   init: true
   read_only: true
@@ -101,6 +98,10 @@ services:
 
   migrate:
     <<: *service
+    # The others use this image. Parallel builds of one tag can fail.
+    build:
+      context: .
+      dockerfile: deploy/image/Dockerfile
     command: [migrate]
     restart: "no"
     networks: [inside]
@@ -176,6 +177,10 @@ services:
   console:
     <<: *service
     command: [serve, console]
+    environment:
+      <<: *environment
+      # A proxy on this host arrives from the network's gateway, which Docker takes from these ranges.
+      FORWARDED_ALLOW_IPS: ${ESRBRIDGE_FORWARDED_ALLOW_IPS:-127.0.0.1,172.16.0.0/12,192.168.0.0/16}
     ports: ["127.0.0.1:${ESRBRIDGE_CONSOLE_PORT:-8106}:8000"]
     secrets:
       - {source: console_database_url, target: esrbridge_database_url}

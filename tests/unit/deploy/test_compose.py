@@ -1,6 +1,7 @@
 """``docker compose up -d`` is a whole upgrade."""
 
 import yaml
+from uvicorn.middleware.proxy_headers import ProxyHeadersMiddleware
 
 from shared.db.releases import SERVICES
 from tests.unit.deploy.chart import ROOT
@@ -19,3 +20,17 @@ def test_services_wait_for_the_migration_of_their_own_image_and_not_for_each_oth
 def test_check_can_read_the_settings_and_the_database_in_the_migration_container():
     assert CONTAINERS["migrate"]["volumes"] == CONTAINERS["console"]["volumes"]
     assert "esrbridge_admin_database_url" in [secret["target"] for secret in CONTAINERS["migrate"]["secrets"]]
+
+
+def test_the_image_is_built_once():
+    assert [name for name, container in CONTAINERS.items() if "build" in container] == ["migrate"]
+
+
+async def test_the_console_sees_a_users_address_behind_a_proxy_on_the_host():
+    async def console(*_):
+        pass
+
+    default = CONTAINERS["console"]["environment"]["FORWARDED_ALLOW_IPS"].partition(":-")[2].rstrip("}")
+    scope = {"type": "http", "client": ("172.18.0.1", 1), "headers": [(b"x-forwarded-for", b"192.0.2.1, 10.1.2.3")]}
+    await ProxyHeadersMiddleware(console, default)(scope, None, None)
+    assert scope["client"][0] == "10.1.2.3"
