@@ -7,7 +7,7 @@ from typing import TypeVar
 from fastapi import APIRouter, Depends, HTTPException
 
 from services.console.peers import SERVICES
-from services.console.subject_access import export_and_audit
+from services.console.subject_access import IncompleteExportError, export_and_audit
 from shared.common.clock import Clock
 from shared.common.credentials import get_token_name
 from shared.contracts import common
@@ -96,15 +96,10 @@ def make_person_router(reader: TrustReader, work: UnitOfWorkFactory, client: Ser
         It is a POST, so that the person ID never appears in a URL. Returns 503 if a service is unavailable, because an
         export must be complete.
         """
-
-        async def fetch_sections(service: str) -> list[common.PersonalDataSection]:
-            try:
-                data = await client.call(common.GET_PERSONAL_DATA.on(service).at(vpd, body.person_id))
-            except ServiceError:
-                raise HTTPException(503, f"{service} did not respond, so the export would be incomplete") from None
-            return data.sections
-
-        return await export_and_audit(work, reader, fetch_sections, vpd, body.person_id, body.who, body.why)
+        try:
+            return await export_and_audit(work, reader, client, vpd, body.person_id, body.who, body.why)
+        except IncompleteExportError as error:
+            raise HTTPException(503, str(error)) from None
 
     return router
 

@@ -5,7 +5,7 @@ The export is never partial: an unavailable service is an error.
 
 import asyncio
 import json
-from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from datetime import UTC, datetime
 from typing import Any, Final
 
@@ -18,10 +18,12 @@ from services.console.schema import ACTIONS, AUDIT_EVENTS, LETTERS, STAFF
 from services.console.search_hashes import STAFF_NUMBER_FIELDS as NUMBERS
 from services.console.search_hashes import hash_staff_number
 from shared.common.clock import Clock
-from shared.contracts.common import PersonalData, PersonalDataSection
+from shared.contracts.common import GET_PERSONAL_DATA, PersonalData, PersonalDataSection
 from shared.contracts.console import SubjectAccessExport
+from shared.contracts.erasure import GET_RECORDS
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.network.service_client import ServiceClient, ServiceError
 from shared.platform.subject_access import KEPT_INDEFINITELY
 
 SERVICES: Final = ("people", "competency", "outbound", "confirmations", "ingest")
@@ -37,18 +39,28 @@ NOT_INCLUDED: Final = (
     "Logs. They contain only record IDs, line numbers and codes, and no personal data.",
 )
 
-FetchSections = Callable[[str], Awaitable[list[PersonalDataSection]]]
-"""Returns one service's data about the person."""
+
+class IncompleteExportError(Exception):
+    """A service did not respond."""
+
+    def __init__(self, service: str) -> None:
+        super().__init__(f"{service} did not respond, so the export would be incomplete")
+        self.service = service
 
 
 async def build_export(
-    fetch: FetchSections, reader: TrustReader, clock: Clock, vpd: str, person_id: str
+    client: ServiceClient, reader: TrustReader, clock: Clock, vpd: str, person_id: str
 ) -> SubjectAccessExport:
-    """Return the export. Exceptions from ``fetch`` propagate."""
-    results = await asyncio.gather(*(fetch(service) for service in SERVICES))
+    """Return the export of all the records that an erasure would cover. Raises IncompleteExportError."""
+    try:
+        records = await client.call(GET_RECORDS.at(vpd), person_id=person_id)
+    except ServiceError:
+        raise IncompleteExportError("people") from None
+    person_ids = sorted({person_id, *records.file_numbers})
+    results = await asyncio.gather(*(_fetch_sections(client, service, vpd, person_ids) for service in SERVICES))
     parts = dict(zip(SERVICES, results, strict=True))
     async with reader.trust(vpd) as connection:
-        letters = await export_dead_letters(connection, vpd, {person_id, *list_staff_numbers(parts["people"])})
+        letters = await export_dead_letters(connection, vpd, {*person_ids, *list_staff_numbers(parts["people"])})
     services = [
         PersonalData(service=name, sections=sections)
         for name, sections in (*parts.items(), ("console", letters))
@@ -59,13 +71,30 @@ async def build_export(
     )
 
 
+async def _fetch_sections(
+    client: ServiceClient, service: str, vpd: str, person_ids: Sequence[str]
+) -> list[PersonalDataSection]:
+    """Return one service's data about all of a person's records. A row that is about several is listed once."""
+    sections: dict[str, PersonalDataSection] = {}
+    for person_id in person_ids:
+        try:
+            data = await client.call(GET_PERSONAL_DATA.on(service).at(vpd, person_id))
+        except ServiceError:
+            raise IncompleteExportError(service) from None
+        for section in data.sections:
+            earlier = sections[section.name].rows if section.name in sections else []
+            added = [row for row in section.rows if row not in earlier]
+            sections[section.name] = section.model_copy(update={"rows": earlier + added})
+    return list(sections.values())
+
+
 async def export_and_audit(
-    work: UnitOfWorkFactory, reader: TrustReader, fetch: FetchSections, vpd: str, person_id: str, who: str, why: str
+    work: UnitOfWorkFactory, reader: TrustReader, client: ServiceClient, vpd: str, person_id: str, who: str, why: str
 ) -> SubjectAccessExport:
-    """Return the export, and record who requested it and why. Exceptions from ``fetch`` propagate."""
+    """Return the export, and record who requested it and why. Raises IncompleteExportError."""
     async with work.engine.begin() as connection:
         subject = hash_staff_number(await store.get_or_create_staff_key(connection, vpd), vpd, person_id)
-    file = await build_export(fetch, reader, work.clock, vpd, person_id)
+    file = await build_export(client, reader, work.clock, vpd, person_id)
     async with work.engine.begin() as connection:
         entry = {"vpd": vpd, "at": datetime.now(UTC), "who": who, "subject": subject, "column": "", "why": why}
         await connection.execute(insert(AUDIT_EVENTS).values(entry | {"deed": "downloaded a person's file (json)"}))

@@ -4,6 +4,7 @@ from datetime import timedelta
 
 import pytest
 
+from services.console.web.pages.privacy.export_summary import summarise_for_person
 from tests.acceptance.site_interface import Site
 from tests.acceptance.trust import FIRE, LOCAL, RESUSCITATION, SAFEGUARDING, account, add_years
 
@@ -41,6 +42,11 @@ def test_applicant_hired_under_a_new_record_keeps_the_account_until_the_merge_is
     assert [trust.esr.days(employee, key) for key in (FIRE, SAFEGUARDING, RESUSCITATION)] == [[day] for day in in_lms]
     assert (trust.esr.days(applicant, FIRE), trust.esr.days(applicant, RESUSCITATION)) == ([corrected], [])
     assert trust.people_needing_attention() == set()
+    first, second = (trust.run("people file", person, *WHY) for person in (applicant, employee))
+    assert first["services"] == second["services"]
+    summary = summarise_for_person(first)
+    assert {("Person ID", employee), ("Merged with person ID", applicant)} <= set(summary.identity)
+    assert ("Status", "Open") in summary.account
 
     trust.run("people undo", applicant, employee, "--why", "they are cousins")
     trust.run("people different", applicant, employee, "--why", "they are cousins")

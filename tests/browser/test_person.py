@@ -29,6 +29,7 @@ def stub_personal_data(console: RunningConsole) -> None:
     for service in SERVICES:
         response = {"service": service, "sections": sections.get(service, [])}
         console.site.responses[f"{service}/people/{ID}/file"] = response
+    console.site.responses["people/erasure/records"] = {"file_numbers": {}}
     console.site.responses["people/people"] = [{"person_id": ID, "state": "employee"}]
     console.run(console.site.add_dead_letter())
 

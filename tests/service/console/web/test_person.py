@@ -29,6 +29,7 @@ FACTS = {
 
 def stub_sections(site: ConsoleRig, person_id: str = ID, **sections: list[dict[str, Any]]) -> None:
     """Stub the given services' sections for a person; the other services return none."""
+    site.responses["people/erasure/records"] = {"file_numbers": {}}
     for service in SERVICES:
         payload = {"service": service, "sections": sections.get(service, [])}
         site.responses[f"{service}/people/{person_id}/file"] = payload

@@ -48,23 +48,35 @@ def summarise_for_person(export: Row) -> ExportSummary:
         for service in export["services"]
         for section in service["sections"]
     }
-    person = _get_first(sections.get("people.people", ()), "person")
+    records = sorted(sections.get("people.people", ()), key=_is_merged_into_another)
+    person = _get_first(records, "person")
+    main_id = person.get("person_id", export["person_id"])
+    other_ids = [record["person_id"] for record in records[1:]]
     facts = sections.get("people.facts", ())
-    details = _get_first(reversed(_list_latest(facts, "non_staff") + _list_latest(facts, "person")), "data") | person
+    latest = _list_latest(facts, "non_staff") + _list_latest(facts, "person")
+    details = _get_first(_put_first(reversed(latest), "owner", main_id), "data") | person
     return ExportSummary(
-        identity=_describe_identity(export["person_id"], details),
+        identity=_describe_identity(main_id, other_ids, details),
         employment=_describe_employment(details),
         posts=[
             _describe_post(fact["data"]) for fact in _list_latest(facts, "assignment") or _list_latest(facts, "post")
         ],
         account=_describe_account(
-            _get_first(sections.get("outbound.accounts", ()), "seen"),
+            _get_first(_put_first(sections.get("outbound.accounts", ()), "person_id", main_id), "seen"),
             _get_first(sections.get("outbound.observed_accounts", ()), "account"),
         ),
         training=_list_training(sections.get("competency.decisions", ())),
         sent=_list_sent(sections.get("confirmations.items", ()), sections.get("confirmations.completions", ())),
         failed_records=len(sections.get("console.dead_letters", ())),
     )
+
+
+def _is_merged_into_another(record: Row) -> bool:
+    return bool(_get_first([record], "person").get("same_as"))
+
+
+def _put_first(rows: Iterable[Row], column: str, value: str) -> list[Row]:
+    return sorted(rows, key=lambda row: row.get(column) != value)
 
 
 def _get_first(rows: Iterable[Row], column: str) -> dict[str, Any]:
@@ -85,7 +97,7 @@ def _drop_empty(*facts: tuple[str, str | None]) -> Facts:
     return [(label, value) for label, value in facts if value]
 
 
-def _describe_identity(person_id: str, details: Row) -> Facts:
+def _describe_identity(person_id: str, other_ids: Sequence[str], details: Row) -> Facts:
     names = (details.get(part) for part in ("title", "first_name", "middle_names", "last_name"))
     emails = (details.get(name) for name in ("email", "office_email", "contact_email"))
     return _drop_empty(
@@ -101,7 +113,7 @@ def _describe_identity(person_id: str, details: Row) -> Facts:
         ("Employee number", details.get("employee_number")),
         ("Applicant number", details.get("applicant_number")),
         ("Person ID", person_id),
-        ("Merged with person ID", details.get("same_as")),
+        ("Merged with person ID", ", ".join(other_ids) or details.get("same_as")),
     )
 
 

@@ -14,7 +14,6 @@ from services.console.web.page_helpers import (
     load_person_hasher,
 )
 from services.console.web.pages.privacy.export_summary import summarise_for_person
-from shared.contracts import common
 from shared.contracts.people import SEARCH_PEOPLE
 from shared.contracts.rights import Right
 from shared.network.service_client import NotFoundError, ServiceError
@@ -85,15 +84,11 @@ async def _search_people(context: PageRequest, number: str) -> list[dict[str, An
 
 
 async def _build_export(context: PageRequest, person_id: str) -> dict[str, Any]:
-    async def fetch_sections(service: str) -> list[common.PersonalDataSection]:
-        try:
-            data = await context.site.client.call(common.GET_PERSONAL_DATA.on(service).at(context.vpd, person_id))
-        except ServiceError:
-            raise _unavailable_error(service) from None
-        return data.sections
-
     site = context.site
-    export = await subject_access.build_export(fetch_sections, site.reader, site.clock, context.vpd, person_id)
+    try:
+        export = await subject_access.build_export(site.client, site.reader, site.clock, context.vpd, person_id)
+    except subject_access.IncompleteExportError as error:
+        raise _unavailable_error(error.service) from None
     return export.to_json()
 
 
