@@ -53,13 +53,22 @@ def _is_readable(sender: Sender) -> bool:
 
 
 def verify_secrets(config: BridgeConfig) -> None:
-    """Try loading every secret. Raises ConfigurationError for the first one that is unusable."""
-    for trust in config.trusts:
-        for _, check in _list_secret_checks(trust):
-            try:
-                check()
-            except ConfigurationError as error:
-                raise ConfigurationError(f"trust {trust.vpd}: {error.sentence}") from error
+    """Raise ConfigurationError if every trust has an unusable secret.
+
+    Otherwise the work can start: as in the services, only what needs such a secret waits, and needs attention.
+    """
+    problems = [_find_problem(trust) for trust in config.trusts]
+    if problems and all(problems):
+        raise ConfigurationError(problems[0])
+
+
+def _find_problem(trust: TrustConfig) -> str:
+    for _, check in _list_secret_checks(trust):
+        try:
+            check()
+        except ConfigurationError as error:
+            return f"trust {trust.vpd}: {error.sentence}"
+    return ""
 
 
 def _list_secret_checks(trust: TrustConfig) -> Iterator[SecretCheck]:
