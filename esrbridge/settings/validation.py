@@ -4,13 +4,10 @@ from dataclasses import replace
 from pathlib import Path
 
 from services.console.notifications.checks import check_channels, check_mail_server
-from services.console.web.access.guard import load_api_clients
-from services.console.web.access.oidc import create_identity_provider
-from shared.config import BridgeConfig
+from services.console.web.access.guard import find_access_faults
 from shared.config.loading import LoadedSettings, TrustSection, read_settings
 from shared.config.unsupported import find_unsupported_settings
 from shared.config.validation_errors import SettingsError
-from shared.errors import ConfigurationError
 from shared.settings.parts import split_config
 from shared.settings.secrets import check_secrets
 
@@ -44,16 +41,9 @@ def find_token_warnings(reading: LoadedSettings) -> list[SettingsError]:
 def _check_console_secrets(reading: LoadedSettings) -> list[SettingsError]:
     if reading.console is None:
         return []
-    config = BridgeConfig(console=reading.console.resolve_paths(reading.path.parent))
-    errors = []
-    for use in (lambda: create_identity_provider(config), lambda: load_api_clients(config.console, ())):
-        try:
-            use()
-        except ConfigurationError as error:
-            errors.append(
-                SettingsError(str(reading.path), 0, "console", error.sentence, "Save the secret in that file.")
-            )
-    return errors
+    faults = find_access_faults(reading.console.resolve_paths(reading.path.parent))
+    remedy = "Save the secret in that file, or remove the setting."
+    return [SettingsError(str(reading.path), 0, "console", fault.text, remedy) for fault in faults]
 
 
 def _check_drivers(section: TrustSection) -> list[SettingsError]:

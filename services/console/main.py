@@ -43,6 +43,7 @@ if TYPE_CHECKING:
 
     from services.console.notifications.notifier import Notifier
     from shared.platform.service.authentication import Guard
+    from shared.settings.service_faults import ServiceFault
 
 NAME = "console"
 
@@ -141,6 +142,7 @@ def build(context: Context) -> Component:
         guard=guard,
         public_tokens=tokens,
         pages=pages,
+        find_faults=partial(_find_faults, context),
     )
 
 
@@ -167,6 +169,12 @@ def _build_web_access(context: Context) -> tuple[Guard | None, tuple[str, ...], 
     from services.console.web.wiring import build_api_guard, build_pages
 
     return *build_api_guard(context), build_pages(context)
+
+
+def _find_faults(context: Context) -> list[ServiceFault]:
+    from services.console.web.access.guard import find_access_faults
+
+    return find_access_faults(context.config.console)
 
 
 def _repeat_until_done(step: Callable[[], Awaitable[bool]]) -> Callable[[], Awaitable[int]]:

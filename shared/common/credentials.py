@@ -52,6 +52,11 @@ def get_token_name() -> str:
     return credential.removeprefix(CONSOLE_TOKEN) if credential.startswith(CONSOLE_TOKEN) else ""
 
 
+def list_shared_tokens(value: str) -> list[str]:
+    """Split ``ESRBRIDGE_API_TOKEN``, which has two lines during a rotation. Only the first is sent."""
+    return [line.strip() for line in value.splitlines() if line.strip()] or [""]
+
+
 def get_relay_headers(relay_key: str) -> dict[str, str]:
     """Return the headers that propagate the current request's context to another service."""
     credential, request = get_credential(), get_request()

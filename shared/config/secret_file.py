@@ -7,6 +7,7 @@ from typing import Annotated, Final, Self
 
 from pydantic import BaseModel, ConfigDict, StringConstraints
 
+from shared.common.credentials import list_shared_tokens
 from shared.errors import ConfigurationError
 from shared.formats.parsing.secrets import read_secret
 
@@ -70,7 +71,7 @@ def read_sender_tokens(
             problems.append((vpd, sender, error.sentence))
     usable = {}
     for token, listed in owners.items():
-        if token == shared_token:
+        if token in list_shared_tokens(shared_token):
             problem = "contains the services' shared token, which gives access to every trust"
         elif len({vpd for vpd, _ in listed}) > 1:
             problem = "contains a token that another trust also uses, so it is rejected for both"

@@ -712,7 +712,7 @@ class IssueKind(StrEnum):
     )
     SETTINGS = Declaration(
         "settings",
-        meaning="the trust's settings are not valid, so its previous settings are still active",
+        meaning="some of the trust's settings are invalid or cannot be used, so they are not active",
         advice="Run `esrbridge check` and fix the errors it lists.",
         page="settings",
         section="settings",
@@ -726,8 +726,10 @@ class IssueKind(StrEnum):
         ),
         topic=Topic.INSTALLATION,
         runbook="""
-        A trust's settings are invalid, so its previous ones are still active. Run `esrbridge check PATH` and correct
-        what it lists.
+        A trust's settings are invalid, so its previous ones are still active, except for
+        [revoked rights](access.md#revoke-access). Or a service cannot use one of them, such as a token whose file is
+        gone. The console's *Settings* page and that service's log have the cause. Run `esrbridge check PATH` and
+        correct what it lists.
         """,
     )
     PROFILE_INCOMPLETE = Declaration(

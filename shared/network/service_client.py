@@ -10,7 +10,7 @@ import httpx2
 from pydantic import ValidationError
 from pydantic_core import to_jsonable_python
 
-from shared.common.credentials import WHO_HEADER, get_relay_headers
+from shared.common.credentials import WHO_HEADER, get_relay_headers, list_shared_tokens
 from shared.common.upgrade import NO_UPGRADE, Upgrade
 from shared.contracts.operation import READ_TIMEOUT_SECONDS, AnyOperation, Operation
 from shared.errors import BridgeError, DecisionError
@@ -87,7 +87,7 @@ class ServiceClient:
 
         def connect(service: str) -> httpx2.AsyncClient:
             url = urls if isinstance(urls, str) else urls[service]
-            headers = {"Authorization": f"Bearer {token}"}
+            headers = {"Authorization": f"Bearer {list_shared_tokens(token)[0]}"}
             return create_internal_client(base_url=url, headers=headers, timeout=READ_TIMEOUT_SECONDS)
 
         return cls(connect, who, min_timeout_seconds, relay_key)

@@ -19,13 +19,17 @@ from typing import Protocol
 import structlog
 from sqlalchemy.ext.asyncio import AsyncEngine
 
+from shared.common.json_types import Json
 from shared.common.transient_errors import get_error_code, is_transient
 from shared.config import BridgeConfig
 from shared.config.loading import read_settings
 from shared.errors import ConfigurationError
 from shared.settings import live_trusts, store
+from shared.settings.merging import list_values
 from shared.settings.parts import Parts, build_config, split_config
+from shared.settings.revocation import ListedRights
 from shared.settings.running_releases import UpgradeTracker
+from shared.settings.service_faults import group_by_part
 from shared.settings.syncing import LEAD_POLLS, ConfigSynchroniser
 from shared.settings.watching import FileSignatures, read_signatures, secret_files
 
@@ -42,7 +46,7 @@ class ConfigSource(Protocol):
     relay_key: str
     """See ``Context.relay_key``. Empty until the configuration has been loaded from the database."""
     faults: Mapping[str, Sequence[str]]
-    """Validation errors in the current files, by part: a trust's VPD, ``console`` or ``files``."""
+    """Errors in the current files and the services' faults, by part: a trust's VPD, ``console`` or ``files``."""
     removals: Mapping[str, datetime]
     """The removal time of each removed trust that has not been restored or purged."""
 
@@ -56,6 +60,10 @@ class ConfigSource(Protocol):
 
     async def wait_for_change(self) -> None:
         """Wait until the configuration or a secret changes, and update ``config``."""
+        ...
+
+    def report_faults(self, faults: Mapping[str, list[str]]) -> None:
+        """Tell all services which settings this one cannot use, replacing its earlier report."""
         ...
 
 
@@ -81,6 +89,10 @@ class StaticConfigSource:
         """Wait for ever."""
         await asyncio.Event().wait()
 
+    def report_faults(self, faults: Mapping[str, list[str]]) -> None:
+        """Keep the faults in this process."""
+        self.faults = group_by_part(faults)
+
 
 class FileConfigSource:
     """Watches ``bridge.yaml`` and the files that it references."""
@@ -101,6 +113,11 @@ class FileConfigSource:
         self._tracker = UpgradeTracker(2 * poll_seconds)
         self._parts_in_files: Parts | None = None
         self._revision = 0
+        self._stored_parts: Mapping[str, Json] = {}
+        self._active_parts: Mapping[str, Json] = {}
+        """The stored parts without the rights that have been revoked."""
+        self._restricted: set[str] = set()
+        self._listed_rights: ListedRights | None = None
         self._files: frozenset[Path] = frozenset((path,))
         self._loaded_signatures: FileSignatures = {}
         self._polled_signatures: FileSignatures = {}
@@ -134,7 +151,7 @@ class FileConfigSource:
                     self._poll_now.clear()
                     snapshot = await self._load_snapshot()
                     await self._synchroniser.renew(snapshot)
-                    if snapshot.revision != self._revision or self._tracker.upgrade != self.config.upgrade:
+                    if await self._is_outdated(snapshot.revision):
                         await self._activate(snapshot.revision)
                         return
                     # Once within the lead time is enough to learn when another process's change starts.
@@ -150,6 +167,31 @@ class FileConfigSource:
                 continue
             await self._sleep(min(self._poll_seconds, query_at - time.monotonic()))
 
+    def report_faults(self, faults: Mapping[str, list[str]]) -> None:
+        """Store the faults at the next poll."""
+        self._synchroniser.report_faults(faults)
+
+    async def _is_outdated(self, revision: int) -> bool:
+        if revision != self._revision or self._tracker.upgrade != self.config.upgrade:
+            return True
+        return await self._revoke_rights(self._stored_parts) != self._active_parts
+
+    async def _revoke_rights(self, stored: Mapping[str, Json]) -> Mapping[str, Json]:
+        """Return the stored parts without the rights that invalid files no longer list."""
+        if self._parts_in_files is None:
+            return stored
+        valid = list_values(self._parts_in_files, stored)
+        self._restricted |= stored.keys() - valid.keys()
+        if self.faults and self._tracker.upgrade.is_unfinished:  # the earlier release may reject what this one accepts
+            self._restricted |= stored.keys()
+        # A corrected part stays restricted until its new value is active, or a revoked right would return meanwhile.
+        self._restricted = {name for name in self._restricted if valid.get(name) != stored.get(name)}
+        if not self._restricted:
+            return stored
+        if self._listed_rights is None:
+            self._listed_rights = await asyncio.to_thread(ListedRights, self._path, self._files)
+        return self._listed_rights.restrict(stored, self._restricted)
+
     async def _store_changed_files(self) -> bool:
         """Store file changes that have become stable, and return whether there were any."""
         signatures = await asyncio.to_thread(read_signatures, self._files)
@@ -161,6 +203,7 @@ class FileConfigSource:
 
     async def _store_files(self) -> None:
         self._parts_in_files = await asyncio.to_thread(self._read_files)
+        self._listed_rights = None
         await self._synchroniser.store_parts(self._parts_in_files)
 
     async def _sleep(self, seconds: float) -> None:
@@ -173,15 +216,17 @@ class FileConfigSource:
         while True:
             signatures = read_signatures(self._files)
             parts = split_config(read_settings(self._path))
-            if parts.files == self._files:
+            # A broken bridge.yaml names no other files, but a right may still be revoked in one.
+            files = parts.files if parts.whole else parts.files | self._files
+            if files == self._files:
                 self._loaded_signatures = self._polled_signatures = signatures
                 return parts
-            self._files = parts.files
+            self._files = files
 
     async def _load_snapshot(self) -> store.ConfigSnapshot:
         async with self._autocommit_engine.connect() as connection:
             snapshot = await store.load_snapshot(connection)
-        self.faults, self.removals = snapshot.faults, snapshot.removals
+        self.faults, self.removals = group_by_part(snapshot.faults), snapshot.removals
         self._tracker.observe(snapshot.session_names, has_stored_settings=bool(snapshot.revision))
         self._synchroniser.pause(is_paused=self._tracker.upgrade.is_unfinished)
         return snapshot
@@ -191,11 +236,13 @@ class FileConfigSource:
             present, removed = await store.load_parts(connection, revision)
             if not revision and self._parts_in_files:  # 0.1 stores nothing, and reads the same files
                 present = {part.name: part.said for part in self._parts_in_files.parts if part.said is not None}
-            config = build_config(present, removed, self._path.parent).during(self._tracker.upgrade)
+            active = await self._revoke_rights(present)
+            config = build_config(active, removed, self._path.parent).during(self._tracker.upgrade)
             config = await live_trusts.apply_to(connection, config)
             self.relay_key = await store.get_relay_key(connection)
         self._secret_files = secret_files(config)
         self._secret_signatures = await asyncio.to_thread(read_signatures, self._secret_files)
+        self._stored_parts, self._active_parts = present, active
         # Set last: until then, ``is_current`` reports the previous configuration as outdated.
         self.config, self._revision = config, revision
         log.info("configuration loaded", version=revision, count=len(self.config.trusts))

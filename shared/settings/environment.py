@@ -46,7 +46,8 @@ class Settings(BaseSettings):
     """The services' shared token, which grants access to every route for every trust, so keep it internal.
 
     Without one, only sender and console tokens are accepted. Commands whose target is a URL send this variable,
-    which for a person is their own console token.
+    which for a person is their own console token. During a rotation it has two lines: the first is sent, and both
+    are accepted.
     """
     log_level: Annotated[str, StringConstraints(pattern=r"^(DEBUG|INFO|WARNING|ERROR)$")] = "INFO"
     """``DEBUG``, ``INFO``, ``WARNING`` or ``ERROR``."""

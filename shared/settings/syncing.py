@@ -41,13 +41,20 @@ class ConfigSynchroniser:
         self._renewed_at: float | None = None
         self._trust_leases_at = 0.0
         self._is_paused = False
-        self._has_resumed = False
+        self._must_merge = False
+        self._service_faults: Mapping[str, list[str]] = {}
 
     def pause(self, *, is_paused: bool) -> None:
         """Stop or resume storing changes. Processes of an earlier release then store those that they can read."""
         if self._is_paused and not is_paused:
-            self._has_resumed = True
+            self._must_merge = True
         self._is_paused = is_paused
+
+    def report_faults(self, faults: Mapping[str, list[str]]) -> None:
+        """Replace this process's own faults, which the next renewal stores. See ``service_faults``."""
+        if faults != self._service_faults:
+            self._service_faults = faults
+            self._must_merge = True
 
     async def store_parts(self, parts: Parts) -> None:
         """Store the configuration from the files. Called at start-up and whenever the files change."""
@@ -59,9 +66,9 @@ class ConfigSynchroniser:
     async def renew(self, snapshot: store.ConfigSnapshot) -> None:
         """Renew the leases if due. Merge again only if the stored configuration differs from the files."""
         is_due = time.monotonic() >= (self._renewed_at or 0) + self._lease_seconds / RENEWALS_PER_LEASE
-        if self._parts is None or not (is_due or self._has_resumed):
+        if self._parts is None or not (is_due or self._must_merge):
             return
-        if self._has_resumed or snapshot.revision != self._agreed_revision or snapshot.faults != self._faults:
+        if self._must_merge or snapshot.revision != self._agreed_revision or snapshot.faults != self._faults:
             await self._merge(self._parts)
             return
         async with self._engine.connect() as connection:
@@ -78,7 +85,7 @@ class ConfigSynchroniser:
             if changes:
                 await store.add_revisions(connection, changes, LEAD_POLLS * self._poll_seconds if stored else 0.0)
                 stored = await store.lock_parts(connection)
-            faults = merging.attribute_faults(parts, stored)
+            faults = {**merging.attribute_faults(parts, stored), **self._service_faults}
             fixed = self._faults.keys() - faults.keys()
             await store.save_faults(connection, faults, fixed, prune=self._trusts_leases())
             overruled = differences.keys() - changes.keys()
@@ -95,7 +102,7 @@ class ConfigSynchroniser:
                 log.warning("configuration files are older than those of running services", count=len(overruled))
         newest = max((part.revision for part in stored.values()), default=0)
         self._parts, self._faults, self._leases = parts, faults, leases
-        self._agreed_revision, self._has_resumed = None if overruled else newest, False
+        self._agreed_revision, self._must_merge = None if overruled else newest, False
         self._record_renewal()
 
     async def _choose_changes(

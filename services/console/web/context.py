@@ -3,7 +3,7 @@
 import re
 import secrets
 from collections.abc import Awaitable, Callable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from http import HTTPStatus
 from typing import Any, Final
 from urllib.parse import parse_qsl, quote, urlencode, urlsplit
@@ -69,6 +69,16 @@ class ConsoleContext:
     person_ids: dict[str, dict[str, str]] = field(default_factory=dict)
     """A cache of each trust's person IDs, by the keyed hash that stands for them in URLs."""
     templates: Environment = field(init=False, default_factory=create_environment)
+
+    async def find_session(self, cookie: str, *, by_hand: bool) -> Session | None:
+        """Return a session with the roles that the settings grant now; None if it has ended or has no role left."""
+        session = await self.sessions.find(cookie, by_hand=by_hand)
+        if session is None or session.caller.identity is None:
+            return session
+        if self.provider is None:
+            return None
+        caller = self.provider.grant_roles(session.caller.who, session.caller.name, session.caller.identity)
+        return replace(session, caller=caller) if caller.trusts else None
 
     async def fetch_issues(self, trusts: Sequence[TrustConfig]) -> AttentionReport:
         """Query every service for the issues that currently need attention at these trusts."""
@@ -242,7 +252,7 @@ def endpoint(site: ConsoleContext, page: Page, link_rights: LinkRights) -> Calla
     async def handle_request(request: Request) -> Response:
         # htmx polls automatically, which does not count as user activity.
         is_user_activity = "HX-Request" not in request.headers
-        session = await site.sessions.find(
+        session = await site.find_session(
             request.cookies.get(site.cookie_name("session"), ""), by_hand=is_user_activity
         )
         context = PageRequest(site, request, session, right=page.right, link_rights=link_rights)

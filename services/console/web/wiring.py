@@ -21,7 +21,7 @@ from shared.platform.service.peers import create_peer_client
 
 
 def build_api_guard(context: Context) -> tuple[Guard, tuple[str, ...]]:
-    """Return the API's authorisation check and the console's tokens. Raises ConfigurationError if one is unreadable."""
+    """Return the API's authorisation check and the console's tokens."""
     console = context.config.console
     clients = load_api_clients(console, [trust.vpd for trust in context.config.trusts])
     guard = api_guard(context.api_token, clients, shared_token_may_decide=console.shared_token_may_decide)
@@ -29,7 +29,7 @@ def build_api_guard(context: Context) -> tuple[Guard, tuple[str, ...]]:
 
 
 def build_pages(context: Context) -> ASGIApp:
-    """Return the pages application. Raises ConfigurationError if the provider's secret cannot be read."""
+    """Return the pages application."""
     console = context.config.console
     sessions = SessionStore(context.work.engine, console.session)
     client = create_peer_client(context)

@@ -4,20 +4,25 @@ import secrets
 from collections.abc import AsyncIterator, Callable, Collection
 from typing import Annotated
 
-import structlog
 from fastapi import Depends, HTTPException, Request
 from fastapi.security import HTTPAuthorizationCredentials, HTTPBearer
 
-from shared.common.credentials import RELAY_HEADER, RELAY_KEY_HEADER, SHARED_TOKEN, VIA_CONSOLE, use_credential
+from shared.common.credentials import (
+    RELAY_HEADER,
+    RELAY_KEY_HEADER,
+    SHARED_TOKEN,
+    VIA_CONSOLE,
+    list_shared_tokens,
+    use_credential,
+)
 from shared.config import BridgeConfig
-from shared.config.secret_file import read_sender_tokens
+from shared.config.secret_file import Sender, read_sender_tokens
 from shared.contracts.operation import AnyOperation
+from shared.settings.service_faults import ServiceFault
 
 Bearer = Annotated[HTTPAuthorizationCredentials | None, Depends(HTTPBearer(auto_error=False))]
 Guard = Callable[[Request, HTTPAuthorizationCredentials | None], AsyncIterator[None]]
 """A FastAPI dependency that either rejects a request or sets its credential while it is handled."""
-
-log = structlog.get_logger(__name__)
 
 
 def create_token_guard(
@@ -27,14 +32,12 @@ def create_token_guard(
 
     A sender token that cannot be used is left out, so that one trust's mistake does not stop the others.
     """
-    listed = [(trust.vpd, sender) for trust in config.trusts for sender in trust.senders] if sender_routes else []
-    senders, problems = read_sender_tokens(listed, shared_token)
-    for vpd, sender, _ in problems:
-        log.warning("sender token unusable; run `esrbridge check`", vpd=vpd, credential=f"sender:{sender.name}")
+    listed = _list_senders(config) if sender_routes else []
+    senders, _ = read_sender_tokens(listed, shared_token)
 
     async def guard(request: Request, bearer: Bearer) -> AsyncIterator[None]:
         token = bearer.credentials if bearer is not None else ""
-        if is_same_token(token, shared_token):
+        if is_shared_token(token, shared_token):
             credential = VIA_CONSOLE if request.headers.get(RELAY_HEADER) == "console" else SHARED_TOKEN
             operation = get_operation(request)
             is_verified = is_same_token(request.headers.get(RELAY_KEY_HEADER, ""), relay_key)
@@ -56,6 +59,19 @@ def create_token_guard(
     return guard
 
 
+def find_sender_faults(config: BridgeConfig, shared_token: str) -> list[ServiceFault]:
+    """Return a fault for each sender token that the guard leaves out."""
+    _, problems = read_sender_tokens(_list_senders(config), shared_token)
+    return [
+        ServiceFault(vpd, f"'senders': the token '{sender.name}' is refused: {problem}")
+        for vpd, sender, problem in problems
+    ]
+
+
+def _list_senders(config: BridgeConfig) -> list[tuple[str, Sender]]:
+    return [(trust.vpd, sender) for trust in config.trusts for sender in trust.senders]
+
+
 def get_route(request: Request) -> tuple[str, str]:
     """Return the method and the path template of the route that a request has matched."""
     return request.method, getattr(request.scope.get("route"), "path", "")
@@ -69,6 +85,11 @@ def get_operation(request: Request) -> AnyOperation | None:
 def is_same_token(presented: str, expected: str) -> bool:
     """Compare tokens in constant time. An empty token never matches."""
     return bool(expected) and secrets.compare_digest(presented.encode(), expected.encode())
+
+
+def is_shared_token(presented: str, configured: str) -> bool:
+    """Return whether a token is the shared one or, during a rotation, either of them."""
+    return any(is_same_token(presented, token) for token in list_shared_tokens(configured))
 
 
 def create_unauthorized_error() -> HTTPException:

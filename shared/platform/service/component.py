@@ -30,6 +30,8 @@ if TYPE_CHECKING:  # a one-shot run serves no routes
     from fastapi import APIRouter
     from starlette.types import ASGIApp
 
+    from shared.settings.service_faults import ServiceFault
+
 
 async def _release_nothing() -> None:
     """Do nothing: there are no resources to release."""
@@ -55,7 +57,7 @@ class Context:
     lanes: int = 1
     """Batches in flight per busy consumer."""
     api_token: str = ""
-    """The token with which services authenticate to each other."""
+    """The token with which services authenticate to each other. See ``list_shared_tokens``."""
     relay_key: str = ""
     """The key with which the console vouches for the callers that it has verified."""
     faults: Callable[[], Mapping[str, Sequence[str]]] = dict
@@ -155,6 +157,8 @@ class Component:
     """The tokens with which the whole API is served on the public port."""
     pages: ASGIApp | None = None
     """Web pages, mounted below the router. They do their own authorisation."""
+    find_faults: Callable[[], Sequence[ServiceFault]] = tuple
+    """Returns the settings that it runs without, because it cannot use them."""
 
     @cached_property
     def router(self) -> APIRouter:

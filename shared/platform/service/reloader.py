@@ -11,13 +11,16 @@ import structlog
 
 from shared.common.transient_errors import get_error_code, is_transient
 from shared.config import BridgeConfig
+from shared.config.console import EVERY_TRUST
 from shared.errors import ConfigurationError
 from shared.platform.service import marks
+from shared.platform.service.authentication import find_sender_faults
 from shared.platform.service.component import BackgroundTask, Build, Component, Context
 from shared.platform.service.loops import ServiceLoops
 from shared.platform.service.metrics_collector import create_metrics_task
 from shared.settings.config_source import ConfigSource
 from shared.settings.running_releases import record_release
+from shared.settings.service_faults import ServiceFault, group_for_storing
 
 RETRY_DELAY_SECONDS: Final = 0.2
 """The delay before checking the settings again after a database error."""
@@ -45,12 +48,13 @@ class ServiceReloader:
         self._interval_seconds = interval_seconds
         self._install_routes = install_routes
         self._loops: ServiceLoops | None = None
+        self._built_with = follower.config
         record_release(context.work.engine)
 
     @asynccontextmanager
     async def running(self) -> AsyncIterator[None]:
         """Run until the context exits. Raises ConfigurationError if the component cannot be built."""
-        self._rebuild()
+        self._rebuild(self._follower.config)
         task = asyncio.create_task(self._watch_settings(), name="settings")
         try:
             yield
@@ -68,25 +72,27 @@ class ServiceReloader:
             while loops := self._loops:
                 async with loops.running():
                     await self._follower.wait_for_change()
-                    while not self._try_rebuild():
-                        await self._follower.wait_for_change()
+                    self._reload()
         except Exception:
             log.exception("loop crashed", job="settings")
             signal.raise_signal(signal.SIGTERM)  # as for any other loop: exit rather than run half-dead
             raise
 
-    def _try_rebuild(self) -> bool:
-        try:
-            self._rebuild()
-        except ConfigurationError as error:
-            # Each trust's section was already validated; this error is in shared settings, such as the console's.
-            log.error("configuration reload failed", code=error.code)  # noqa: TRY400 - the error is stored
-            return False
-        return True
+    def _reload(self) -> None:
+        """Apply the new settings, or else the new rights with the trusts' previous settings.
 
-    def _rebuild(self) -> None:
-        """Rebuild the component. The previous one keeps running until the caller stops it."""
+        If that fails too, the process ends: the running component may grant rights that have been revoked.
+        """
         config = self._follower.config
+        try:
+            self._rebuild(config)
+        except ConfigurationError as error:
+            log.error("configuration reload failed", code=error.code, error=error.sentence)  # noqa: TRY400 - keeps the cause
+            trusts = tuple(trust for trust in self._built_with.trusts if config.trust(trust.vpd))
+            self._rebuild(config.model_copy(update={"trusts": trusts}))
+
+    def _rebuild(self, config: BridgeConfig) -> None:
+        """Rebuild the component. The previous one keeps running until the caller stops it."""
         component = self._build(replace(self._context, config=config, relay_key=self._follower.relay_key))
         metrics_task = create_metrics_task(component, self._context.broker, config.trusts)
         if config.upgrade.must_stand_by(component.name):
@@ -100,6 +106,21 @@ class ServiceReloader:
         self._loops = ServiceLoops(component, self._interval_seconds, self._wait_for_current_settings, known)
         component.work.metrics.clear_trust_gauges()
         self._install_routes(component, self._loops)
+        self._built_with = config
+        self._report_faults(component, is_fallback=config is not self._follower.config)
+
+    def _report_faults(self, component: Component, *, is_fallback: bool) -> None:
+        config = self._follower.config
+        faults = list(component.find_faults())
+        if component.sender_routes:
+            faults += find_sender_faults(config, self._context.api_token)
+        for fault in faults:
+            log.error("secret unusable", vpd=fault.trust, error=fault.text)
+        if is_fallback:  # without the cause, which may be about another trust
+            text = f"{component.name} could not apply the new settings. Its log has the cause"
+            faults.append(ServiceFault(EVERY_TRUST, text))
+        served = [trust.vpd for trust in config.trusts]
+        self._follower.report_faults(group_for_storing(component.name, faults, served))
 
     async def _wait_for_current_settings(self) -> None:
         """Wait until the settings are current. If they are stale, the waiting consumer is about to be replaced."""

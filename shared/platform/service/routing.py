@@ -1,13 +1,17 @@
 """Binds a handler to the operation that declares its route."""
 
 import inspect
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterator, Mapping
+from contextlib import contextmanager
+from contextvars import ContextVar
+from dataclasses import dataclass
 from functools import wraps
-from typing import Annotated, Any, TypeVar
+from typing import Annotated, Any, Final, TypeVar
 
 from fastapi import APIRouter, HTTPException, Path, Query, Request, Response
 
 from shared.config import BridgeConfig, TrustConfig
+from shared.contracts.base import RequestModel
 from shared.contracts.operation import AnyOperation, Operation
 from shared.errors import DecisionError
 from shared.platform.service.auditing import audit_call
@@ -18,6 +22,32 @@ TrustLookup = Callable[[str], TrustConfig]
 
 Result = TypeVar("Result")
 Handler = Callable[..., Awaitable[Result]]
+
+
+@dataclass(frozen=True, slots=True)
+class _SuppliedFields:
+    operation: AnyOperation
+    values: Mapping[str, str]
+
+
+_SUPPLIED: Final[ContextVar[_SuppliedFields | None]] = ContextVar("supplied_fields", default=None)
+
+
+@contextmanager
+def supply_fields(operation: AnyOperation, values: Mapping[str, str]) -> Iterator[None]:
+    """Let a guard set fields of the request that an operation's handler receives, whatever the caller sent."""
+    reset = _SUPPLIED.set(_SuppliedFields(operation, values) if values else None)
+    try:
+        yield
+    finally:
+        _SUPPLIED.reset(reset)
+
+
+def _apply_supplied_fields(operation: AnyOperation, argument: object) -> object:
+    supplied = _SUPPLIED.get()
+    if supplied and supplied.operation is operation and isinstance(argument, RequestModel):
+        return argument.model_copy(update=supplied.values)
+    return argument
 
 
 def handle(
@@ -37,6 +67,7 @@ def handle(
     def bind(handler: Handler[Any]) -> Handler[Result]:
         @wraps(handler)
         async def endpoint(**arguments: object) -> object:
+            arguments = {name: _apply_supplied_fields(operation, value) for name, value in arguments.items()}
             async with audit_call(operation.audit, arguments):
                 try:
                     result = await handler(**arguments)

@@ -138,7 +138,7 @@ def make_app(name: str, build: Build, settings: Settings, config: BridgeConfig |
             async with reloader.running():
                 log.info("started", port=settings.port)
                 yield
-        except VirtualHostTakenError as error:
+        except (ConfigurationError, VirtualHostTakenError) as error:
             log.error("startup failed", code=error.code, error=error.sentence)  # noqa: TRY400 - keeps the advice
             raise
         finally:

@@ -69,7 +69,7 @@ def test_valid_settings_are_reloaded_live_and_invalid_ones_are_ignored(tmp_path:
         write_settings(tmp_path, name="Never", lms={"driver": "nothing of ours"})
         eventually_sync(lambda: "The previous settings are still active" in log.read_text("utf-8"))
         assert "Otherwise Called" in browser.get("/").text
-        eventually_sync(lambda: "settings files have errors" in browser.get("/").text)
+        eventually_sync(lambda: "settings are invalid or cannot be used" in browser.get("/").text)
 
 
 def test_a_trusts_console_signs_in_once_works_by_itself_and_gives_way_to_commands(tmp_path: Path) -> None:

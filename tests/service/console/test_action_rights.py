@@ -14,6 +14,7 @@ from services.console.web.access.rights import ROLES, SHARED_TOKEN_RIGHTS
 from shared.contracts import accounts, compliance, ingest, plan
 from shared.contracts.catalogue import list_commands as list_declared_commands
 from shared.contracts.rights import Right
+from shared.platform.service import routing
 from tests.service.console.guarded_bridge import (
     RELAY_KEY,
     SHARED,
@@ -102,10 +103,27 @@ async def test_masked_values_need_less_than_revealed_ones(site):
 
 async def test_a_managers_token_sees_only_their_organisations(site):
     manager = site.connect(get_token("manager"))
-    for within, status in ((WARD, 200), ("", 403), (f"{WARD},1", 403), ([WARD, ""], 403)):
+    for within, status in ((WARD, 200), (",", 403), (f"{WARD},1", 403), ([WARD, "1"], 403)):
         assert (await send(manager, compliance.LIST_PEOPLE, "", within=within)).status_code == status
     for name, operation in OFFERED.items():
-        assert (await send(manager, operation, "manager")).status_code == 403, name
+        is_refused = (await send(manager, operation, "manager")).status_code == 403
+        assert is_refused != (list_rights(operation) <= ROLES["manager"]), name
+
+
+@pytest.mark.parametrize("fields", [{}, {"within": ""}])
+async def test_a_managers_grant_supplies_the_organisations(site, fields, monkeypatch):
+    received, audit_call = [], routing.audit_call
+
+    def record_scope(audit, arguments):
+        received.extend(value.within for value in arguments.values() if hasattr(value, "within"))
+        return audit_call(audit, arguments)
+
+    monkeypatch.setattr(routing, "audit_call", record_scope)
+    for name, operation in OFFERED.items():
+        if "within" in operation.fields:
+            received.clear()
+            await send(site.connect(get_token("manager")), operation, "manager", **fields)
+            assert received in ([WARD, WARD], [WARD, [WARD]]), name  # at the console, and at the service behind it
 
 
 async def test_the_shared_token_decides_nothing_even_if_it_claims_to_be_the_console(site):

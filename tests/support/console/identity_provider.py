@@ -40,11 +40,14 @@ class FakeIdp:
         self.token = ""
         self.requests: list[httpx2.Request] = []
         self.status = 200
+        self.token_error: httpx2.Response | None = None
 
     def __call__(self, request: httpx2.Request) -> httpx2.Response:
         self.requests.append(request)
         if self.status != 200:
             return httpx2.Response(self.status)
+        if self.token_error is not None and request.method == "POST":
+            return self.token_error
         responses = {
             "/realm/.well-known/openid-configuration": self.discovery,
             "/realm/keys": {"keys": self.extra_keys + [key.as_dict(private=False) for key in self.keys]},
@@ -57,13 +60,15 @@ class FakeIdp:
         return jwt.encode(self.header, self.claims, self.sign_with, algorithms=[self.header["alg"]])
 
 
-def provider(idp: FakeIdp, **overrides: Any) -> IdentityProvider:
+def provider(
+    idp: FakeIdp, secret: str = "the secret", roles: tuple[str, ...] = ("operator",), **overrides: Any
+) -> IdentityProvider:
     settings = ConsoleSettings(
         address="https://console.example",
         sign_in=SignIn(issuer=ISSUER, client_id="console", **overrides),
-        grants=(Grant(group="operators", trust="991", roles=("operator",)),),
+        grants=tuple(Grant(group="operators", trust="991", roles=(role,)) for role in roles),
     )
-    return IdentityProvider(settings, lambda: "the secret", ["991", "992"], httpx2.MockTransport(idp))
+    return IdentityProvider(settings, lambda: secret, ["991", "992"], httpx2.MockTransport(idp))
 
 
 GROUPS_OVERAGE = {"_claim_names": {"groups": "src1"}, "_claim_sources": {"src1": {"endpoint": "https://graph.example"}}}

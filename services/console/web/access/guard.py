@@ -1,14 +1,18 @@
 """Authorises API requests by the rights that their operations declare. Tokens have the same roles as pages' users."""
 
 from collections.abc import AsyncIterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Final
 
 from fastapi import HTTPException, Request
 
+from services.console.web.access.oidc import read_client_secret
 from services.console.web.access.rights import ROLES, SHARED_TOKEN_RIGHTS, Caller, create_caller
 from shared.common.credentials import CONSOLE_TOKEN, SHARED_TOKEN, use_credential
-from shared.config.console import ConsoleSettings
+from shared.config.console import EVERY_TRUST, ConsoleSettings, ServiceToken
+from shared.config.secret_file import MIN_TOKEN_CHARACTERS
+from shared.contracts.board import LIST_MONTH_ENDS
 from shared.contracts.operation import AnyOperation
 from shared.contracts.rights import Right
 from shared.errors import ConfigurationError
@@ -20,9 +24,14 @@ from shared.platform.service.authentication import (
     create_unauthorized_error,
     get_operation,
     is_same_token,
+    is_shared_token,
 )
+from shared.platform.service.routing import supply_fields
+from shared.settings.service_faults import ServiceFault
 
 _FALSE: Final = ("false", "0", "no", "off", "n", "f")
+_SAME_FOR_ALL_ORGANISATIONS: Final = (LIST_MONTH_ENDS,)
+"""Operations that a manager may call although they have no ``within``."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,20 +43,35 @@ class ApiClient:
 
 
 def load_api_clients(settings: ConsoleSettings, served: Sequence[str]) -> list[ApiClient]:
-    """Return the configured API clients. Raises ConfigurationError if a token is unreadable or too short."""
+    """Return the API clients whose tokens are usable. ``find_access_faults`` reports the others."""
     clients = []
-    for token_settings in settings.tokens:
-        try:
-            token = read_secret(token_settings.token_file)
-        except ConfigurationError as error:
-            raise ConfigurationError(f"'console.tokens': {error.sentence}") from None
-        if len(token) < 20:
-            raise ConfigurationError(
-                f"'console.tokens': the token in {token_settings.token_file} must be at least 20 characters"
-            )
-        caller = create_caller(token_settings.name, token_settings.name, token_settings.grants, served)
-        clients.append(ApiClient(token, caller))
+    for entry in settings.tokens:
+        with suppress(ConfigurationError):
+            clients.append(ApiClient(_read_token(entry), create_caller(entry.name, entry.name, entry.grants, served)))
     return clients
+
+
+def find_access_faults(settings: ConsoleSettings) -> list[ServiceFault]:
+    """Return a fault for an unreadable client secret, and for an unusable token at each trust that it serves."""
+    faults = []
+    try:
+        read_client_secret(settings)
+    except ConfigurationError as error:
+        faults.append(ServiceFault(EVERY_TRUST, error.sentence))
+    for entry in settings.tokens:
+        try:
+            _read_token(entry)
+        except ConfigurationError as error:
+            text = f"'console.tokens': the token '{entry.name}' is refused: {error.sentence}"
+            faults += [ServiceFault(grant.trust, text) for grant in entry.grants]
+    return faults
+
+
+def _read_token(entry: ServiceToken) -> str:
+    token = read_secret(entry.token_file)
+    if len(token) < MIN_TOKEN_CHARACTERS:
+        raise ConfigurationError(f"the token in {entry.token_file} must be at least {MIN_TOKEN_CHARACTERS} characters")
+    return token
 
 
 def api_guard(bridge_token: str, clients: Sequence[ApiClient], *, shared_token_may_decide: bool = True) -> Guard:
@@ -61,7 +85,7 @@ def api_guard(bridge_token: str, clients: Sequence[ApiClient], *, shared_token_m
         """Deny by default: reject a missing token, a missing right or an undeclared route."""
         token = bearer.credentials if bearer is not None else ""
         caller = next((client.caller for client in clients if is_same_token(token, client.token)), None)
-        if caller is None and not is_same_token(token, bridge_token):
+        if caller is None and not is_shared_token(token, bridge_token):
             raise create_unauthorized_error()
         if (operation := get_operation(request)) is None:
             raise _create_forbidden_error(Right.INTERNAL)
@@ -69,14 +93,16 @@ def api_guard(bridge_token: str, clients: Sequence[ApiClient], *, shared_token_m
         rights = [operation.right]
         if "reveal" in operation.fields and str(fields.get("reveal", False)).lower() not in _FALSE:
             rights.append(operation.reveal_right)
+        supplied: dict[str, str] = {}
         for right in rights:
             if caller is not None:
-                _check_caller(caller, str(request.path_params.get("vpd", "")), right, operation, fields)
+                supplied |= _check_caller(caller, str(request.path_params.get("vpd", "")), right, operation, fields)
             elif right not in SHARED_TOKEN_RIGHTS:
                 raise _create_forbidden_error(right)
         if caller is None and operation.is_decision and not shared_token_may_decide:
             raise create_shared_token_error()
-        with use_credential(SHARED_TOKEN if caller is None else CONSOLE_TOKEN + caller.who):
+        credential = SHARED_TOKEN if caller is None else CONSOLE_TOKEN + caller.who
+        with use_credential(credential), supply_fields(operation, supplied):
             yield
 
     return check
@@ -84,16 +110,22 @@ def api_guard(bridge_token: str, clients: Sequence[ApiClient], *, shared_token_m
 
 def _check_caller(
     caller: Caller, vpd: str, right: Right, operation: AnyOperation, fields: Mapping[str, object]
-) -> None:
-    organisations = caller.organisations_for(vpd, right)
-    if organisations is not None:
-        if not organisations or "within" not in operation.fields:
-            raise _create_forbidden_error(right)
-        # An empty filter means the whole trust, and fails this test.
-        if not {*str(fields.get("within", "")).split(",")} <= {*organisations}:
-            raise HTTPException(403, f"this token sees only some organisations. Set within={','.join(organisations)}")
+) -> dict[str, str]:
+    """Raise 403 unless the caller may make the request. Return the fields that limit it to what they may see."""
+    if not caller.may(vpd, right):
+        raise _create_forbidden_error(right)
     if operation.method != "GET" and fields.get("who", caller.who) != caller.who:
         raise HTTPException(403, f"this token can only act as {caller.who}")
+    organisations = caller.organisations_for(vpd, right)
+    if organisations is None or operation in _SAME_FOR_ALL_ORGANISATIONS:
+        return {}
+    if "within" not in operation.fields:
+        raise _create_forbidden_error(right)
+    granted = ",".join(organisations)
+    within = str(fields.get("within") or granted)
+    if not set(within.split(",")) <= set(organisations):
+        raise HTTPException(403, f"this token sees only some organisations. Leave out 'within', or use {granted}")
+    return {"within": within}
 
 
 async def _read_fields(request: Request, operation: AnyOperation) -> Mapping[str, object]:

@@ -9,16 +9,17 @@ import hashlib
 import secrets
 from collections.abc import Callable, Mapping
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from functools import partial
 from typing import Any, Final
-from urllib.parse import urlencode, urlsplit
+from urllib.parse import quote_plus, urlencode, urlsplit
 
 import httpx2
 from joserfc import jwt
 from joserfc.errors import JoseError
 from joserfc.jwk import JWKRegistry, KeySet
 
-from services.console.web.access.rights import Caller, create_caller
+from services.console.web.access.rights import Caller, Identity, create_caller
 from services.console.web.access.sessions import PendingSignIn
 from shared.config import BridgeConfig
 from shared.config.console import ConsoleSettings, Grant, SignIn
@@ -30,6 +31,8 @@ from shared.network.tls import describe_failure
 ALGORITHMS: Final = ["RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "EdDSA"]
 TIMEOUT_SECONDS: Final = 10.0
 MAX_USER_ID_LENGTH: Final = 100
+MAX_HINT_LENGTH: Final = 3000
+"""A longer ID token is left out of the sign-out redirect, because proxies often allow only 4 KiB of headers."""
 
 
 class SignInError(BridgeError):
@@ -52,6 +55,12 @@ class ProviderUnavailableError(BridgeError):
 
     code = "SIGN_IN_UNAVAILABLE"
     retryable = True
+
+
+class ClientSecretError(BridgeError):
+    """Nobody can sign in, because the console's client secret is unreadable, wrong or expired."""
+
+    code = "SIGN_IN_CLIENT"
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,7 +115,11 @@ class IdentityProvider:
         return f"{parts.scheme}://{parts.netloc}"
 
     async def check(self) -> str:
-        """Fetch the provider's metadata and keys, and return its issuer. Raises ProviderUnavailableError."""
+        """Fetch the provider's metadata and keys, and return its issuer.
+
+        Raises ProviderUnavailableError, or ConfigurationError if the client secret cannot be read.
+        """
+        self._secret()
         _parse_key_set(await self._request_json("GET", (await self._discover()).keys))
         return self._settings.issuer
 
@@ -124,10 +137,10 @@ class IdentityProvider:
             "code_challenge": challenge,
             "code_challenge_method": "S256",
         }
-        return f"{endpoints.authorize}{'&' if '?' in endpoints.authorize else '?'}{urlencode(params)}"
+        return _add_query(endpoints.authorize, params)
 
     async def finish(self, pending: PendingSignIn, response: Mapping[str, str]) -> Caller:
-        """Complete a sign-in and return the user. Raises SignInError or ProviderUnavailableError.
+        """Complete a sign-in and return the user. Raises SignInError, ClientSecretError or ProviderUnavailableError.
 
         GroupsOmittedError, a SignInError, should be shown to the user.
         """
@@ -140,7 +153,8 @@ class IdentityProvider:
         if "error" in response or not response.get("code"):
             raise SignInError("the identity provider rejected the sign-in")
         tokens = await self._redeem_code(endpoints, response["code"], pending.verifier)
-        claims = await self._validate_id_token(endpoints, str(tokens.get("id_token", "")), pending.nonce)
+        id_token = str(tokens.get("id_token", ""))
+        claims = await self._validate_id_token(endpoints, id_token, pending.nonce)
         if self._settings.groups_claim not in claims and endpoints.userinfo:
             claims = await self._fetch_userinfo(endpoints, str(tokens.get("access_token", "")), claims)
         if self._are_groups_omitted(claims):
@@ -148,7 +162,13 @@ class IdentityProvider:
                 "the identity provider omitted the user's groups because there are too many. Assign roles with app "
                 "roles instead"
             )
-        return self._caller_from_claims(claims)
+        return self._caller_from_claims(claims, id_token)
+
+    def grant_roles(self, who: str, name: str, identity: Identity) -> Caller:
+        """Return the user with the roles that the current settings give their groups."""
+        groups = identity.groups if identity.issuer == self._settings.issuer else ()
+        grants = [grant for grant in self._grants if grant.group in groups]
+        return replace(create_caller(who, name, grants, self._served), identity=identity)
 
     def _are_groups_omitted(self, claims: Mapping[str, Any]) -> bool:
         claim, elsewhere = self._settings.groups_claim, claims.get("_claim_names")
@@ -157,7 +177,7 @@ class IdentityProvider:
         named = isinstance(elsewhere, Mapping) and claim in elsewhere
         return named or (claim == "groups" and claims.get("hasgroups") in (True, "true"))
 
-    async def sign_out(self) -> str:
+    async def sign_out(self, identity: Identity | None = None) -> str:
         """Return the provider's end-session URL; empty if it has none or the setting is off."""
         if not self._settings.sign_out_everywhere:
             return ""
@@ -168,9 +188,11 @@ class IdentityProvider:
             "client_id": self._settings.client_id,
             "post_logout_redirect_uri": f"{self._address}/signed-out",
         }
-        return f"{endpoints.sign_out}?{urlencode(params)}"
+        if identity and len(identity.id_token) <= MAX_HINT_LENGTH:
+            params["id_token_hint"] = identity.id_token
+        return _add_query(endpoints.sign_out, params)
 
-    def _caller_from_claims(self, claims: Mapping[str, Any]) -> Caller:
+    def _caller_from_claims(self, claims: Mapping[str, Any], id_token: str) -> Caller:
         who = claims.get(self._settings.person_claim)
         if not isinstance(who, str) or not who.strip():
             raise SignInError("the identity provider did not identify the user")
@@ -181,9 +203,11 @@ class IdentityProvider:
             if isinstance(groups_claim, str)
             else {group for group in groups_claim if isinstance(group, str)}
         )
-        grants = [grant for grant in self._grants if grant.group in groups]
+        granted = sorted(groups & {grant.group for grant in self._grants})
         display_name = name if isinstance(name, str) and name else who
-        return create_caller(who[:MAX_USER_ID_LENGTH], display_name, grants, self._served)
+        return self.grant_roles(
+            who[:MAX_USER_ID_LENGTH], display_name, Identity(self._settings.issuer, granted, id_token)
+        )
 
     async def _discover(self) -> _Endpoints:
         if self._endpoints is None:
@@ -212,10 +236,15 @@ class IdentityProvider:
             "code_verifier": verifier,
             "client_id": self._settings.client_id,
         }
-        secret = self._secret()
+        try:
+            secret = self._secret()
+        except ConfigurationError as error:
+            raise ClientSecretError(error.sentence) from None
+        login = None
         if secret and endpoints.secret_in_body:
             form["client_secret"] = secret
-        login = httpx2.BasicAuth(self._settings.client_id, secret) if secret and not endpoints.secret_in_body else None
+        elif secret:  # RFC 6749, section 2.3.1: both parts are form-encoded first
+            login = httpx2.BasicAuth(quote_plus(self._settings.client_id), quote_plus(secret))
         return await self._request_json("POST", endpoints.token, data=form, auth=login)
 
     async def _validate_id_token(self, endpoints: _Endpoints, token: str, nonce: str) -> dict[str, Any]:
@@ -268,10 +297,30 @@ class IdentityProvider:
                 f"the request to the identity provider failed ({describe_failure(error)})"
             ) from None
         if response.status_code in (400, 401) and method == "POST":
-            raise SignInError("the identity provider rejected the authorisation code")
+            raise _create_token_error(response)
         if not isinstance(body, dict):
             raise ProviderUnavailableError(f"the identity provider returned {response.status_code}")
         return body
+
+
+def _add_query(url: str, params: Mapping[str, str]) -> str:
+    separator = "&" if "?" in url else "?"
+    return url + separator + urlencode(params)
+
+
+def _create_token_error(response: httpx2.Response) -> BridgeError:
+    """Tell a rejected client from a rejected code (RFC 6749, section 5.2)."""
+    reason = ""
+    with suppress(ValueError, LookupError, TypeError):
+        reason = response.json()["error"]
+    if reason in ("invalid_client", "unauthorized_client") or (
+        response.status_code == 401 and reason != "invalid_grant"
+    ):
+        return ClientSecretError(
+            "the identity provider rejected the console's client ID or secret, which may have expired. Save a new "
+            "secret in 'console.sign_in.client_secret_file'"
+        )
+    return SignInError("the identity provider rejected the authorisation code")
 
 
 def _parse_key_set(document: Mapping[str, Any]) -> KeySet:
@@ -294,18 +343,19 @@ def _require_endpoint(metadata: Mapping[str, Any], name: str, issuer: str) -> st
     return url
 
 
+def read_client_secret(console: ConsoleSettings) -> str:
+    """Return the client secret, if one is configured. Raises ConfigurationError if it cannot be read."""
+    if console.sign_in is None or console.sign_in.client_secret_file is None:
+        return ""
+    try:
+        return read_secret(console.sign_in.client_secret_file)
+    except ConfigurationError as error:
+        raise ConfigurationError(f"'console.sign_in.client_secret_file': {error.sentence}") from None
+
+
 def create_identity_provider(config: BridgeConfig) -> IdentityProvider | None:
-    """Return the configured identity provider. Raises ConfigurationError if its secret cannot be read."""
+    """Return the configured identity provider."""
     console = config.console
     if console.sign_in is None:
         return None
-    path = console.sign_in.client_secret_file
-
-    def read_client_secret() -> str:
-        try:
-            return read_secret(path) if path else ""
-        except ConfigurationError as error:
-            raise ConfigurationError(f"'console.sign_in.client_secret_file': {error.sentence}") from None
-
-    read_client_secret()
-    return IdentityProvider(console, read_client_secret, [trust.vpd for trust in config.trusts])
+    return IdentityProvider(console, partial(read_client_secret, console), [trust.vpd for trust in config.trusts])

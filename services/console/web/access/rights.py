@@ -44,6 +44,16 @@ SHARED_TOKEN_RIGHTS: Final = frozenset(Right) - {Right.APPROVE, Right.INTERNAL}
 
 
 @dataclass(frozen=True, slots=True)
+class Identity:
+    """What an identity provider said about a user at sign-in."""
+
+    issuer: str
+    groups: Sequence[str]
+    """Only those that had a grant."""
+    id_token: str = field(repr=False)
+
+
+@dataclass(frozen=True, slots=True)
 class Caller:
     """An authenticated user or API client."""
 
@@ -55,6 +65,8 @@ class Caller:
     """Roles by trust. Trusts that are not listed are hidden from the caller."""
     organisations: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """The organisations that the role ``manager`` is limited to, by trust."""
+    identity: Identity | None = None
+    """None for a token, a folder's user, and a session that began before release 0.4."""
 
     def rights(self, vpd: str) -> frozenset[Right]:
         """Return the caller's rights at a trust, or in part of it. A manager of no organisation has none."""

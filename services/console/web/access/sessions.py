@@ -6,7 +6,7 @@ Timestamps use real time, not the business clock: a rehearsal that stops the clo
 import hashlib
 import secrets
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from datetime import UTC, datetime, timedelta
 from typing import Final
 
@@ -15,7 +15,7 @@ from sqlalchemy.dialects.postgresql import insert as upsert
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from services.console.schema import ATTEMPTS, AUDIT_EVENTS, SESSIONS, SIGN_INS
-from services.console.web.access.rights import ALL_ROLES, Caller
+from services.console.web.access.rights import ALL_ROLES, Caller, Identity
 from shared.common.request_context import use_request
 from shared.config.console import SessionLimits
 
@@ -84,6 +84,7 @@ class SessionStore:
                         vpd: {"roles": sorted(roles), "organisations": list(caller.organisations.get(vpd, ()))}
                         for vpd, roles in caller.roles.items()
                     },
+                    identity=asdict(caller.identity) if caller.identity else None,
                     csrf=secrets.token_urlsafe(32),
                     started_at=now,
                     seen_at=now,
@@ -111,7 +112,8 @@ class SessionStore:
         grants = row.grants or {vpd: {"roles": names, "organisations": []} for vpd, names in row.roles.items()}
         roles = {vpd: frozenset(ALL_ROLES).intersection(grant["roles"]) for vpd, grant in grants.items()}
         organisations = {vpd: tuple(grant["organisations"]) for vpd, grant in grants.items() if grant["organisations"]}
-        return Session(row.id, Caller(row.who, row.name, roles, organisations), row.csrf)
+        identity = Identity(**row.identity) if row.identity else None
+        return Session(row.id, Caller(row.who, row.name, roles, organisations, identity), row.csrf)
 
     async def close(self, session: Session) -> None:
         """End a session."""
@@ -163,6 +165,12 @@ class SessionStore:
             )
             number: int | None = await connection.scalar(counted)
         return (number or 0) <= max_attempts
+
+    async def discount_attempt(self, subject: str) -> None:
+        """Take a successful attempt off the count. Failed ones stay, so signing in cannot hide them."""
+        is_counted = (ATTEMPTS.c.vpd == NO_TRUST) & (ATTEMPTS.c.id == hash_secret(subject)) & (ATTEMPTS.c.number > 0)
+        async with self._engine.begin() as connection:
+            await connection.execute(update(ATTEMPTS).where(is_counted).values(number=ATTEMPTS.c.number - 1))
 
     async def reset_attempts(self, subject: str) -> None:
         """Reset the attempt count after a successful sign-in."""

@@ -6,18 +6,27 @@ from urllib.parse import urlsplit
 import structlog
 from starlette.responses import RedirectResponse, Response
 
-from services.console.web.access.oidc import GroupsOmittedError, ProviderUnavailableError, SignInError
+from services.console.web.access.oidc import (
+    ClientSecretError,
+    GroupsOmittedError,
+    ProviderUnavailableError,
+    SignInError,
+)
 from services.console.web.access.rights import Caller, OpenAccess
 from services.console.web.access.sessions import NO_TRUST
 from services.console.web.context import Page, PageError, PageRequest
 
 MAX_ATTEMPTS_PER_ACCOUNT: Final = 5
 MAX_ATTEMPTS_PER_IP: Final = 100
-"""The limit on attempts per window. Many users may share one IP address."""
+"""The limit on failed or unfinished attempts per window. Many users may share one IP address."""
 
 GROUPS_OMITTED_MESSAGE: Final = (
     "You are in too many groups for your organisation's sign-in service to list them. Ask your ESR Bridge "
     "administrator to give you an app role instead."
+)
+
+CLIENT_SECRET_MESSAGE: Final = (
+    "Nobody can sign in at the moment. Ask your ESR Bridge administrator to check the console's client secret."  # noqa: S105
 )
 
 TOO_MANY_ATTEMPTS_MESSAGE: Final = "There have been too many sign-in attempts. Try again in 15 minutes."
@@ -79,6 +88,9 @@ async def callback(context: PageRequest) -> Response:
         return _render_form(context, 403, "This sign-in has expired or was started in another browser. Sign in again.")
     try:
         caller = await site.provider.finish(pending, dict(context.request.query_params))
+    except ClientSecretError as error:
+        log.error("sign-in", code=error.code, error=error.sentence)  # noqa: TRY400 - keeps the advice
+        return _render_form(context, 503, CLIENT_SECRET_MESSAGE)
     except SignInError as error:
         log.warning("sign-in", code=error.code, error=error.sentence)
         await site.sessions.record_audit(NO_TRUST, "", "sign-in refused", why=error.sentence)
@@ -105,7 +117,7 @@ async def sign_out(context: PageRequest) -> Response:
     target = "/signed-out"
     if site.provider is not None:
         try:
-            target = await site.provider.sign_out() or target
+            target = await site.provider.sign_out(context.caller.identity) or target
         except ProviderUnavailableError as error:
             log.warning("sign-out", code=error.code, error=error.sentence)
     response = RedirectResponse(target, 303)
@@ -128,6 +140,7 @@ def safe_path(path: str) -> str:
 async def _start_session(context: PageRequest, caller: Caller, path: str) -> Response:
     if context.session is not None:
         await context.site.sessions.close(context.session)
+    await context.site.sessions.discount_attempt(_name_address(context))
     response = RedirectResponse(safe_path(path), 303)
     context.site.set_cookie(response, "session", await context.site.sessions.open(caller))
     context.site.delete_cookie(response, "form")
@@ -135,8 +148,12 @@ async def _start_session(context: PageRequest, caller: Caller, path: str) -> Res
 
 
 async def _count_ip_attempt(context: PageRequest) -> bool:
+    return await context.site.sessions.count_attempt(_name_address(context), MAX_ATTEMPTS_PER_IP)
+
+
+def _name_address(context: PageRequest) -> str:
     client = context.request.client
-    return await context.site.sessions.count_attempt(f"address {client.host if client else ''}", MAX_ATTEMPTS_PER_IP)
+    return f"address {client.host if client else ''}"
 
 
 def _render_form(context: PageRequest, status: int, problem: str) -> Response:

@@ -277,7 +277,7 @@ def summarise_accounts(data: NightData, today: date) -> SummarySection:
 
 def summarise_settings(faults: Sequence[str], *, acknowledged: bool = False) -> SummarySection:
     """Summarise settings errors, which leave the previous settings active."""
-    sentence = "This trust's settings files have errors. The previous settings are still active."
+    sentence = "Some of this trust's settings are invalid or cannot be used, so they are not active."
     return SummarySection(
         "settings", "Settings", "wait" if acknowledged else "act", sentence, page="settings", notes=faults
     )

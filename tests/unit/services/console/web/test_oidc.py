@@ -26,7 +26,7 @@ async def test_valid_callback_signs_in_with_the_roles_of_the_groups() -> None:
     params = parse_qs(redeemed.content.decode())
     assert params["code_verifier"] == [PENDING.verifier]
     assert params["redirect_uri"] == ["https://console.example/sign-in/callback"]
-    assert redeemed.headers["authorization"] == "Basic " + base64.b64encode(b"console:the secret").decode()
+    assert redeemed.headers["authorization"] == "Basic " + base64.b64encode(b"console:the+secret").decode()
     assert b"the+secret" not in redeemed.content
 
 
@@ -236,3 +236,10 @@ async def test_sign_out_redirects_to_the_provider_when_configured() -> None:
     assert await provider(idp, sign_out_everywhere=False).sign_out() == ""
     del idp.discovery["end_session_endpoint"]
     assert await provider(idp).sign_out() == ""
+
+
+async def test_the_client_secret_is_form_encoded() -> None:
+    idp = FakeIdp()
+    await provider(idp, secret="a+b/c=%:£").finish(PENDING, CALLBACK)
+    (login,) = [request.headers["authorization"] for request in idp.requests if request.method == "POST"]
+    assert base64.b64decode(login.split()[1]) == b"console:a%2Bb%2Fc%3D%25%3A%C2%A3"
