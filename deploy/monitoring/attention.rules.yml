@@ -374,7 +374,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: the trust's settings are not valid, so its previous settings are still active ({{ $value }} in total)"
+          summary: "Trust {{ $labels.vpd }}: some of the trust's settings are invalid or cannot be used, so they are not active ({{ $value }} in total)"
           description: "Run `esrbridge check` and fix the errors it lists."
           runbook_url: docs/runbook.md#settingsfaulty
       - alert: ProfileIncomplete

@@ -3,10 +3,9 @@
 Messages contain dates but no personal data. Rows with a code in ``WITHHOLD_CODES`` should not be sent.
 """
 
-from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator
 from dataclasses import dataclass
-from datetime import date, datetime
+from datetime import datetime
 from typing import Final
 
 from services.competency.renewal.esr_expiry import Expiry
@@ -110,7 +109,7 @@ class RenewalCode(codes.Code):
     TWICE_IN_FILE = (
         "RW16",
         "a file has 2 rows for the same person and certification",
-        "Not sent together.",
+        "Not raised: the bridge puts only 1 such row in a file.",
     )
     CURRENT_IN_FILE = (
         "RW17",
@@ -118,7 +117,7 @@ class RenewalCode(codes.Code):
             "a row repeats the current completion date: combined with a newer row, it destroys other people's "
             "completions in the file"
         ),
-        "Not sent.",
+        "Not raised: the bridge never puts both rows in a file.",
     )
     NOT_SHOWN = (
         "RW18",
@@ -146,8 +145,6 @@ WITHHOLD_CODES: Final = frozenset(
         RenewalCode.HELD_ALREADY,
         RenewalCode.STALE_FOR_UNCERTIFIED,
         RenewalCode.INCONSISTENT,
-        RenewalCode.TWICE_IN_FILE,
-        RenewalCode.CURRENT_IN_FILE,
     }
 )
 
@@ -177,33 +174,6 @@ def upload_warnings(
         results += _date_warnings(record, renewal, upload, after)
         results += _hourly_task_warnings(predict_state(record, renewal, upload, now))
         results += _esr_mismatch_warnings(after, esr_expiry)
-    return tuple(results)
-
-
-def file_warnings(
-    rows: Sequence[tuple[str, str, date]], current: Mapping[tuple[str, str], date]
-) -> tuple[tuple[int, RenewalWarning], ...]:
-    """Return the warnings for the rows of one file, with their indexes.
-
-    A row is a person, a certification and a UK completion date. ``current`` holds the dates now certified. A file with
-    both a person's current date and a newer one aborts midway and loses other people's completions.
-    """
-    row_counts = Counter(row[:2] for row in rows)
-    results = []
-    for index, (person, certification, day) in enumerate(rows):
-        if row_counts[person, certification] > 1:
-            results.append(
-                (
-                    index,
-                    RenewalWarning(RenewalCode.TWICE_IN_FILE, "The file has more than one row for this certification."),
-                )
-            )
-        if current.get((person, certification)) == day:
-            text = (
-                f"The person is already certified in the LMS on {day}. Combined with a newer row, this destroys "
-                "completions."
-            )
-            results.append((index, RenewalWarning(RenewalCode.CURRENT_IN_FILE, text)))
     return tuple(results)
 
 

@@ -22,7 +22,6 @@ from services.competency.renewal.renewal_warnings import (
     WITHHOLD_CODES,
     RenewalCode,
     RenewalWarning,
-    file_warnings,
     upload_warnings,
 )
 from services.competency.renewal.totara_expiry import RenewalRules
@@ -131,16 +130,6 @@ def test_a_completion_before_the_window_leaves_the_expiry_and_says_so() -> None:
     row = warnings_for(certified("2025-08-01", EXPIRY), upload("2026-02-20"), EXPIRY)
     text = "It was completed before the window opened, so the expiry date is still 2026-08-01."
     assert row == [RenewalWarning(RenewalCode.BEFORE_WINDOW, text)]
-
-
-def test_duplicate_rows_and_current_dates_are_reported_by_index() -> None:
-    rows = [("a", "F", date(2026, 1, 1)), ("b", "F", date(2026, 1, 2)), ("a", "F", date(2026, 2, 1))]
-    reported = file_warnings(rows, {("a", "F"): date(2026, 1, 1), ("b", "G"): date(2026, 1, 2)})
-    assert [(index, warning.code) for index, warning in reported] == [
-        (0, RenewalCode.TWICE_IN_FILE),
-        (0, RenewalCode.CURRENT_IN_FILE),
-        (2, RenewalCode.TWICE_IN_FILE),
-    ]
 
 
 def test_informational_codes_do_not_withhold_a_row() -> None:
