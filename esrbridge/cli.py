@@ -47,7 +47,7 @@ MENU: Final = {
     },
     "Report and administer": {
         "reports": "Report on compliance, new starters and the audit trail.",
-        "admin": "Run and migrate services, rerun nightly steps, test notifications, export or delete a trust.",
+        "admin": "Run and migrate services, rerun nightly steps, test notifications, move or delete a trust.",
     },
 }
 """What ``--help`` lists, by task. It is plain data so that ``--help`` imports no command."""
@@ -99,6 +99,9 @@ COMMANDS: Final = {
     "admin serve": "running.serve",
     "admin migrate": "running.migrate",
     "admin export": "running.export",
+    "admin import": "moving.import_trust",
+    "admin pause": "moving.pause",
+    "admin resume": "moving.resume",
     "admin forget": "running.forget",
     "admin simulate": "folders.simulate",
     "admin samples": "readiness.samples",

@@ -49,7 +49,7 @@ def select_trusts(config: BridgeConfig, vpd: str) -> list[TrustConfig]:
 
     Raises ConfigurationError if the VPD is unknown.
     """
-    trusts = [trust for trust in config.trusts if vpd in ("", trust.vpd)]
+    trusts = [trust for trust in config.listed if vpd in ("", trust.vpd)]
     if vpd and not trusts:
         raise ConfigurationError(f"trust {vpd} not found in bridge.yaml. Configured trusts: {_format_vpds(config)}")
     return trusts
@@ -58,17 +58,21 @@ def select_trusts(config: BridgeConfig, vpd: str) -> list[TrustConfig]:
 def select_single_vpd(config: BridgeConfig, vpd: str) -> str:
     """Return the VPD of the specified trust, defaulting to the only configured trust.
 
-    Raises ConfigurationError if the VPD is unknown or the choice is ambiguous.
+    Raises ConfigurationError if the VPD is unknown or paused, or the choice is ambiguous.
     """
     trusts = select_trusts(config, vpd)
     if len(trusts) != 1:
         raise ConfigurationError(f"use --trust to choose a trust from bridge.yaml: {_format_vpds(config)}")
+    if trusts[0] in config.paused:
+        raise ConfigurationError(
+            f"trust {trusts[0].vpd} is paused or has been handed over. Use its new home, or `esrbridge admin resume`"
+        )
     return trusts[0].vpd
 
 
 def _format_vpds(config: BridgeConfig) -> str:
-    named = [trust.vpd for trust in config.trusts[:MAX_LISTED_TRUSTS]]
-    more = len(config.trusts) - len(named)
+    named = [trust.vpd for trust in config.listed[:MAX_LISTED_TRUSTS]]
+    more = len(config.listed) - len(named)
     return ", ".join(named) + (f" and {more} more" if more else "")
 
 

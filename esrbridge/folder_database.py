@@ -16,7 +16,7 @@ from shared.config import BridgeConfig
 from shared.db.engine import make_engine
 from shared.db.releases import MIGRATION_PACKAGES, SERVICES, get_head_revision
 from shared.db.rights.roles import DEFAULT_ROLES
-from shared.settings import live_trusts
+from shared.settings import live_trusts, pauses
 
 _REVISIONS: Final = ", ".join(
     f"(SELECT max(version_num) FROM {schema}.alembic_version)"  # noqa: S608 - made of constants
@@ -85,6 +85,8 @@ async def _set_comment(database: AsyncEngine, comment: str) -> None:
 
 
 async def apply_go_lives(database: AsyncEngine, config: BridgeConfig) -> BridgeConfig:
-    """Return a folder's settings with the trusts live whose go-live was approved."""
+    """Return a folder's settings with the trusts live whose go-live was approved, and without the paused ones."""
     async with database.connect() as connection:
-        return await live_trusts.apply_to(await connection.execution_options(isolation_level="AUTOCOMMIT"), config)
+        await connection.execution_options(isolation_level="AUTOCOMMIT")
+        config = await live_trusts.apply_to(connection, config)
+        return config.apply_pauses(await pauses.load_all(connection))

@@ -1,7 +1,6 @@
 """``esrbridge export``: writes one trust's data to a ZIP file."""
 
-import asyncio
-import getpass
+import hashlib
 import json
 import os
 from collections.abc import Iterator
@@ -9,22 +8,32 @@ from contextlib import contextmanager
 from datetime import datetime
 from pathlib import Path
 from typing import Any
-from uuid import uuid4
-from zipfile import ZIP_DEFLATED, ZipFile
+from zipfile import ZIP_DEFLATED, ZipFile, ZipInfo
 
+import msgspec
 from sqlalchemy import text
-from sqlalchemy.ext.asyncio import AsyncConnection
+from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from esrbridge.folder import CONFIG, STATE, archive_of
 from esrbridge.folder_lock import lock_folder
 from esrbridge.local.postgres import postgres
-from services.console.audit_store import insert_entry
+from esrbridge.moving import trust_files
+from esrbridge.moving.export_file import (
+    ARCHIVE_PREFIX,
+    CHUNK_BYTES,
+    CONTENTS,
+    FOLDER_PREFIX,
+    MANIFEST,
+    Member,
+    name_table_member,
+)
+from esrbridge.moving.home import audit
+from services.ingest.arrival.inbox_scanner import display_name
 from shared.common.atomic_files import create_private_file
 from shared.common.upgrade import RELEASE
 from shared.db.engine import make_engine
-from shared.db.export_trust import list_trust_tables, stream_rows
+from shared.db.export_trust import TrustTable, copy_rows, list_trust_tables, read_revisions
 from shared.errors import ConfigurationError
-from shared.messaging.audit import AuditEntry
 from shared.network.transport.local import translate_storage_errors
 
 Manifest = dict[str, Any]
@@ -35,85 +44,131 @@ async def export_folder(folder: Path, vpd: str, file: Path, why: str, now: datet
     if not (folder / STATE / "postgres").is_dir():
         raise ConfigurationError(f"{folder} has no data. Give the folder that contains {CONFIG} and '{STATE}'")
     with lock_folder(folder), postgres(folder / STATE / "postgres", prefer_wheel=True) as server:
-        return await export_trust(server.url, archive_of(folder) if raw else None, vpd, file, why, now)
+        return await export_trust(server.url, archive_of(folder) if raw else None, vpd, file, why, now, folder)
 
 
-async def export_trust(url: str, archive: Path | None, vpd: str, file: Path, why: str, now: datetime) -> Manifest:
-    """Write the file and audit it. Raises ConfigurationError if the file exists or the trust has no data."""
+async def export_trust(
+    url: str, archive: Path | None, vpd: str, file: Path, why: str, now: datetime, files: Path | None = None
+) -> Manifest:
+    """Export a trust from the database at ``url``, as ``write_export`` does."""
     engine = make_engine(url, name="esrbridge-export", statement_seconds=None)
     try:
-        with _create_zip(file) as bundle:
-            async with engine.connect() as connection:
-                # One snapshot, although the services go on working. Row security must fail rather than hide rows.
-                await connection.execute(text("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ READ ONLY"))
-                await connection.execute(text("SET LOCAL row_security = off"))
-                rows = await _write_tables(connection, vpd, bundle)
-            if not any(rows.values()):
-                raise ConfigurationError(f"nothing is stored for trust {vpd}. Check the VPD")
+        return await write_export(engine, vpd, file, why, now, archive, files)
+    finally:
+        await engine.dispose()
+
+
+async def write_export(
+    engine: AsyncEngine,
+    vpd: str,
+    file: Path,
+    why: str,
+    now: datetime,
+    archive: Path | None,
+    files: Path | None,
+    *,
+    is_final: bool = False,
+) -> Manifest:
+    """Write the file and audit it. Raises ConfigurationError if the file exists or the trust has no data.
+
+    ``is_final`` is for a trust that has been handed over, whose unread files go with it.
+    """
+    with _create_zip(file) as bundle:
+        writer = _MemberWriter(bundle)
+        async with engine.connect() as connection:
+            # One snapshot, although the services go on working. Row security must fail rather than hide rows.
+            await connection.execute(text("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ READ ONLY"))
+            await connection.execute(text("SET LOCAL row_security = off"))
+            tables = await list_trust_tables(connection)
+            rows = {table.label: await writer.add_table(connection, table, vpd) for table in tables}
+            revisions = await read_revisions(connection)
+            unread = await trust_files.list_unread(connection, vpd, files / vpd) if files and is_final else []
+        if not any(rows.values()):
+            raise ConfigurationError(f"nothing is stored for trust {vpd}. Check the VPD")
+        with translate_storage_errors():
+            if files:
+                writer.add_files(FOLDER_PREFIX, files / vpd, trust_files.list_markers(files / vpd) + unread)
             manifest = {
                 "vpd": vpd,
                 "exported_at": now.isoformat(),
                 "version": RELEASE,
                 "rows": rows,
-                "raw_files": await asyncio.to_thread(_write_raw_files, archive / vpd, bundle) if archive else None,
+                "raw_files": writer.add_archive(archive / vpd) if archive else None,
+                "revisions": revisions,
+                "handed_over": is_final,
             }
-            bundle.writestr("manifest.json", json.dumps(manifest, indent=2))
-            async with engine.begin() as connection:
-                await insert_entry(connection, _build_audit_entry(vpd, why, now), service="")
-    finally:
-        await engine.dispose()
+            writer.finish(manifest)
+        async with engine.begin() as connection:
+            await audit(connection, vpd, "exported the trust's data", why, now)
     return manifest
+
+
+def require_new_file(file: Path) -> None:
+    """Raise ConfigurationError if an export would overwrite a file."""
+    if os.path.lexists(file):
+        raise ConfigurationError(f"{file} already exists. Choose another name")
 
 
 @contextmanager
 def _create_zip(file: Path) -> Iterator[ZipFile]:
     """Yield a ZIP file that gets its name only once it is complete."""
-    if os.path.lexists(file):
-        raise ConfigurationError(f"{file} already exists. Choose another name")
+    require_new_file(file)
     part = file.with_name(f".{file.name}.part")
     with translate_storage_errors():
         output = create_private_file(part)
     try:
-        with output, ZipFile(output, "w", ZIP_DEFLATED, strict_timestamps=False) as bundle:
-            yield bundle
+        with output:
+            with ZipFile(output, "w", ZIP_DEFLATED) as bundle:
+                yield bundle
+            output.flush()
+            os.fsync(output.fileno())  # an import deletes the rows next
         part.replace(file)
     finally:
         part.unlink(missing_ok=True)
 
 
-async def _write_tables(connection: AsyncConnection, vpd: str, bundle: ZipFile) -> dict[str, int]:
-    counts = {}
-    for table in await list_trust_tables(connection):
-        name = table.name.replace('"', "")
-        counts[name] = 0
-        with bundle.open(f"tables/{name}.jsonl", "w", force_zip64=True) as member:
-            async for rows in stream_rows(connection, table, vpd):
+class _MemberWriter:
+    """Adds members to an export, and lists them with their checksums."""
+
+    def __init__(self, bundle: ZipFile) -> None:
+        self._bundle = bundle
+        self._contents: dict[str, Member] = {}
+
+    async def add_table(self, connection: AsyncConnection, table: TrustTable, vpd: str) -> int:
+        """Add a trust's rows, and return their number."""
+        name, digest = name_table_member(table.label), hashlib.sha256()
+        with self._bundle.open(name, "w", force_zip64=True) as member:
+
+            async def write(chunk: bytes) -> None:
+                digest.update(chunk)
                 with translate_storage_errors():
-                    member.write("".join(f"{row}\n" for row in rows).encode())
-                counts[name] += len(rows)
-    return counts
+                    member.write(chunk)
 
+            count = await copy_rows(connection, table, vpd, write)
+        self._contents[name] = Member(digest.hexdigest())
+        return count
 
-def _write_raw_files(folder: Path, bundle: ZipFile) -> int:
-    with translate_storage_errors():
-        # Unlike a glob, this raises an error for a folder that cannot be read.
-        paths = sorted(path for path in folder.iterdir() if path.suffix == ".dat") if folder.exists() else []
+    def add_archive(self, folder: Path) -> int:
+        """Add a trust's archive, and return the number of received files."""
+        raw = trust_files.list_raw_files(folder)
+        self.add_files(ARCHIVE_PREFIX, folder, raw + trust_files.list_archive_records(folder))
+        return len(raw)
+
+    def add_files(self, prefix: str, folder: Path, paths: list[Path]) -> None:
+        """Add files under their paths within ``folder``."""
         for path in paths:
-            bundle.write(path, f"raw/{path.name}")
-    return len(paths)
+            name = Path(prefix, path.parent.relative_to(folder), display_name(path)).as_posix()
+            entry, digest = ZipInfo.from_file(path, name, strict_timestamps=False), hashlib.sha256()
+            entry.compress_type = ZIP_DEFLATED
+            with path.open("rb") as source, self._bundle.open(entry, "w") as member:
+                while chunk := source.read(CHUNK_BYTES):
+                    digest.update(chunk)
+                    member.write(chunk)
+            self._contents[name] = Member(digest.hexdigest(), path.stat().st_mtime_ns)
 
-
-def _build_audit_entry(vpd: str, why: str, now: datetime) -> AuditEntry:
-    return AuditEntry(
-        id=uuid4().hex,
-        vpd=vpd,
-        at=now,
-        service="console",
-        request_id="",
-        who=getpass.getuser(),
-        credential="",
-        action="exported the trust's data",
-        outcome="done",
-        why=why,
-        subject="",
-    )
+    def finish(self, manifest: Manifest) -> None:
+        """Add the manifest and the list of members."""
+        content = json.dumps(manifest, indent=2).encode()
+        self._bundle.writestr(MANIFEST, content)
+        self._contents[MANIFEST] = Member(hashlib.sha256(content).hexdigest())
+        self._bundle.writestr(CONTENTS, msgspec.json.encode(self._contents))

@@ -25,6 +25,17 @@ groups:
           summary: "Trust {{ $labels.vpd }}: work has stopped on its way to the LMS or ESR ({{ $value }} in total; {{ $labels.code }})"
           description: "Run `esrbridge doctor`, and fix what it or the code names. The bridge then continues by itself."
           runbook_url: docs/runbook.md#workstopped
+      - alert: TrustPaused
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="trust-paused"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: critical
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: the trust is paused or has been handed over, so nothing is read or written for it here ({{ $value }} in total)"
+          description: "If it has moved, remove it from the settings. To serve it here, run `esrbridge admin resume`."
+          runbook_url: docs/runbook.md#trustpaused
       - alert: FileLate
         expr: >-
           max by (vpd) (esrbridge_attention{what="file-late"}

@@ -8,6 +8,7 @@ from typing import Annotated
 
 import typer
 
+from esrbridge.commands.moving import Files, build_request, choose_disks
 from esrbridge.commands.options import JsonOption, Why, exit_on_error, print_json, returns, run_async
 
 
@@ -45,7 +46,7 @@ def migrate(
     typer.echo("the database is up to date")
 
 
-@returns(note="the content of `manifest.json`")
+@returns(note="the content of `manifest.json`, and after a handover the `uncollected` files by folder")
 def export(
     vpd: Annotated[str, typer.Argument(help="The trust's VPD.")],
     file: Annotated[Path, typer.Argument(help="The ZIP file to create.", dir_okay=False)],
@@ -57,6 +58,10 @@ def export(
         Path | None, typer.Option(exists=True, file_okay=False, help="The services' archive, to include raw files.")
     ] = None,
     raw: Annotated[bool, typer.Option(help="Include a folder's raw files, which have every column of ESR's.")] = True,
+    files: Files = None,
+    hand_over: Annotated[
+        bool, typer.Option("--hand-over", help="First stop serving the trust, to move it. `admin resume` undoes this.")
+    ] = False,
     json_: JsonOption = False,
 ) -> None:
     """Write everything that is stored about one trust to a ZIP file, with nothing of any other trust. This is audited.
@@ -67,24 +72,33 @@ def export(
     """
     from esrbridge import trust_export
     from esrbridge.folder import clock_at
+    from esrbridge.moving import pausing
     from esrbridge.settings.passwords import administrators_url
 
     if folder and archive:
         raise typer.BadParameter("a folder has its own archive, so use --folder or --archive, not both")
+    if hand_over and not raw:
+        raise typer.BadParameter("the new home needs the raw files, so use --hand-over without --no-raw")
     if not (vpd.isalnum() and why.strip()):
         raise typer.BadParameter("give the trust's VPD, such as 999, and a reason")
     with exit_on_error():
         now, url = clock_at(None).now(), "" if folder else administrators_url(os.environ)
-    manifest = run_async(
-        trust_export.export_folder(folder, vpd, file, why, now, raw=raw)
-        if folder
-        else trust_export.export_trust(url, archive if raw else None, vpd, file, why, now)
-    )
+    if hand_over:
+        work = pausing.hand_over(build_request(vpd, why, folder), choose_disks(folder, files, archive), file)
+    elif folder:
+        work = trust_export.export_folder(folder, vpd, file, why, now, raw=raw)
+    else:
+        work = trust_export.export_trust(url, archive if raw else None, vpd, file, why, now, files)
+    manifest = run_async(work)
     if json_:
         print_json(manifest)
         return
     raw_files = "not included" if manifest["raw_files"] is None else manifest["raw_files"]
     typer.echo(f"Wrote {file} for trust {vpd}. Rows: {sum(manifest['rows'].values()):,}. Raw files: {raw_files}.")
+    if hand_over:
+        typer.echo(f"This bridge no longer serves the trust. To undo that, run `esrbridge admin resume {vpd}`.")
+        for path, count in manifest["uncollected"].items():
+            typer.echo(f"Files left in {path}: {count:,}. Check that they have been collected.")
 
 
 @returns(note="the number of rows by service")

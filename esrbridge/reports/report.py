@@ -21,6 +21,7 @@ from esrbridge.reports.late_steps import (
 from services.competency import summary as competency
 from services.confirmations import stats
 from services.console import store as console
+from services.console.attention import list_paused_issues
 from services.console.issues import acknowledgements
 from services.ingest import store as ingest
 from services.ingest.arrival import calendar_monitor
@@ -81,15 +82,17 @@ async def collect_report(
     ``on_issues`` is given the issues first, and returns whether they may have changed since. Raises ConfigurationError.
     """
     selected, now = select_trusts(bridge.config, vpd), bridge.clock.now()
+    served = [trust for trust in selected if bridge.config.trust(trust.vpd)]
     last_run = read_last_run(bridge.folder)
     async with bridge.database.execution_options(isolation_level="AUTOCOMMIT").connect() as connection:
         holds = await check_conditions(connection, _CONDITIONS, now)
-        late = {trust.vpd: await list_late_steps(connection, trust, bridge.clock, holds) for trust in selected}
-        work = await WORK.load(connection, selected, now)
+        late = {trust.vpd: await list_late_steps(connection, trust, bridge.clock, holds) for trust in served}
+        work = await WORK.load(connection, served, now)
         stuck = [issue for vpd, steps in late.items() for issue in find_stuck_steps(vpd, steps, last_run)]
-        issues = await list_issues(connection, selected, now, holds, work) + stuck
+        stuck += list_paused_issues(bridge.config)
+        issues = await list_issues(connection, served, now, holds, work) + stuck
         if on_issues and await on_issues(issues):
-            issues = await list_issues(connection, selected, now, holds, work) + stuck
+            issues = await list_issues(connection, served, now, holds, work) + stuck
         stored = await acknowledgements.load_all(connection) if holds[acknowledgements.HAS_ACKNOWLEDGEMENTS] else {}
         trusts: dict[str, dict[str, Any]] = {}
         for trust in selected:
@@ -99,7 +102,7 @@ async def collect_report(
                 "name": trust.name,
                 "mode": trust.mode,
                 "complete_up_to": _describe_marks(work, trust.vpd),
-                "late_steps": late[trust.vpd],
+                "late_steps": late.get(trust.vpd, []),
                 "needs_somebody": [
                     issue.as_json
                     for issue in unacknowledged
@@ -112,7 +115,7 @@ async def collect_report(
                 **await _read_failures(connection, trust.vpd, holds),
             }
     if not (last_run and last_run.is_recent(bridge.clock)):
-        for trust in selected:
+        for trust in served:
             if last_run or has_overdue_work(bridge.folder / trust.vpd, trusts[trust.vpd], now):
                 trusts[trust.vpd]["needs_somebody"].insert(0, describe_missed_run(trust.vpd))
     attention = bool(bridge.waiting_for) or any(needs_attention(trust) for trust in trusts.values())

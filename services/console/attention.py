@@ -12,7 +12,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.console.comparison.store import BACKLOGS
 from services.console.erasure import attention as erasures
 from services.console.notifications.health import failing_channels
-from shared.config import TrustConfig
+from shared.config import BridgeConfig, TrustConfig
 from shared.contracts.issues import Issue, IssueKind
 from shared.platform.progress.store import WorkReader
 
@@ -50,7 +50,7 @@ def create_issue_check(get_errors: SettingsErrors, unserved: Callable[[], Sequen
 def list_unserved_issues(context: Context) -> list[Issue]:
     """Return issues that do not belong to a served trust.
 
-    These are removed trusts, new trusts with invalid settings, other settings errors and a stalled upgrade.
+    These are removed and paused trusts, new trusts with invalid settings, other settings errors and a stalled upgrade.
     """
     errors = context.faults()
     by_trust = {vpd: texts for vpd, texts in errors.items() if vpd.isdecimal()}
@@ -59,11 +59,20 @@ def list_unserved_issues(context: Context) -> list[Issue]:
     upgrade = context.config.upgrade
     issues = [
         *(Issue("", IssueKind.UPGRADE_UNFINISHED, 1, name) for name in sorted(upgrade.older) if upgrade.is_overdue),
+        *list_paused_issues(context.config),
         *(Issue(vpd, IssueKind.TRUST_REMOVED, 1, since=at, latest=at) for vpd, at in context.removals().items()),
         *(Issue(vpd, IssueKind.SETTINGS, len(texts)) for vpd, texts in by_trust.items()),
         Issue("", IssueKind.SETTINGS, len(unattributed)),
     ]
     return [issue for issue in issues if issue.number and context.config.trust(issue.vpd) is None]
+
+
+def list_paused_issues(config: BridgeConfig) -> list[Issue]:
+    """Return an issue for each trust that is in the settings and paused."""
+    pauses = {trust.vpd: config.pauses[trust.vpd] for trust in config.paused}
+    return [
+        Issue(vpd, IssueKind.TRUST_PAUSED, 1, pause.code, pause.since, pause.since) for vpd, pause in pauses.items()
+    ]
 
 
 async def list_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Issue]:

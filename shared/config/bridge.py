@@ -4,6 +4,7 @@ It is documented in ``docs/settings.md``. Unknown, missing or contradictory sett
 """
 
 from collections import Counter
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Literal, Self
 
@@ -15,6 +16,7 @@ from pydantic import (
 )
 
 from shared.common.config_types.connections import Connection
+from shared.common.pause import Pause
 from shared.common.upgrade import NO_UPGRADE, Upgrade
 from shared.config.accounts import AccountPolicy
 from shared.config.agreements import Agreement, Purpose, Role
@@ -216,6 +218,8 @@ class BridgeConfig(_Section):
     """A folder next to ``bridge.yaml`` that holds additional trusts, one per file."""
     console: ConsoleSettings = ConsoleSettings()
     """Access to the console and its API. Without it, nobody can sign in."""
+    _pauses: Mapping[str, Pause] = {}
+    _paused: tuple[TrustConfig, ...] = ()
 
     @model_validator(mode="after")
     def _check_unique_trusts(self) -> Self:
@@ -228,15 +232,41 @@ class BridgeConfig(_Section):
         """Return the trust with this VPD, or None if it is not configured."""
         return next((trust for trust in self.trusts if trust.vpd == vpd), None)
 
+    def apply_pauses(self, pauses: Mapping[str, Pause]) -> Self:
+        """Return these settings with the paused trusts taken out of ``trusts``."""
+        paused = {vpd for vpd, pause in pauses.items() if pause.code}
+        config = self.model_copy(update={"trusts": tuple(trust for trust in self.listed if trust.vpd not in paused)})
+        config._paused = tuple(trust for trust in self.listed if trust.vpd in paused)  # noqa: SLF001 - our own copy
+        config._pauses = pauses  # noqa: SLF001
+        return config
+
+    @property
+    def pauses(self) -> Mapping[str, Pause]:
+        """The state of each trust that is paused, or has been. Settings straight from the files know of none."""
+        return self._pauses
+
+    @property
+    def paused(self) -> tuple[TrustConfig, ...]:
+        """The trusts that are in the files, but not served for now."""
+        return self._paused
+
+    @property
+    def listed(self) -> tuple[TrustConfig, ...]:
+        """The served and the paused trusts. A pause ends no agreement, or partners would split their accounts."""
+        return self.trusts + self._paused
+
+    def _find_listed(self, vpd: str) -> TrustConfig | None:
+        return next((trust for trust in self.listed if trust.vpd == vpd), None)
+
     def list_partners(self, vpd: str, purpose: Purpose, role: Role = "") -> list[str]:
         """Return the trusts with which both sides have configured this purpose. ``role`` is that of ``vpd``."""
-        trust = self.trust(vpd)
+        trust = self._find_listed(vpd)
         return sorted(
             {
                 agreement.trust
                 for agreement in (trust.agreements if trust else ())
                 if (agreement.purpose, agreement.role) == (purpose, role)
-                and (other := self.trust(agreement.trust))
+                and (other := self._find_listed(agreement.trust))
                 and agreement.build_counterpart(vpd) in other.agreements
             }
         )
@@ -249,7 +279,7 @@ class BridgeConfig(_Section):
     @property
     def known(self) -> tuple[TrustConfig, ...]:
         """All trusts whose records may be in flight: those served now and those served before."""
-        return self.trusts
+        return self.listed
 
     def last_said_of(self, vpd: str) -> TrustConfig | None:
         """Return the latest settings of a current or former trust, or None if it never had any."""

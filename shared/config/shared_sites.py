@@ -34,7 +34,7 @@ def list_site_partners(config: BridgeConfig, vpd: str) -> set[str]:
 def list_same_site(config: BridgeConfig, trust: TrustConfig) -> set[str]:
     """Return the other trusts whose ``lms.url`` is this trust's site."""
     site = identify_site(trust)
-    return {other.vpd for other in config.trusts if site and other.vpd != trust.vpd and identify_site(other) == site}
+    return {other.vpd for other in config.listed if site and other.vpd != trust.vpd and identify_site(other) == site}
 
 
 def list_neighbours(config: BridgeConfig, trust: TrustConfig) -> frozenset[str]:

@@ -160,6 +160,20 @@ class IssueKind(StrEnum):
         | `not-running`, `not-compared`, or any other | Each service's `/health/ready` and log |
         """,
     )
+    TRUST_PAUSED = Declaration(
+        "trust-paused",
+        meaning="the trust is paused or has been handed over, so nothing is read or written for it here",
+        advice="If it has moved, remove it from the settings. To serve it here, run `esrbridge admin resume`.",
+        severity=Severity.URGENT,
+        alert=Alert("TrustPaused", critical=True),
+        topic=Topic.INSTALLATION,
+        since="0.4.0",
+        runbook="""
+        The trust is [being moved or restored](moving.md). With the code `handed-over`, remove it from the settings once
+        its new home works. With `by-administrator`, resume it after its import. With `importing`, an import is running
+        or was killed: wait for it, or run it again.
+        """,
+    )
     FILE_LATE = Declaration(
         "file-late",
         meaning="an expected file has not arrived",

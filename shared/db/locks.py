@@ -58,6 +58,11 @@ def make_collection_key(vpd: str, folder: str) -> LockKey:
     return NamedKey(f"collect/{vpd}/{folder}", 8)
 
 
+def make_move_key(vpd: str) -> LockKey:
+    """Return the key for pausing, handing over or importing a trust."""
+    return NamedKey(f"move/{vpd}", 7)
+
+
 def make_references_key(vpd: str) -> LockKey:
     """Return the key for checking a trust's references to organisations and positions."""
     return NamedKey(f"people/references/{vpd}", 7)

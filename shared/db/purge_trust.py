@@ -10,7 +10,7 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from shared.db.engine import make_engine
-from shared.db.releases import SERVICES
+from shared.db.releases import SERVICES, SETTINGS
 from shared.errors import ConfigurationError
 
 RowCounts = dict[str, int]
@@ -22,10 +22,15 @@ async def count_trust_rows(engine: AsyncEngine, vpd: str) -> RowCounts:
     return await _apply_to_tables(engine, vpd, _count_rows)
 
 
+async def is_in_settings(connection: AsyncConnection, vpd: str) -> bool:
+    """Return whether the settings that the services have stored list a trust."""
+    return bool(await connection.scalar(_IS_SERVED, {"vpd": vpd}))
+
+
 async def purge_trust(engine: AsyncEngine, vpd: str) -> RowCounts:
     """Delete a trust's rows and return the counts. Raises ConfigurationError if the trust is still served."""
     async with engine.connect() as connection:
-        if await connection.scalar(_IS_SERVED, {"vpd": vpd}):
+        if await is_in_settings(connection, vpd):
             raise ConfigurationError(
                 f"trust {vpd} is still active. Remove it from bridge.yaml, wait for the services to reload, then try "
                 "again"
@@ -33,8 +38,8 @@ async def purge_trust(engine: AsyncEngine, vpd: str) -> RowCounts:
     removed = await _apply_to_tables(engine, vpd, _delete_rows)
     async with engine.begin() as connection:  # purging confirms that the trust's removal was intentional
         await connection.execute(text("DELETE FROM settings.removals WHERE part = :vpd"), {"vpd": vpd})
-        for table in ("erasure_tasks", "erased_people", "erasures", "live_trusts"):
-            await _delete_rows(connection, f"settings.{table}", vpd)
+        for schema, table in await connection.execute(_TABLES, {"schemas": [SETTINGS]}):
+            await _delete_rows(connection, f"{schema}.{table}", vpd)
     return removed
 
 

@@ -139,6 +139,8 @@ class Consumer:
         """Awaited before each batch is handled."""
         self.knows: Callable[[str], bool] = _accept_any_trust
         """Whether a trust is configured. Other trusts' messages are dead-lettered, as no settings apply to them."""
+        self.is_obsolete: Callable[[Message], bool] | None = None
+        """Whether a message is about data that has been replaced. It is then dropped."""
         self._broker = broker
         self._handle = handle
         self._dead_letter_handler = give_up
@@ -192,6 +194,8 @@ class Consumer:
 
     async def _process_known_trusts(self, batch: Sequence[Message], lane: Progress) -> None:
         """Process a batch, dead-lettering the messages of unknown trusts."""
+        if self.is_obsolete:
+            batch = [message for message in batch if not self.is_obsolete(message)]
         unknown = {vpd for vpd in {message.vpd for message in batch} if vpd and not self.knows(vpd)}
         if unknown:
             error = RecordError(MessageCode.R904, f"{MessageCode.R904.meaning} ({', '.join(sorted(unknown))})")

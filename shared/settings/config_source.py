@@ -24,7 +24,7 @@ from shared.common.transient_errors import get_error_code, is_transient
 from shared.config import BridgeConfig
 from shared.config.loading import read_settings
 from shared.errors import ConfigurationError
-from shared.settings import live_trusts, store
+from shared.settings import live_trusts, pauses, store
 from shared.settings.merging import list_values
 from shared.settings.parts import Parts, build_config, split_config
 from shared.settings.revocation import ListedRights
@@ -239,6 +239,7 @@ class FileConfigSource:
             active = await self._revoke_rights(present)
             config = build_config(active, removed, self._path.parent).during(self._tracker.upgrade)
             config = await live_trusts.apply_to(connection, config)
+            config = config.apply_pauses(await pauses.load_all(connection))
             self.relay_key = await store.get_relay_key(connection)
         self._secret_files = secret_files(config)
         self._secret_signatures = await asyncio.to_thread(read_signatures, self._secret_files)

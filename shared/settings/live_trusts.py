@@ -40,6 +40,11 @@ async def set_start(connection: AsyncConnection, vpd: str, since: datetime | Non
         await connection.execute(delete(LIVE_TRUSTS).where(LIVE_TRUSTS.c.vpd == vpd))
     else:
         await connection.execute(insert(LIVE_TRUSTS).values(vpd=vpd, since=since).on_conflict_do_nothing())
+    await request_reload(connection, vpd)
+
+
+async def request_reload(connection: AsyncConnection, vpd: str) -> None:
+    """Make running services load a trust's settings again. The caller holds the settings' lock."""
     await connection.execute(_REPEAT_REVISION, {"vpd": vpd})
 
 

@@ -67,8 +67,8 @@ class ActiveConfig(BridgeConfig):
 
     @property
     def known(self) -> tuple[TrustConfig, ...]:
-        """The active trusts, and the removed ones with their last configuration."""
-        return (*self.trusts, *self.former)
+        """The listed trusts, and the removed ones with their last configuration."""
+        return (*self.listed, *self.former)
 
 
 def split_config(reading: LoadedSettings) -> Parts:

@@ -68,6 +68,17 @@ LIVE_TRUSTS: Final = Table(
 )
 """Trusts that went live by an approval, while their files still say ``mode: plan``."""
 
+PAUSES: Final = Table(
+    "pauses",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("reason", Text, nullable=False),
+    Column("is_importing", Boolean, nullable=False),
+    Column("since", DateTime(timezone=True)),
+    Column("replaced_at", DateTime(timezone=True)),
+)
+"""Trusts that are paused, or have been; see ``shared.common.pause``."""
+
 RELAY_KEY: Final = Table("relay_key", METADATA, Column("key", Text, primary_key=True))
 """One row: the key with which the console vouches for a caller to the other services."""
 

@@ -73,6 +73,13 @@ class Trust:
         """Let ESR use a server's folders instead of the bridge's."""
         self._from_esr, self._to_esr = outgoing, incoming
 
+    def move_to(self, folder: Path) -> None:
+        """Give another bridge the settings, and point ESR and the commands at it."""
+        folder.mkdir(exist_ok=True)
+        self.folder = folder
+        self._from_esr, self._to_esr = folder / self.vpd / "from-esr", folder / self.vpd / "to-esr"
+        self.write_settings()
+
     def agree(self, other: "Trust", purpose: str, role: str = "", other_role: str = "") -> None:
         """Add both halves of an agreement to the two trusts' settings."""
         for trust, partner, own_role in ((self, other, role), (other, self, other_role)):

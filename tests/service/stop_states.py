@@ -114,6 +114,7 @@ STOP_STATES = {
     "trust: its profile is invalid or lacks a fact": "profile-incomplete",
     "trust: its staff list is out of date": "posts-stale",
     "post: unreadable, missing, or without its holder or manager": "posts-unmatched",
+    "trust: paused or handed over": "trust-paused",
     "trust: removed from the settings": "trust-removed",
     "service: an earlier release has run beside this one for long": "upgrade-unfinished",
     "trust: a notification is refused": "notifications-failing",

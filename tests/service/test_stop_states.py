@@ -298,6 +298,7 @@ TESTED_WITH_SERVICES = {
     "trust: its profile is invalid or lacks a fact": "tests/e2e/test_own_profile.py",
     "trust: its staff list is out of date": "tests/dialects/test_posts.py",
     "post: unreadable, missing, or without its holder or manager": "tests/dialects/test_posts.py",
+    "trust: paused or handed over": "tests/acceptance/test_moving.py",
     "trust: removed from the settings": "tests/service/test_settings_replicas.py",
     "service: an earlier release has run beside this one for long": "tests/service/test_settings_replicas.py",
     "trust: a notification is refused": "tests/service/console/",

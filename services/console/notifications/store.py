@@ -20,7 +20,12 @@ RETENTION: Final = timedelta(days=30)
 _BOARD_PACK: Final = "board_pack"
 """Recorded in place of a kind of issue, so that each month is announced once."""
 
-_WITHOUT_SERVED_TRUST: Final = (IssueKind.TRUST_REMOVED, IssueKind.SETTINGS, IssueKind.NOTIFICATIONS_FAILING)
+_WITHOUT_SERVED_TRUST: Final = (
+    IssueKind.TRUST_REMOVED,
+    IssueKind.TRUST_PAUSED,
+    IssueKind.SETTINGS,
+    IssueKind.NOTIFICATIONS_FAILING,
+)
 """Issue kinds that may not belong to a served trust. Such issues go only to the hosting team."""
 
 

@@ -25,6 +25,9 @@ from shared.platform.republish.digests import Digests, load_digests
 
 JOB: Final = "retelling"
 
+ALL_PARTS: Final = "all parts"
+"""Stands for every part in a request that is stored from outside the service, as by an import."""
+
 PAGE_SIZE: Final = 500
 """Items republished in one transaction."""
 
@@ -97,6 +100,7 @@ class StateRepublisher:
                 return 0
         table = self._table
         async with self._work.unit() as uow:
+            await self._expand_requests(uow.connection)
             query = select(table).where(table.c.part.in_(self._publishers)).order_by(table.c.asked_at, table.c.vpd)
             row = (await uow.connection.execute(query.limit(1).with_for_update(skip_locked=True))).first()
             if row is None:
@@ -111,6 +115,12 @@ class StateRepublisher:
         if not after:
             log.info("republishing finished", vpd=row.vpd, part=row.part)
         return 1
+
+    async def _expand_requests(self, connection: AsyncConnection) -> None:
+        table = self._table
+        taken = delete(table).where(table.c.part == ALL_PARTS, table.c.vpd.in_(self._vpds)).returning(table)
+        for row in await connection.execute(taken):
+            await self._add_requests(connection, [row.vpd], row.who, row.why)
 
     async def _check_marker(self) -> None:
         if await self._broker.knows(self._marker):

@@ -13,6 +13,8 @@ from shared.common.transient_errors import get_error_code, is_transient
 from shared.config import BridgeConfig
 from shared.config.console import EVERY_TRUST
 from shared.errors import ConfigurationError
+from shared.messaging.audit import AUDIT_QUEUE
+from shared.messaging.message import Message
 from shared.platform.service import marks
 from shared.platform.service.authentication import find_sender_faults
 from shared.platform.service.component import BackgroundTask, Build, Component, Context
@@ -102,6 +104,7 @@ class ServiceReloader:
             task = BackgroundTask(marks.JOB, lambda: writer.run(self._loops.progress), when=writer.get_condition)
             component = replace(component, jobs=(*component.jobs, task))
         component = replace(component, jobs=(*component.jobs, metrics_task))
+        _drop_obsolete_messages(component, config)
         known = None if self._follower.is_static else frozenset(trust.vpd for trust in config.known)
         self._loops = ServiceLoops(component, self._interval_seconds, self._wait_for_current_settings, known)
         component.work.metrics.clear_trust_gauges()
@@ -133,6 +136,20 @@ class ServiceReloader:
                     raise
                 log.warning("configuration check failed, retrying", code=get_error_code(error))
             await asyncio.sleep(RETRY_DELAY_SECONDS)
+
+
+def _drop_obsolete_messages(component: Component, config: BridgeConfig) -> None:
+    """Keep queued messages from contradicting an import. The broker cannot be emptied for one trust."""
+
+    def is_obsolete(message: Message) -> bool:
+        if message.vpd not in config.pauses:
+            return False
+        timestamp = 0 if message.replay else message.timestamp  # a replay has the time of the original
+        return config.pauses[message.vpd].is_obsolete(timestamp, component.work.clock.now())
+
+    for consumer in component.consumers:
+        if config.pauses and consumer.queue != AUDIT_QUEUE:
+            consumer.is_obsolete = is_obsolete
 
 
 def _stand_by(component: Component, config: BridgeConfig) -> Component:

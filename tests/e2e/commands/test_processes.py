@@ -26,6 +26,7 @@ CASES = [
     ("doctor FOLDER", 0, "Every connection works"),
     ("admin samples FOLDER", 0, "esrbridge readiness report"),
     ("migrate", 2, "ESRBRIDGE_ADMIN_DATABASE_URL"),
+    ("admin resume 999 --folder FOLDER --why test", 2, "is not paused"),
     ("codes", 0, "R103"),
     ("compliance FOLDER --format json", 0, '"day": "2026-03-02"'),
     ("reports differences FOLDER", 0, "there is nothing to compare"),

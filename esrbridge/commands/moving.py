@@ -1,0 +1,140 @@
+"""Commands that bring a trust to this bridge, or restore it."""
+
+import os
+from collections.abc import Iterator
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from esrbridge.commands.options import JsonOption, Why, exit_on_error, print_json, returns, run_async
+
+if TYPE_CHECKING:
+    from esrbridge.moving.home import Disks, Request
+    from esrbridge.moving.importing import ImportReport
+
+Vpd = Annotated[str, typer.Argument(help="The trust's VPD.")]
+Folder = Annotated[
+    Path | None, typer.Option(exists=True, file_okay=False, help="A one-shot folder, instead of the services.")
+]
+Files = Annotated[
+    Path | None, typer.Option(exists=True, file_okay=False, help="The services' folder of trusts, ESRBRIDGE_FILES.")
+]
+
+
+@returns(note="what the export holds, what was `stored` here before, and whether it was `imported`")
+def import_trust(
+    vpd: Vpd,
+    file: Annotated[Path, typer.Argument(help="The ZIP file from `admin export`.", exists=True, dir_okay=False)],
+    why: Why,
+    folder: Folder = None,
+    files: Files = None,
+    archive: Annotated[
+        Path | None, typer.Option(exists=True, file_okay=False, help="The services' archive, ESRBRIDGE_ARCHIVE.")
+    ] = None,
+    keep: Annotated[
+        Path | None, typer.Option(dir_okay=False, help="Replace the trust's data, after exporting it to this new file.")
+    ] = None,
+    yes: Annotated[bool, typer.Option("--yes", help="Import. Without this, only check the file and compare.")] = False,
+    json_: JsonOption = False,
+) -> None:
+    """Load a trust from an export, to move it here or to restore it. This is audited.
+
+    Without --folder it reads ESRBRIDGE_ADMIN_DATABASE_URL, as `migrate` does, and other trusts keep running. See
+    docs/moving.md.
+    """
+    import msgspec
+
+    from esrbridge.moving.importing import import_file
+
+    disks = choose_disks(folder, files, archive)
+    report = run_async(import_file(build_request(vpd, why, folder), disks, file, keep, apply=yes))
+    if json_:
+        print_json(msgspec.to_builtins(report))
+        return
+    for line in (*_describe_export(report), *_describe_outcome(report, keep)):
+        typer.echo(line)
+
+
+@returns(note="the `vpd`, and that it is `paused`")
+def pause(vpd: Vpd, why: Why, folder: Folder = None, json_: JsonOption = False) -> None:
+    """Stop reading and writing for a trust until it is resumed. This is audited.
+
+    Pause a trust that is moving here before you add it to the services' settings. Without --folder it reads
+    ESRBRIDGE_ADMIN_DATABASE_URL.
+    """
+    from esrbridge.moving.pausing import pause_trust
+
+    run_async(pause_trust(build_request(vpd, why, folder)))
+    if json_:
+        print_json({"vpd": vpd, "paused": True})
+    else:
+        typer.echo(f"Trust {vpd} is paused until you run `esrbridge admin resume {vpd}`.")
+
+
+@returns(note="the `vpd`, and that it is not `paused`")
+def resume(vpd: Vpd, why: Why, folder: Folder = None, json_: JsonOption = False) -> None:
+    """Serve a trust that was paused or handed over. No other bridge may be serving it. This is audited.
+
+    Without --folder it reads ESRBRIDGE_ADMIN_DATABASE_URL.
+    """
+    from esrbridge.moving.pausing import resume_trust
+
+    run_async(resume_trust(build_request(vpd, why, folder)))
+    if json_:
+        print_json({"vpd": vpd, "paused": False})
+    else:
+        typer.echo(f"Trust {vpd} is no longer paused.")
+
+
+def build_request(vpd: str, why: str, folder: Path | None) -> "Request":
+    """Check the arguments that these commands share."""
+    from esrbridge.folder import clock_at
+    from esrbridge.moving.home import Request
+    from esrbridge.settings.passwords import administrators_url
+
+    if not (vpd.isascii() and vpd.isdecimal() and why.strip()):
+        raise typer.BadParameter("give the trust's VPD, such as 999, and a reason")
+    with exit_on_error():
+        return Request(folder or administrators_url(os.environ), vpd, why, clock_at(None))
+
+
+def choose_disks(folder: Path | None, files: Path | None, archive: Path | None) -> "Disks":
+    """Return the folder's places for files, or the services'."""
+    from esrbridge.moving.home import Disks
+
+    if folder and not (files or archive):
+        return Disks.in_folder(folder)
+    if files and archive and not folder:
+        return Disks(files, archive)
+    raise typer.BadParameter("give either --folder, or the services' --files and --archive")
+
+
+def _describe_export(report: "ImportReport") -> Iterator[str]:
+    from shared.common.clock import LONDON
+
+    taken = f"{report.exported_at.astimezone(LONDON):%Y-%m-%d %H:%M}"
+    yield f"The export of trust {report.vpd} was taken on {taken}. People: {report.people:,}. Rows: {report.rows:,}."
+    if report.raw_files is None:
+        yield "It has no raw files, so a held or unfinished file has to be supplied again."
+    if not report.handed_over:
+        yield "It is not a handover, so it lacks whatever was done since. See 'Restore one trust' in docs/moving.md."
+        yield "If it is from another bridge, stop the trust there before it runs here."
+    stored = report.stored
+    if stored.rows:
+        last = f"{stored.last_file_at.astimezone(LONDON):%Y-%m-%d %H:%M}" if stored.last_file_at else "none"
+        yield f"It replaces the trust's data here. People: {stored.people:,}. Rows: {stored.rows:,}. Last file: {last}."
+
+
+def _describe_outcome(report: "ImportReport", keep: Path | None) -> Iterator[str]:
+    if not report.imported:
+        saving = ", and --keep with a new file to save the present data in" if report.stored.rows else ""
+        yield f"Nothing was changed. To import it, add --yes{saving}."
+        return
+    yield f"Imported trust {report.vpd}."
+    if report.stored.rows:
+        yield f"Its earlier data is in {keep}. Import that file to undo this."
+    if report.partners:
+        yield f"It shares people with {', '.join(report.partners)}. See 'Agreements' in docs/moving.md."
+    if report.paused:
+        yield f"It is paused until you run `esrbridge admin resume {report.vpd}`."

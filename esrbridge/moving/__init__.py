@@ -1,0 +1,1 @@
+"""Moves a trust between bridges, and restores one trust alone (ADR 0072)."""
