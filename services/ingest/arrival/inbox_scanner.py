@@ -14,6 +14,7 @@ import structlog
 from services.ingest import store
 from services.ingest.arrival import versions
 from services.ingest.arrival.archive import Archive
+from services.ingest.arrival.inbox_folder import InboxFolder, Signature
 from services.ingest.arrival.records import write_record
 from services.ingest.fair_share import FileSlots, TrustJob, run_per_trust
 from services.ingest.source import FileSource
@@ -50,15 +51,18 @@ class InboxScanner:
         archive: Archive,
         settle_seconds: float,
         slots: FileSlots | None = None,
+        *,
+        lists_always: bool = False,
     ) -> None:
+        """``lists_always`` is for the one-shot mode, which cannot leave a change to a later scan."""
+        self._lists_always = lists_always
         self._slots = slots or FileSlots()
         self._work = work
         self._sources = sources
         self._files = files
         self._archive = archive
         self._settle_seconds = settle_seconds
-        self._seen: dict[str, tuple[int, int]] = {}
-        """Size and modification time of each ingested file, by path."""
+        self._folders = {(vpd, origin): InboxFolder(files / vpd / INBOX_FOLDERS[origin]) for vpd, origin in sources}
         self.ingested_count = 0
         """Files ingested since the process started."""
         self._unreadable: set[tuple[str, str]] = set()
@@ -120,10 +124,12 @@ class InboxScanner:
             except FileNotFoundError:
                 return False
         signature = (stat.st_size, stat.st_mtime_ns)
-        if signature in ((entry.size, entry.mtime_ns), self._seen.get(str(path))) or is_ignored_name(entry.name):
+        if signature == (entry.size, entry.mtime_ns) or is_ignored_name(entry.name):
             return False
         if (vpd, origin) not in self._sources:  # its files wait for a correct profile
             return True
+        if signature == self._folders[vpd, origin].ingested.get(entry.name):
+            return False
         return bool(await self._filter_new(vpd, origin, [(path, *signature)]))
 
     async def has_unread(self, vpd: str) -> bool:
@@ -131,42 +137,35 @@ class InboxScanner:
         if (vpd, "esr") not in self._sources:
             return True
         try:
-            candidates = await asyncio.to_thread(self._list_candidates, vpd, "esr", 0.0)
+            files = await asyncio.to_thread(self._folders[vpd, "esr"].list_new)
         except OSError:
             return True
-        return bool(await self._filter_new(vpd, "esr", candidates))
+        return bool(await self._filter_new(vpd, "esr", self._select_stable(vpd, "esr", files, 0.0)))
 
     def _scan(self) -> tuple[dict[tuple[str, str], list[_Candidate]], OSError | None]:
         """Return each folder's new files, and any read error. One unreadable folder does not block the others."""
         candidates: dict[tuple[str, str], list[_Candidate]] = {}
         failure: OSError | None = None
-        for vpd, origin in self._sources:
+        for (vpd, origin), folder in self._folders.items():
             try:
-                files = self._list_candidates(vpd, origin, self._settle_seconds)
+                files = folder.list_new() if self._lists_always else folder.poll()
             except OSError as error:
                 failure = error
                 continue
             if files:
-                candidates[vpd, origin] = files
+                candidates[vpd, origin] = self._select_stable(vpd, origin, files, self._settle_seconds)
         return candidates, failure
 
-    def _list_candidates(self, vpd: str, origin: str, settle_seconds: float) -> list[_Candidate]:
-        """Return the files that are new or changed and have become stable.
-
-        Folders hold years of files and are scanned every 2 seconds, so known files must be very cheap to skip.
-        """
-        candidates: list[_Candidate] = []
-        for entry in _list_files(Path(self._files, vpd, INBOX_FOLDERS[origin])):  # spelt as in `_seen`, without "./"
-            try:
-                stat = entry.stat()
-            except FileNotFoundError:
-                continue
-            if self._seen.get(entry.path) == (stat.st_size, stat.st_mtime_ns) or is_ignored_name(entry.name):
-                continue
-            # The sender's clock may be ahead. What matters is that the file is not being written now.
-            if abs(time.time() - stat.st_mtime) >= settle_seconds:
-                candidates.append((Path(entry.path), stat.st_size, stat.st_mtime_ns))
-        return sorted(candidates)
+    def _select_stable(
+        self, vpd: str, origin: str, files: Mapping[str, Signature], settle_seconds: float
+    ) -> list[_Candidate]:
+        """Return the files that are not being written now, in order. The sender's clock may be ahead of ours."""
+        folder = self._files / vpd / INBOX_FOLDERS[origin]
+        return [
+            (folder / name, signature.size, signature.mtime_ns)
+            for name, signature in sorted(files.items())
+            if abs(time.time() - signature.mtime_ns / 1e9) >= settle_seconds
+        ]
 
     async def _filter_new(self, vpd: str, origin: str, candidates: Sequence[_Candidate]) -> list[_Candidate]:
         """Filter out files already ingested by any process, without reading them again."""
@@ -178,7 +177,7 @@ class InboxScanner:
             known = await store.find_known(connection, vpd, signatures)
         for (path, size, mtime), signature in zip(candidates, signatures, strict=True):
             if signature in known:
-                self._seen[str(path)] = (size, mtime)
+                self._folders[vpd, origin].ingested[path.name] = Signature(size, mtime)
         return [file for file, signature in zip(candidates, signatures, strict=True) if signature not in known]
 
     async def _ingest(self, vpd: str, origin: str, path: Path, sha256: str, stat: os.stat_result) -> int:
@@ -198,18 +197,8 @@ class InboxScanner:
                 repeated = events.FileRepeated(vpd=vpd, cause=cause, status="ignored", code=FileCode.F007)
                 uow.emit(repeated, name, sha256, outcome)
                 log.info("duplicate file ignored", vpd=vpd, code=FileCode.F007)
-        self._seen[str(path)] = (stat.st_size, stat.st_mtime_ns)
+        self._folders[vpd, origin].ingested[path.name] = Signature(stat.st_size, stat.st_mtime_ns)
         return int(outcome != store.KNOWN)
-
-
-def _list_files(folder: Path) -> list[os.DirEntry[str]]:
-    """Return the files in a folder, or none if it does not exist."""
-    try:
-        with os.scandir(folder) as entries:
-            # Only pathlib handles every kind of broken link without raising.
-            return [entry for entry in entries if (Path(entry).is_file() if entry.is_symlink() else entry.is_file())]
-    except (FileNotFoundError, NotADirectoryError):
-        return []
 
 
 def display_name(path: Path) -> str:
