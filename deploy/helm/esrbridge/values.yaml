@@ -134,6 +134,11 @@ autoscaling:
   # Target number of queued messages per replica. While other trusts' files are being processed, ingest has at most 500
   # records of a file in flight, and a replica prefetches up to 2,000. A much higher target is never reached.
   messagesPerReplica: 500
+  # URL of a Prometheus that scrapes the services, such as http://prometheus-operated.monitoring:9090. With it, outbound
+  # also scales on the trusts that wait for it.
+  prometheus: ""
+  # Target number of trusts with LMS work, running or waiting, per replica of outbound (docs/performance.md#sizing).
+  trustsPerReplica: 8
   # From the first scheduled steps of the night until ESR's files are due (docs/operating.md).
   night: {start: "50 23 * * *", end: "0 11 * * *", timezone: Europe/London}
   # Daytime, night-time and maximum replicas. Services not listed here are not autoscaled. people, competency and
@@ -142,6 +147,7 @@ autoscaling:
     ingest: {day: 2, night: 2, most: 4}
     people: {day: 2, night: 3, most: 6}
     competency: {day: 2, night: 4, most: 8}
+    outbound: {day: 2, night: 2, most: 6}
     confirmations: {day: 2, night: 2, most: 4}
 
 networkPolicy:

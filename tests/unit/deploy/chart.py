@@ -17,7 +17,8 @@ trusts: {files: {999.yaml: "vpd: '999'"}}
 defaults: {replicas: 3, env: {HTTPS_PROXY: "http://proxy.example"}, podLabels: {team: learning}}
 services: {people: {replicas: 0, env: {ESRBRIDGE_SCAN_SECONDS: 5}}}
 authorities: {configMap: authorities}
-autoscaling: {enabled: true, services: {confirmations: {day: 0, night: 1, most: 2}}}
+autoscaling:
+  {enabled: true, prometheus: "http://prometheus.example", services: {confirmations: {day: 0, night: 1, most: 2}}}
 ingress: {enabled: true, host: bridge.example, ingestHost: ingest.example, controllerAddresses: 10.0.0.0/8}
 httpRoute: {enabled: true, parentRefs: [{name: public}], host: bridge.example, ingestHost: ingest.example}
 monitoring: {serviceMonitor: {enabled: true}, rules: {enabled: true}, dashboards: {enabled: true}}

@@ -165,6 +165,20 @@ def test_single_replica_service_has_no_disruption_budget(values):
     }
 
 
+def test_outbound_scales_on_its_running_and_waiting_trusts():
+    resources = of_kind("ScaledObject", VALUES["everything"])
+    queries = {
+        name: trigger["metadata"]["query"]
+        for name, resource in resources.items()
+        for trigger in resource["spec"]["triggers"]
+        if trigger["type"] == "prometheus"
+    }
+    assert queries == {
+        f"{NAME}-outbound": 'sum(avg_over_time(esrbridge_lms_trusts{namespace="trusts",state="syncing"}[2m])) + '
+        'max(avg_over_time(esrbridge_lms_trusts{namespace="trusts",state="waiting"}[2m]))'
+    }
+
+
 @each_values
 def test_autoscaling_uses_the_queues_that_each_service_consumes(values):
     owned = {service: {queue.name for queue in QUEUES if queue.owner == service} for service in SERVICES}

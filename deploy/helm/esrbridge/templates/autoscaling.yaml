@@ -33,6 +33,16 @@ spec:
         mode: QueueLength
         value: {{ $.Values.autoscaling.messagesPerReplica | int | quote }}
     {{- end }}
+    {{- if and (eq $name "outbound") $.Values.autoscaling.prometheus }}
+    {{- $trusts := printf "avg_over_time(esrbridge_lms_trusts{namespace=%q,state=%%q}[2m])" $.Release.Namespace }}
+    # Running trusts count too, or replicas would be removed as soon as nobody waits. All replicas see the same waiting
+    # trusts, so those are not added up.
+    - type: prometheus
+      metadata:
+        serverAddress: {{ $.Values.autoscaling.prometheus | quote }}
+        query: {{ printf "sum(%s) + max(%s)" (printf $trusts "syncing") (printf $trusts "waiting") | quote }}
+        threshold: {{ $.Values.autoscaling.trustsPerReplica | int | quote }}
+    {{- end }}
     {{- if gt (int .night) (int .day) }}
     - type: cron
       metadata:
