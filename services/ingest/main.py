@@ -91,7 +91,9 @@ def build(context: Context) -> Component:
         sources[trust.vpd, "posts"] = build_post_source(trust, profiles[trust.vpd])
     pollers = _build_pollers(context, archive)
     slots = FileSlots()
-    scanner = InboxScanner(work, sources, context.files, archive, context.settle_seconds, slots)
+    scanner = InboxScanner(
+        work, sources, context.files, archive, context.settle_seconds, slots, lists_always=context.embedded
+    )
     collector = FileCollector(work, context.config, context.files, context.settle_seconds, scanner.would_overwrite)
     recovery = ArchiveRecovery(work, sources, context.files, archive)
     reingester = reingest.ArchiveReingester(work, [trust.vpd for trust in trusts], context.files, archive)
@@ -198,6 +200,7 @@ def build(context: Context) -> Component:
         on_demand=(BackgroundTask("start-over", start_over, when=leases.HAS_STARTED),),
         when_idle=(BackgroundTask(MARKS_JOB, marks.report_all),),
         feed_resets=tuple(poller.make_due for poller in pollers),
+        reloadables={JOB: collector, **{poller.name: poller for poller in pollers}},
         attention=attention.find_issues,
         backlogs=BACKLOGS,
         figures=metrics.read_metrics,

@@ -16,7 +16,7 @@ from dataclasses import dataclass
 from datetime import date, datetime, timedelta
 from functools import partial
 from pathlib import Path
-from typing import Final
+from typing import Final, Self
 
 import structlog
 
@@ -41,6 +41,7 @@ from shared.network.transport.poller import ConnectionPoller, PollResult, PollSe
 from shared.network.transport.port import Entry, Session
 from shared.network.transport.remote import LazyRemote
 from shared.platform.file_purge import delete_files, list_files
+from shared.settings.watching import take_snapshot
 
 JOB: Final = "deliver"
 
@@ -151,12 +152,17 @@ class FileDeliverer:
             if connection.deliver_to
         }
         polls = {line: partial(self._poll, target) for line, target in self._targets.items()}
-        self._poller = ConnectionPoller(JOB, polls, pace or PollSettings(), work.metrics)
+        versions = {line: take_snapshot(target.connection) for line, target in self._targets.items()}
+        self._poller = ConnectionPoller(JOB, polls, pace or PollSettings(), work.metrics, versions)
 
     @property
     def waiting(self) -> Mapping[str, str]:
         """The last error code of each paused connection, by trust and folder."""
         return self._poller.waiting
+
+    def inherit(self, previous: Self) -> None:
+        """Keep the backoffs of unchanged connections."""
+        self._poller.inherit(previous._poller)
 
     async def run(self) -> int:
         """Deliver new files. Return the number delivered, or at least 1 while a delivery is running."""

@@ -47,10 +47,11 @@ def build(context: Context, site: DriverFactory = create_drivers) -> Component:
     reader = context.reader
     config = context.config
     trusts = context.config.trusts
+    files, clock = context.files, context.clock  # a session outlives reloads, and must not keep everyone's old settings
 
     async def open_site(trust: TrustConfig) -> LmsDrivers:
         settings = await apply_earlier_default(work.engine, trust)
-        return await site(settings, context.files, context.clock, DriverStore(work.engine, trust.vpd))
+        return await site(settings, files, clock, DriverStore(work.engine, trust.vpd))
 
     def build_trust_sync(trust: TrustConfig) -> TrustSync:
         partners = find_partners(config, trust.vpd)
@@ -145,6 +146,7 @@ def build(context: Context, site: DriverFactory = create_drivers) -> Component:
         ),
         when_idle=(BackgroundTask("check-lms", partial(syncs.run_checks, is_idle=True), when=HAS_OPEN_RUN),),
         leave=syncs.stop,
+        reloadables={SYNC_JOB: syncs, JOB: deliverer},
         build_router=build_router,
     )
 

@@ -4,11 +4,11 @@ from collections.abc import AsyncIterator, Iterable
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from functools import partial
-from typing import Any, ClassVar, Final
+from typing import Any, ClassVar, Final, cast
 
 import asyncpg
 import msgspec
-from sqlalchemy import text
+from sqlalchemy import QueuePool, text
 from sqlalchemy.engine import ExceptionContext
 from sqlalchemy.event import listen
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine, create_async_engine
@@ -140,6 +140,12 @@ def make_engine(
         listen(engine.sync_engine, "connect", lambda opened, _: keeper.add(opened.driver_connection))
         listen(engine.sync_engine, "engine_disposed", lambda _: keeper.stop())
     return engine
+
+
+def count_free_connections(engine: AsyncEngine) -> int:
+    """Return how many more connections can be taken without waiting."""
+    pool = cast("QueuePool", engine.pool)
+    return pool.size() - pool.checkedout()
 
 
 async def _connect(

@@ -21,6 +21,11 @@ def read_signatures(paths: Iterable[Path]) -> FileSignatures:
     return signatures
 
 
+def take_snapshot(section: BaseModel) -> object:
+    """Return a value that equals a later one while these settings and their secret files are unchanged."""
+    return section, {path: _signature(path) for path in _referenced_files(section)}
+
+
 def secret_files(config: BridgeConfig) -> frozenset[Path]:
     """Return the secret files that the settings refer to: passwords, keys, tokens and certificates."""
     return frozenset(_referenced_files(config))

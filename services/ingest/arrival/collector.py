@@ -8,7 +8,7 @@ import asyncio
 from collections.abc import Awaitable, Callable, Mapping, Set
 from functools import partial
 from pathlib import Path
-from typing import Final
+from typing import Final, Self
 
 import structlog
 
@@ -25,6 +25,7 @@ from shared.network.transport.names import create_name_filter
 from shared.network.transport.poller import ConnectionPoller, PollResult, PollSettings, PollTarget
 from shared.network.transport.port import Entry, Session
 from shared.network.transport.remote import LazyRemote
+from shared.settings.watching import take_snapshot
 
 JOB: Final = "collect"
 
@@ -60,14 +61,18 @@ class FileCollector:
             if connection.collect_from
         }
         self._folders = folders
-        self._poller = ConnectionPoller(
-            JOB, {line: partial(self._poll, source) for line, source in folders.items()}, self._pace, work.metrics
-        )
+        polls = {line: partial(self._poll, source) for line, source in folders.items()}
+        versions = {line: take_snapshot(source.connection) for line, source in folders.items() if line.folder == "lms"}
+        self._poller = ConnectionPoller(JOB, polls, self._pace, work.metrics, versions)
 
     @property
     def waiting(self) -> Mapping[str, str]:
         """The last error code of each paused connection, by trust and folder."""
         return self._poller.waiting
+
+    def inherit(self, previous: Self) -> None:
+        """Keep the schedules of unchanged LMS connections. ESR's start again, because a profile may have changed."""
+        self._poller.inherit(previous._poller)
 
     async def run(self) -> int:
         """Poll the connections that are due. Return the files fetched, or at least 1 while a poll is running."""

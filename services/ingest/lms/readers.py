@@ -6,7 +6,7 @@ from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import aclosing, asynccontextmanager
 from datetime import datetime
 from functools import partial
-from typing import Any
+from typing import Any, Self
 from urllib.parse import urlsplit
 
 import httpx2
@@ -27,6 +27,7 @@ from shared.lms.requirement_feed import AssignmentStore
 from shared.lms.throttle import RateLimitedTransport
 from shared.network.http_client import create_external_transport
 from shared.network.transport.poller import ConnectionPoller, PollResult, PollSettings, PollTarget
+from shared.settings.watching import take_snapshot
 
 
 class FeedPoller:
@@ -64,11 +65,13 @@ class FeedPoller:
             for trust in trusts
             if feed.is_enabled(trust.lms, trust.lms.routing)
         }
+        by_vpd = {trust.vpd: trust for trust in trusts}
+        versions = {target: (take_snapshot(by_vpd[target.vpd]), reads_basis) for target in polls}
         self.training_read_at: dict[str, datetime | None] = {}
         """For a feed of training, when each trust's last complete read by this process began."""
         if feed.reads & (FeedContent.COMPLETIONS | FeedContent.STATUSES):
             self.training_read_at = {target.vpd: None for target in polls}
-        self._poller = ConnectionPoller(feed.name, polls, pace or PollSettings(max_transfers=2), work.metrics)
+        self._poller = ConnectionPoller(feed.name, polls, pace or PollSettings(max_transfers=2), work.metrics, versions)
 
     def get_waiting(self) -> Mapping[str, str]:
         """Return the code of the last failure for each trust whose poll is waiting to be retried."""
@@ -77,6 +80,18 @@ class FeedPoller:
     def make_due(self) -> None:
         """Let the next ``run`` poll every trust again without waiting for its interval."""
         self._poller.make_due()
+
+    def inherit(self, previous: Self) -> None:
+        """Keep the schedules of the trusts whose settings are unchanged. The end of an upgrade changes every read."""
+        unchanged = self._poller.inherit(previous._poller)
+        # Running polls still use the previous locks and times, so both are shared.
+        self._local_locks = previous._local_locks
+        read_at = previous.training_read_at
+        for vpd in read_at.keys() - {target.vpd for target in unchanged}:
+            del read_at[vpd]
+        for vpd in self.training_read_at:
+            read_at.setdefault(vpd, None)
+        self.training_read_at = read_at
 
     async def run(self) -> int:
         """Poll the trusts that are due. Return the number of new files, or at least 1 while a poll is running."""

@@ -7,26 +7,24 @@ valid, and slow reads are not repeated.
 import asyncio
 import secrets
 from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass
 from time import monotonic
-from typing import Final
+from typing import Final, Self
 
 from services.outbound.modes.night import TrustSync
+from services.outbound.rules.capacity import PassLoad, has_room
 from services.outbound.store.accounts import people_store
 from services.outbound.store.accounts.people_store import HAS_PENDING, HAS_PENDING_JOBS
 from services.outbound.store.locks import SYNC_LOCK, TrustLocks
 from services.outbound.store.to_lms import site_store
 from services.outbound.store.to_lms.site_store import LmsConnectionState
+from shared.config.shared_sites import identify_site
 from shared.db.conditions import ALWAYS, NEVER, any_of
+from shared.db.engine import count_free_connections
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.platform.service.loops import SHUTDOWN_GRACE_SECONDS
 
 JOB: Final = "reconcile"
-
-MAX_CONCURRENT_TRUSTS: Final = 8
-"""Trusts synced at the same time, including those whose LMS is unresponsive.
-
-Each occasionally needs a database connection, and the pool of 10 also serves everything else.
-"""
 
 POLL_INTERVAL_SECONDS: Final = 0.5
 """How soon another trust's work starts while some are in progress."""
@@ -34,8 +32,19 @@ POLL_INTERVAL_SECONDS: Final = 0.5
 IDLE_RECHECK_SECONDS: Final = 2.0
 """How soon a trust that had nothing to do is checked again meanwhile."""
 
+TAKEOVER_DELAY_SECONDS: Final = 60.0
+"""For how long a replica without room for all puts its own trusts before another's."""
+
 MAX_RUN_SECONDS: Final = 30.0
 """``run`` returns after this long even if tasks continue, as a liveness signal."""
+
+
+@dataclass(frozen=True, slots=True)
+class QueuedPass:
+    """A sync pass that is due and has not started."""
+
+    since: float
+    load: PassLoad
 
 
 class SyncScheduler:
@@ -61,7 +70,9 @@ class SyncScheduler:
         self._locks = TrustLocks(work.engine, SYNC_LOCK)
         self._states: dict[str, LmsConnectionState] = {}
         self._tasks: dict[str, asyncio.Task[int]] = {}
-        self._last_started: dict[str, float] = {}
+        self._loads: dict[str, PassLoad] = {}
+        """The load of each trust's latest pass."""
+        self._queue: dict[str, QueuedPass] = {}
         self._next_renewal = 0.0
 
     @property
@@ -98,6 +109,8 @@ class SyncScheduler:
             resting = [vpd for vpd, since in idle.items() if monotonic() - since < IDLE_RECHECK_SECONDS]
             if len(resting) < len(self.trusts):
                 await self._start_tasks(exclude=resting)
+            self._work.metrics.lms_trusts.labels("syncing").set(len(self._tasks))
+            self._work.metrics.lms_trusts.labels("waiting").set(len(self._queue))
             if not self._tasks:
                 return 0
             await asyncio.wait(self._tasks.values(), timeout=POLL_INTERVAL_SECONDS, return_when=asyncio.FIRST_COMPLETED)
@@ -121,7 +134,7 @@ class SyncScheduler:
             while (task := self._tasks.get(requested)) and not task.done():
                 await asyncio.wait([task])
             task = self._tasks[requested] = asyncio.create_task(
-                self._sync_trust(requested, due=not is_idle, may_check=True)
+                self._sync_trust(self.trusts[requested], due=not is_idle, may_check=True)
             )
             try:
                 done += await task
@@ -129,6 +142,17 @@ class SyncScheduler:
                 if self._tasks.get(requested) is task:
                     del self._tasks[requested]
         return done
+
+    def inherit(self, previous: Self) -> None:
+        """Take over the sessions, leases and running passes of the trusts whose settings are unchanged."""
+        self._holder_id = previous._holder_id
+        self._locks = previous._locks
+        self._loads = previous._loads
+        for vpd, sync in self.trusts.items():
+            if vpd in previous.trusts and sync.has_same_settings(previous.trusts[vpd]):
+                self.trusts[vpd] = previous.trusts.pop(vpd)
+                if vpd in previous._tasks:
+                    self._tasks[vpd] = previous._tasks.pop(vpd)
 
     async def stop(self) -> None:
         """Stop running tasks and release the leases at once."""
@@ -145,7 +169,7 @@ class SyncScheduler:
             await site_store.renew_leases(connection, list(self.trusts), self._holder_id, 0)
 
     async def _start_tasks(self, *, exclude: Collection[str]) -> None:
-        """Start tasks up to the concurrency limit, least recently started trusts first."""
+        """Queue the passes that are due, and start those for which there is room."""
         async with self._work.reading() as connection:
             self._states = states = await site_store.load_states(connection, list(self.trusts))
             available = {
@@ -153,7 +177,7 @@ class SyncScheduler:
                 for vpd, state in states.items()
                 if vpd not in self._tasks
                 and vpd not in exclude
-                and (state.lease_holder == self._holder_id or not state.is_leased)
+                and not (state.is_leased and self._is_foreign(vpd))
                 and await self.trusts[vpd].can_attempt(state)
             }
             trusts = [sync.trust for sync in available.values()]
@@ -162,24 +186,71 @@ class SyncScheduler:
         may_check = not self.checks_on_demand
         due_now |= {vpd for vpd, state in states.items() if may_check and state.has_open_run}
         ready = [vpd for vpd, sync in available.items() if vpd in due_now or sync.is_poll_due(states[vpd], day)]
-        ready.sort(key=lambda vpd: self._last_started.get(vpd, 0.0))
-        free_slots = max(0, MAX_CONCURRENT_TRUSTS - len(self._tasks))
-        for vpd in ready[:free_slots]:
-            self._last_started[vpd] = monotonic()
-            sync = self._sync_trust(vpd, due=vpd in due_now, may_check=may_check)
+        await self._update_queue(ready)
+        for vpd in self._choose_trusts():
+            self._loads[vpd] = self._queue.pop(vpd).load
+            sync = self._sync_trust(self.trusts[vpd], due=vpd in due_now, may_check=may_check)
             self._tasks[vpd] = asyncio.create_task(sync, name=f"{JOB} {vpd}")
-        await self._renew_leases(exclude=ready[free_slots:])
+        await self._renew_leases()
 
-    async def _renew_leases(self, *, exclude: Collection[str]) -> None:
-        """Renew our leases, except for trusts waiting for a slot here, which another replica may have free."""
+    async def _update_queue(self, ready: Sequence[str]) -> None:
+        new = [vpd for vpd in ready if vpd not in self._queue]
+        sizes: Mapping[str, int] = {}
+        if new and len(self.trusts) > 1:
+            with_runs = [vpd for vpd in new if self._states[vpd].has_open_run]
+            async with self._work.reading() as connection:
+                sizes = await site_store.count_people_to_load(connection, new, with_runs)
+        for vpd in new:
+            is_failing = self._states[vpd].circuit.failures > 0
+            load = PassLoad(identify_site(self.trusts[vpd].trust), sizes.get(vpd, 0), is_failing)
+            self._queue[vpd] = QueuedPass(monotonic(), load)
+        self._queue = {vpd: self._queue[vpd] for vpd in ready}
+
+    def _choose_trusts(self) -> list[str]:
+        """Return the queued trusts that may start.
+
+        A pass needs no connection while it waits for its LMS. So if none is free, this process or the database is the
+        bottleneck, and more passes would only delay messages and requests.
+        """
+        limit = max(count_free_connections(self._work.engine), 0 if self._tasks else 1)
+        running = [load for vpd, load in self._loads.items() if vpd in self._tasks]
+        chosen: list[str] = []
+        for vpd in sorted(self._queue, key=self._get_rank):
+            load = self._queue[vpd].load
+            if len(chosen) < limit and vpd not in self._tasks and has_room(load, running):
+                chosen.append(vpd)
+                running.append(load)
+        return chosen
+
+    def _get_rank(self, vpd: str) -> float:
+        """Return a queued trust's place: first come, first served, with two exceptions."""
+        if self._is_foreign(vpd):  # busy replicas should not swap trusts, because each swap empties the caches
+            return self._queue[vpd].since + TAKEOVER_DELAY_SECONDS
+        if self.trusts[vpd].is_matching:  # taking turns would leave every trust's site in memory
+            return 0.0
+        return self._queue[vpd].since
+
+    def _is_foreign(self, vpd: str) -> bool:
+        """Whether another process was the last to hold the trust's lease."""
+        return self._states[vpd].lease_holder not in ("", self._holder_id)
+
+    async def _renew_leases(self) -> None:
+        """Renew our leases, but end those of waiting trusts, for which another replica may have room."""
         if monotonic() < self._next_renewal:
             return
         self._next_renewal = monotonic() + self._claim_seconds / 3
-        leased = [vpd for vpd in self.trusts if vpd not in exclude]
-        async with self._work.reading() as connection:  # one statement needs no transaction
-            await site_store.renew_leases(connection, leased, self._holder_id, self._claim_seconds)
+        offered = [vpd for vpd in self._queue if not self.trusts[vpd].is_matching]
+        kept = [vpd for vpd in self.trusts if vpd not in offered]
+        async with self._work.reading() as connection:  # these statements need no transaction
+            await site_store.renew_leases(connection, kept, self._holder_id, self._claim_seconds)
+            if offered:
+                await site_store.renew_leases(connection, offered, self._holder_id, 0)
+        for vpd, sync in self.trusts.items():
+            if self._is_foreign(vpd) and vpd not in self._tasks:
+                await sync.close_session()
 
-    async def _sync_trust(self, vpd: str, *, due: bool, may_check: bool) -> int:
+    async def _sync_trust(self, sync: TrustSync, *, due: bool, may_check: bool) -> int:
+        vpd = sync.trust.vpd
         async with self._locks.hold(vpd) as acquired:
             if not acquired:
                 return 0
@@ -187,8 +258,8 @@ class SyncScheduler:
                 state = await site_store.acquire_lease(connection, vpd, self._holder_id, self._claim_seconds)
             if state is None:
                 return 0
-            done = await self.trusts[vpd].run(state, self._holder_id, due=due, may_check=may_check)
+            done = await sync.run(state, self._holder_id, due=due, may_check=may_check)
             async with self._work.engine.begin() as connection:
-                await site_store.save_state(connection, self.trusts[vpd].trust, state, self._work.clock.now())
+                await site_store.save_state(connection, sync.trust, state, self._work.clock.now())
             self._states[vpd] = state
             return done

@@ -3,7 +3,7 @@
 from collections.abc import Awaitable, Callable, Sequence
 from datetime import date
 from time import monotonic
-from typing import Final
+from typing import Final, Self
 
 import structlog
 
@@ -59,7 +59,8 @@ class LmsSession:
         self.parts = [Reverter(context).run, context.keep_accounts_open]
         if self.site.jobs is not None and context.trust.syncs_jobs:
             self.parts.append(JobSync(context).run)
-        self.parts += [AccountSync(context).run, LoginMessageSender(context).run]
+        self.accounts = AccountSync(context)
+        self.parts += [self.accounts.run, LoginMessageSender(context).run]
         self.policy_applied = False
         """Whether the trust's current account policy has been applied."""
         self.checked = False
@@ -90,6 +91,15 @@ class TrustSync:
         self._make_directory = make_directory
         self._partners = partners
         self._session: LmsSession | None = None
+
+    @property
+    def is_matching(self) -> bool:
+        """Whether the site's accounts are kept in memory for the next pass."""
+        return self._session is not None and self._session.accounts.linker.has_survey
+
+    def has_same_settings(self, other: Self) -> bool:
+        """Whether both would do the same. Secrets are not compared, because each pass reads them."""
+        return self.trust == other.trust and self._partners == other._partners
 
     def is_poll_due(self, state: LmsConnectionState, today: date) -> bool:
         """Whether to poll an LMS with no pending work: unchecked, checked long ago, or import results expected."""

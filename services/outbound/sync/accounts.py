@@ -30,7 +30,7 @@ class AccountSync(SyncWorker):
     def __init__(self, context: SyncContext) -> None:
         super().__init__(context)
         self._reader = AccountReader(context)
-        self._linker = AccountLinker(context)
+        self.linker = AccountLinker(context)
         self._recorder = AccountRecorder(context)
         self._are_addresses_checked = False
         self._are_suspensions_judged = False
@@ -40,7 +40,7 @@ class AccountSync(SyncWorker):
 
         All existing accounts are matched and taken over first, because the limit on suspensions is a share of them.
         """
-        linked = await self._linker.run() or await self._take_over_links()
+        linked = await self.linker.run() or await self._take_over_links()
         if linked:
             self._are_addresses_checked = False
             self._are_suspensions_judged = False

@@ -48,6 +48,11 @@ class AccountLinker(SyncWorker):
         super().__init__(context)
         self._survey: SiteSurvey | None = None
 
+    @property
+    def has_survey(self) -> bool:
+        """Whether a reading of the site is kept for the next batch."""
+        return self._survey is not None
+
     async def run(self) -> int:
         """Match a batch of the people who have no account yet, and return their number. Writes only links."""
         vpd = self._vpd

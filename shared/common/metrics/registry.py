@@ -37,6 +37,12 @@ class Metrics:
         self.gates_forced = counter(
             "esrbridge_gates_forced_total", "Files applied although some of their events never arrived.", "vpd"
         )
+        self.lms_trusts = gauge(
+            "esrbridge_lms_trusts",
+            "Trusts that this replica is `syncing` with their LMS, or that are `waiting` for room in it. "
+            "Several replicas may count the same waiting trust.",
+            "state",
+        )
 
         self.loop_waiting = gauge(
             "esrbridge_loop_waiting", "1 while a loop waits for an unavailable system.", "service", "loop"

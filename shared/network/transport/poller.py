@@ -4,6 +4,7 @@ import asyncio
 import time
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from dataclasses import dataclass
+from typing import Self
 
 import structlog
 
@@ -68,7 +69,10 @@ class ConnectionPoller:
         polls: Mapping[PollTarget, Callable[[], Awaitable[PollResult]]],
         settings: PollSettings,
         metrics: Metrics,
+        versions: Mapping[PollTarget, object] | None = None,
     ) -> None:
+        """After a change of settings, a target keeps its schedule if it has the same value in ``versions``."""
+        self._versions = versions or {}
         self._metrics = metrics
         self._job = job
         self._polls = polls
@@ -89,6 +93,21 @@ class ConnectionPoller:
         for state in self._states.values():
             if not state.code:
                 state.due = 0.0
+
+    def inherit(self, previous: Self) -> set[PollTarget]:
+        """Take over the unchanged targets' schedules and running polls, and return those targets. End other polls."""
+        unchanged = {target for target, version in self._versions.items() if previous._versions.get(target) == version}
+        self._poll_slots = previous._poll_slots
+        self.transfer_slots = previous.transfer_slots
+        for target in unchanged:
+            state = self._states[target] = previous._states[target]
+            self._metrics.connection_waiting.labels(self._job, target.vpd, target.folder).set(bool(state.code))
+        for task, target in previous._tasks.items():
+            if target in unchanged:
+                self._tasks[task] = target
+            else:
+                task.cancel()
+        return unchanged
 
     async def run(self, targets: Iterable[PollTarget] | None = None) -> int:
         """Poll the due ``targets`` (default all) and return the amount of work done.

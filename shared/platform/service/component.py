@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from functools import cached_property
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import TYPE_CHECKING, Any, Protocol, Self
 
 from sqlalchemy.ext.asyncio import AsyncConnection
 
@@ -101,6 +101,14 @@ class BackgroundTask:
         return self.when if isinstance(self.when, str) else self.when()
 
 
+class Reloadable(Protocol):
+    """A part of a service whose state outlives a change of settings."""
+
+    def inherit(self, previous: Self) -> None:
+        """Take over whatever the change does not affect. Neither part's background task is running."""
+        ...
+
+
 IssueReader = Callable[[AsyncConnection, Sequence[TrustConfig], datetime], Awaitable[Sequence[Issue]]]
 """Returns a service's issues for these trusts at the given time."""
 
@@ -147,6 +155,8 @@ class Component:
     build_router: Callable[[], APIRouter] = _build_empty_router
     leave: Callable[[], Awaitable[None]] = _release_nothing
     """Releases the resources that tasks hold between runs, after they have stopped."""
+    reloadables: Mapping[str, Reloadable] = field(default_factory=dict)
+    """Each inherits from the part of the same name, in the component that this one replaces."""
     guard: Callable[..., Any] | None = None
     """A FastAPI dependency that authorises access to the router, replacing the shared token check."""
     record_audit: Callable[[AuditEntry], Awaitable[None]] | None = None

@@ -64,6 +64,8 @@ class ServiceLoops:
         self._loops: dict[asyncio.Task[None], tuple[Progress, ...]] = {}
         self._jobs = {job.name: Progress(job.name) for job in self._all}
         self._poller = TaskPoller(self._all, self._check_conditions, interval_seconds)
+        self.successor: Component | None = None
+        """The component that will run next, after a change of settings."""
 
     @property
     def progress(self) -> Iterator[Progress]:
@@ -111,6 +113,7 @@ class ServiceLoops:
         """Stop every loop and release its resources; immediately if cancelled."""
         try:
             await self._stop_loops()
+            self._hand_over()
         finally:
             for task in self._tasks:
                 task.cancel()
@@ -130,6 +133,12 @@ class ServiceLoops:
                     task.cancel()
                     cancelled.add(task)
             await asyncio.wait(remaining, timeout=SHUTDOWN_POLL_SECONDS)
+
+    def _hand_over(self) -> None:
+        if self.successor is not None:
+            for name, part in self.successor.reloadables.items():
+                if name in self._component.reloadables:
+                    part.inherit(self._component.reloadables[name])
 
     async def _release_resources(self) -> None:
         try:

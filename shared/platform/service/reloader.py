@@ -106,6 +106,8 @@ class ServiceReloader:
         component = replace(component, jobs=(*component.jobs, metrics_task))
         _drop_obsolete_messages(component, config)
         known = None if self._follower.is_static else frozenset(trust.vpd for trust in config.known)
+        if self._loops is not None:
+            self._loops.successor = component
         self._loops = ServiceLoops(component, self._interval_seconds, self._wait_for_current_settings, known)
         component.work.metrics.clear_trust_gauges()
         self._install_routes(component, self._loops)
@@ -165,4 +167,4 @@ def _stand_by(component: Component, config: BridgeConfig) -> Component:
         return 0
 
     task = BackgroundTask("upgrade", request_resync, lambda: dict.fromkeys(upgrade.older, "EARLIER_RELEASE"))
-    return replace(component, consumers=(), jobs=(task,))
+    return replace(component, consumers=(), jobs=(task,), reloadables={})

@@ -110,6 +110,14 @@ async def save_state(connection: AsyncConnection, trust: TrustConfig, state: Lms
     await connection.execute(_SAVE, params)
 
 
+async def count_people_to_load(
+    connection: AsyncConnection, vpds: Sequence[str], with_runs: Sequence[str]
+) -> dict[str, int]:
+    """Return the size of each of these trusts that has someone to match, or is among those with an open run."""
+    rows = await connection.execute(_PEOPLE_TO_LOAD, {"vpds": vpds, "with_runs": with_runs})
+    return {row.vpd: row.people for row in rows}
+
+
 async def get_error(connection: AsyncConnection, vpd: str) -> str:
     """Return the code of the error for which a trust's LMS waits, or an empty string."""
     return await connection.scalar(select(SITES.c.code).where(SITES.c.vpd == vpd)) or ""
@@ -207,6 +215,13 @@ RETURNING true)
 SELECT previous.* FROM acquired LEFT JOIN ({_LOAD.text}) previous ON true
 """)
 """A statement does not see its own changes, so this returns the state from before the lease."""
+
+_PEOPLE_TO_LOAD: Final = text("""
+SELECT t.vpd, (SELECT count(*) FROM outbound.accounts a WHERE a.vpd = t.vpd) AS people
+FROM unnest(CAST(:vpds AS text[])) AS t(vpd)
+WHERE t.vpd = ANY(CAST(:with_runs AS text[])) OR (SELECT true FROM outbound.accounts a
+    WHERE a.vpd = t.vpd AND a.dirty AND a.seen IS NULL AND a.matched = '' ORDER BY a.file_no LIMIT 1)
+""")
 
 _ENSURE_SITE: Final = text(
     "INSERT INTO outbound.sites (vpd, calls_until) VALUES (:vpd, clock_timestamp()) ON CONFLICT DO NOTHING"

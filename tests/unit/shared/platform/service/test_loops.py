@@ -244,3 +244,17 @@ async def test_cancellation_that_nobody_asked_for_ends_the_process(monkeypatch) 
     async with ServiceLoops(service, interval_seconds=LONG_SECONDS).running():
         await eventually(lambda: signals)
     assert signals == [signal.SIGTERM]
+
+
+async def test_a_successor_inherits_before_the_rest_is_released() -> None:
+    events: list[object] = []
+
+    async def leave() -> None:
+        events.append("left")
+
+    old: Any = "the old part"
+    new: Any = SimpleNamespace(inherit=events.append)
+    loops = ServiceLoops(replace(component(), leave=leave, reloadables={"one": old}), interval_seconds=LONG_SECONDS)
+    async with loops.running():
+        loops.successor = replace(component(), reloadables={"one": new, "added": new})
+    assert events == [old, "left"]
