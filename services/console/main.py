@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
+from datetime import timedelta
 from functools import cache, partial
 from typing import TYPE_CHECKING
 
@@ -152,7 +153,10 @@ def _build_comparison_task(context: Context, client: ServiceClient) -> Backgroun
 
     # Two releases may not share the same things.
     vpds = [] if context.config.upgrade.is_unfinished else [trust.vpd for trust in context.config.trusts]
-    services = comparer.ServiceComparer(context.work, vpds, get_peer, is_embedded=context.embedded)
+    settle_time = timedelta(seconds=2 * context.claim_seconds)
+    services = comparer.ServiceComparer(
+        context.work, vpds, get_peer, settle_time=settle_time, is_embedded=context.embedded
+    )
     return BackgroundTask(comparer.JOB, services.run, seldom=True, when=services.get_condition)
 
 

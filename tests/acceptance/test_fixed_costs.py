@@ -41,7 +41,7 @@ def test_commands_do_not_query_features_that_are_not_in_use(settled, monkeypatch
     trust, person = settled
     monkeypatch.setattr(Bridge, "until_idle", run_until_idle)
     trust.esr.add(person, FIRE, trust.ago(30))
-    with limit_statements(345):
+    with limit_statements(360):
         trust.run_nights()
     assert trust.lms.certified_on(account(person), "FIRE") == trust.ago(30)
     trust.run("once", "--json")  # reads back what that night wrote

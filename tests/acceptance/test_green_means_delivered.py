@@ -184,6 +184,14 @@ def test_the_status_says_how_far_each_direction_is_complete(busy):
     assert busy.report["complete_up_to"] == {"to-lms": busy.trust.clock.now().isoformat(), "to-esr": before}
 
 
+def test_an_outdated_plugin_needs_attention(tmp_path):
+    with open_trust(tmp_path, simulated=True) as trust:
+        trust.employ()
+        trust.lms.totara.settings.plugin_protocol -= 1
+        trust.run_nights()
+        assert "plugin-old" in [issue["code"] for issue in trust.report["trusts"][VPD]["needs_somebody"]]
+
+
 @contextmanager
 def lose_commits(queue, *, until_resync=True):
     """Acknowledge a queue's messages and keep nothing of them, as after a failover to a standby that lags."""

@@ -22,9 +22,6 @@ JOB: Final = "compare-services"
 
 COMPARE_AT: Final = "05:00"
 
-SETTLE_TIME: Final = timedelta(seconds=30)
-"""A row that is missing in two readings this far apart is not merely on its way."""
-
 RECHECK_TIME: Final = timedelta(minutes=10)
 """The time between readings while a resync has not helped."""
 
@@ -37,13 +34,20 @@ class ServiceComparer:
     """Compares one trust at a time. An embedded bridge runs it when idle, so nothing has to settle."""
 
     def __init__(
-        self, work: UnitOfWorkFactory, vpds: Sequence[str], get_peer: Callable[[str], Peer], *, is_embedded: bool
+        self,
+        work: UnitOfWorkFactory,
+        vpds: Sequence[str],
+        get_peer: Callable[[str], Peer],
+        *,
+        settle_time: timedelta,
+        is_embedded: bool,
     ) -> None:
+        """A row that is missing in two readings ``settle_time`` apart is not merely on its way."""
         self._work = work
         self._vpds = vpds
         self._get_peer = get_peer
         self._is_embedded = is_embedded
-        self._settle_time = timedelta(0) if is_embedded else SETTLE_TIME
+        self._settle_time = timedelta(0) if is_embedded else settle_time
         self._postponed: dict[str, datetime] = {}
         """When to try again where an embedded bridge can do no more. The next run does not wait for that."""
 

@@ -70,7 +70,7 @@ class InboxScanner:
 
     @property
     def waiting(self) -> Mapping[str, str]:
-        """An error code for each folder that has an unreadable file."""
+        """An error code for each folder whose files cannot be listed, read or archived."""
         return {f"{vpd}/{origin}": StorageUnavailableError.code for vpd, origin in sorted(self._unreadable)}
 
     async def run(self) -> int:
@@ -80,17 +80,19 @@ class InboxScanner:
 
         async def find_jobs() -> dict[str, TrustJob]:
             nonlocal scan_failure
-            candidates, scan_failure = await asyncio.to_thread(self._scan)
+            candidates, scan_failure = await asyncio.to_thread(self._scan, unreadable)
             new_files = defaultdict[str, list[tuple[str, _Candidate]]](list)
             for (vpd, origin), files in candidates.items():
                 for file in await self._filter_new(vpd, origin, files):
                     new_files[vpd].append((origin, file))
             return {vpd: partial(self._ingest_files, vpd, files, unreadable) for vpd, files in new_files.items()}
 
-        ingested = await run_per_trust(find_jobs)
-        for folder in unreadable ^ self._unreadable:
-            self._work.metrics.connection_waiting.labels(JOB, *folder).set(folder in unreadable)
-        self._unreadable = unreadable
+        try:
+            ingested = await run_per_trust(find_jobs)
+        finally:
+            for folder in unreadable ^ self._unreadable:
+                self._work.metrics.connection_waiting.labels(JOB, *folder).set(folder in unreadable)
+            self._unreadable = unreadable
         if scan_failure:
             raise scan_failure
         return ingested
@@ -106,6 +108,9 @@ class InboxScanner:
                     archived = await asyncio.to_thread(self._archive.store_file, vpd, path)
                 except FileNotFoundError:
                     continue
+                except StorageUnavailableError:
+                    unreadable.add((vpd, origin))
+                    raise
                 except OSError as error:  # continue with the others
                     log.warning("failed to read file", vpd=vpd, origin=origin, error=type(error).__name__)
                     unreadable.add((vpd, origin))
@@ -142,7 +147,7 @@ class InboxScanner:
             return True
         return bool(await self._filter_new(vpd, "esr", self._select_stable(vpd, "esr", files, 0.0)))
 
-    def _scan(self) -> tuple[dict[tuple[str, str], list[_Candidate]], OSError | None]:
+    def _scan(self, unreadable: set[tuple[str, str]]) -> tuple[dict[tuple[str, str], list[_Candidate]], OSError | None]:
         """Return each folder's new files, and any read error. One unreadable folder does not block the others."""
         candidates: dict[tuple[str, str], list[_Candidate]] = {}
         failure: OSError | None = None
@@ -151,6 +156,7 @@ class InboxScanner:
                 files = folder.list_new() if self._lists_always else folder.poll()
             except OSError as error:
                 failure = error
+                unreadable.add((vpd, origin))
                 continue
             if files:
                 candidates[vpd, origin] = self._select_stable(vpd, origin, files, self._settle_seconds)

@@ -15,6 +15,7 @@ from sandbox.totara import http as totara_http
 from tests.integration.directory_server import directory_server
 from tests.integration.network.transport.servers import make_authority, make_key, openssh
 from tests.support.cli import run_cli
+from tests.support.disks import full_disk
 from tests.support.notifications import run_mail_server
 from tests.support.serving import serve_app
 
@@ -85,6 +86,12 @@ def test_file_drivers_create_no_folders_and_an_unusable_one_is_named(folder):
     (folder / "999").mkdir()
     (folder / "999/from-esr").touch()
     assert "from-esr cannot be used" in run_doctor(folder, 1)["folder"]["detail"]
+
+
+@pytest.mark.parametrize("place", ["state/archive", "999/to-esr"])
+def test_a_full_disk(folder, place):
+    with full_disk(folder / place):
+        assert "cannot be written: No space left" in run_doctor(folder, 1)["folder"]["detail"]
 
 
 def test_sftp(folder, tmp_path):
