@@ -85,7 +85,6 @@ def sample_row(table: Table, vpd: str) -> dict[str, Any]:
         Text: "x",
         JSON: {"a": 1},
         JSONB: {"a": 1},
-        ARRAY: ["x"],
         INT4MULTIRANGE: [Range(1, 2)],
         LargeBinary: b"x",
         Date: date(2026, 3, 3),
@@ -96,6 +95,8 @@ def sample_row(table: Table, vpd: str) -> dict[str, Any]:
             values["vpd"] = vpd
         elif isinstance(column.type, DateTime):
             values[column.name] = datetime(2026, 3, 3, tzinfo=UTC if column.type.timezone else None)
+        elif isinstance(column.type, ARRAY):
+            values[column.name] = [samples[type(column.type.item_type)]]
         elif column.identity is None:
             values[column.name] = samples[type(column.type)]
     return values
