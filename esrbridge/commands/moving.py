@@ -73,14 +73,20 @@ def pause(vpd: Vpd, why: Why, folder: Folder = None, json_: JsonOption = False) 
 
 
 @returns(note="the `vpd`, and that it is not `paused`")
-def resume(vpd: Vpd, why: Why, folder: Folder = None, json_: JsonOption = False) -> None:
+def resume(
+    vpd: Vpd,
+    why: Why,
+    folder: Folder = None,
+    empty: Annotated[bool, typer.Option("--empty", help="Resume it although nothing was imported.")] = False,
+    json_: JsonOption = False,
+) -> None:
     """Serve a trust that was paused or handed over. No other bridge may be serving it. This is audited.
 
     Without --folder it reads ESRBRIDGE_ADMIN_DATABASE_URL.
     """
     from esrbridge.moving.pausing import resume_trust
 
-    run_async(resume_trust(build_request(vpd, why, folder)))
+    run_async(resume_trust(build_request(vpd, why, folder), may_be_empty=empty))
     if json_:
         print_json({"vpd": vpd, "paused": False})
     else:

@@ -29,12 +29,17 @@ async def pause_trust(request: Request) -> None:
         await wait_for_services(engine, request.vpd)
 
 
-async def resume_trust(request: Request) -> None:
-    """Serve a paused trust again. Raises ConfigurationError if it is not paused."""
+async def resume_trust(request: Request, *, may_be_empty: bool) -> None:
+    """Serve a paused trust again. Raises ConfigurationError if it is not paused, or still waits for its import."""
     async with open_home(request) as engine, engine.begin() as connection:
         pause = await pauses.load(connection, request.vpd)
         if not pause.code:
             raise ConfigurationError(f"trust {request.vpd} is not paused. Check the VPD")
+        if not (may_be_empty or (await import_trust.describe_stored(connection, request.vpd)).rows):
+            raise ConfigurationError(
+                f"nothing is stored for trust {request.vpd}, so it would send its training to ESR again. Import it with "
+                "--yes first. If it is a new trust, add --empty"
+            )
         if pause.is_importing:
             await request_resync(connection, request)
         await pauses.save(connection, request.vpd, Pause(replaced_at=pause.replaced_at))

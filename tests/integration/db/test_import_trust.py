@@ -86,12 +86,16 @@ def test_every_table_arrives_unchanged_and_new_rows_get_free_numbers(old, new):
     new.fill(STAYS)
     others = new.read_rows(STAYS)
 
+    new.run("pause", MOVES)
+    assert "Import it" in new.run("resume", MOVES, code=2).stderr
     new.load(old.export, "--yes")
+    new.run("resume", MOVES)
 
     assert len(new.read_rows(MOVES)) == len(COMPARED)
     assert (new.read_rows(MOVES), new.read_rows(STAYS)) == (old.read_rows(MOVES), others)
     assert new.query("SELECT nextval('outbound.plans_number_seq') > max(number) FROM outbound.plans") == [True]
     assert (new.folder / "archive" / MOVES / "abc.dat").read_text() == "a file"
+    assert new.query("SELECT vpd FROM people.retellings WHERE why = 'an import'") == [MOVES]
     assert old.read_state()[-1] == new.read_state()[-1] == []
 
 
