@@ -72,7 +72,7 @@ async def test_a_token_removed_from_invalid_settings_stops_and_never_returns(run
     async with run("console") as console:
         assert await list_accepted(console) == ["ben"]
         write_tokens(tmp_path, "ben", "cleo")
-        assert await eventually(lambda: list_accepted(console), lambda names: "cleo" in names) == ["ben", "cleo"]
+        assert await eventually(lambda: list_accepted(console), lambda names: names != ["ben"]) == ["ben", "cleo"]
 
 
 async def test_a_failed_reload_revokes_and_is_known_to_the_other_services(run, tmp_path, monkeypatch):

@@ -126,6 +126,13 @@ async def test_a_managers_grant_supplies_the_organisations(site, fields, monkeyp
             assert received in ([WARD, WARD], [WARD, [WARD]]), name  # at the console, and at the service behind it
 
 
+async def test_a_managers_token_works_with_the_commands(site):
+    env = {"ESRBRIDGE_API_TOKEN": get_token("manager")}
+    async with listening(SimpleNamespace(app=site.apps["console"])) as console:
+        for command in (("compliance", console.url), ("people", "find", console.url, "Testley")):
+            await asyncio.to_thread(run_cli, *command, "--trust", "991", env=env)
+
+
 async def test_the_shared_token_decides_nothing_even_if_it_claims_to_be_the_console(site):
     claims = {"Esrbridge-Via": "console", "Esrbridge-Relay-Key": RELAY_KEY.upper()}
     for name, operation in DECISIONS.items():

@@ -50,7 +50,7 @@ def summarise_for_person(export: Row) -> ExportSummary:
     }
     records = sorted(sections.get("people.people", ()), key=_is_merged_into_another)
     person = _get_first(records, "person")
-    main_id = person.get("person_id", export["person_id"])
+    main_id = str(person.get("person_id", export["person_id"]))
     other_ids = [record["person_id"] for record in records[1:]]
     facts = sections.get("people.facts", ())
     latest = _list_latest(facts, "non_staff") + _list_latest(facts, "person")
