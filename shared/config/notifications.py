@@ -47,8 +47,11 @@ class NotificationChannel(_Section):
     """A URL to post messages to."""
     secret_file: Path | None = None
     """A file containing the secret (``whsec_...`` or plain text) that signs messages. Required for ``webhook``."""
-    alerts: tuple[IssueKind, ...] = URGENT_KINDS
-    """The kinds of issue that raise an alert; by default, the urgent ones. ``[]`` turns alerts off."""
+    alerts: tuple[IssueKind, ...] = tuple(kind for kind in URGENT_KINDS if kind is not IssueKind.WORK_STOPPED)
+    """The kinds of issue that raise an alert; by default, the urgent ones. ``[]`` turns alerts off.
+
+    ``file-stuck`` includes ``work-stopped``.
+    """
     summary: TimeOfDay | Literal[""] = "07:30"
     """The local time of the morning summary. ``""`` turns it off."""
     board_pack: bool = False

@@ -138,7 +138,7 @@ class IssueKind(StrEnum):
         meaning="work has stopped on its way to the LMS or ESR",
         advice="Run `esrbridge doctor`, and fix what it or the code names. The bridge then continues by itself.",
         severity=Severity.URGENT,
-        section="steps",
+        section="stopped",
         command=Command("doctor"),
         alert=Alert("WorkStopped", after="10m", critical=True, by_code=True),
         topic=Topic.INSTALLATION,

@@ -46,7 +46,7 @@ async def test_upgrade_and_going_back_change_nothing_in_the_lms_or_esr(stack, la
     await asyncio.to_thread(stack.migrate, ROOT)
     # The last release would crash on this kind of alert, if it found it in the stored settings.
     channel = {"webhook": stack.get_url("lms-901"), "secret_file": "lms-token", "summary": ""}
-    stack.write_settings(VPDS, notify=[channel | {"alerts": ["changes-overdue"]}])
+    stack.write_settings(VPDS, notify=[channel | {"alerts": ["work-stopped"]}])
     await roll(stack, traffic, forward, rng, ROOT)
 
     async def has_finished() -> bool:

@@ -11,7 +11,7 @@ from typing import Literal
 
 from shared.common.clock import LONDON
 from shared.config.notifications import NotificationChannel
-from shared.contracts.issues import Issue, IssueCause
+from shared.contracts.issues import Issue, IssueCause, IssueKind
 
 NotificationKind = Literal["alert", "over", "summary", "board_pack"]
 
@@ -82,10 +82,12 @@ def plan_notifications(
     if channel.quiet is not None and channel.quiet.contains(time):
         return DueNotifications(notifications)
     notifications += [Notification("board_pack", (), month=month) for month in new_months]
+    # Settings from before ``work-stopped`` cannot name it.
+    kinds = (*channel.alerts, IssueKind.WORK_STOPPED) if IssueKind.FILE_STUCK in channel.alerts else channel.alerts
     new = [
         issue
         for cause, issue in issues.items()
-        if cause not in alerted and issue.issue.what in channel.alerts and (one_shot or _has_lasted(issue, now))
+        if cause not in alerted and issue.issue.what in kinds and (one_shot or _has_lasted(issue, now))
     ]
     resolved = [] if unread else [cause for cause in alerted if cause not in issues]
     if new:

@@ -101,14 +101,15 @@ class ServiceReloader:
             component = _stand_by(component, config)
         else:
             writer = marks.MarkWriter(component, config.trusts, self._interval_seconds)
-            task = BackgroundTask(marks.JOB, lambda: writer.run(self._loops.progress), when=writer.get_condition)
+            task = BackgroundTask(marks.JOB, lambda: writer.run(loops.progress), when=writer.get_condition)
             component = replace(component, jobs=(*component.jobs, task))
         component = replace(component, jobs=(*component.jobs, metrics_task))
         _drop_obsolete_messages(component, config)
         known = None if self._follower.is_static else frozenset(trust.vpd for trust in config.known)
         if self._loops is not None:
             self._loops.successor = component
-        self._loops = ServiceLoops(component, self._interval_seconds, self._wait_for_current_settings, known)
+        loops: ServiceLoops = ServiceLoops(component, self._interval_seconds, self._wait_for_current_settings, known)
+        self._loops = loops
         component.work.metrics.clear_trust_gauges()
         self._install_routes(component, self._loops)
         self._built_with = config

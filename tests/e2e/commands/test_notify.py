@@ -26,6 +26,17 @@ def configure(folder, notify, console=None, **secrets):
         (folder / name).write_text(content)
 
 
+def test_once_alerts_although_it_ends_with_a_disks_error(tmp_path):
+    with run_mail_server() as mailbox:
+        configure(tmp_path, [{"mail": [TEAM], "summary": ""}], {"mail": mailbox.settings})
+        story.put(tmp_path, VPD, story.FULL, story.sample(VPD, story.FULL))
+        (tmp_path / VPD / "to-esr").touch()
+        assert "STORAGE_UNAVAILABLE" in run_cli("once", tmp_path, "--now", "2026-03-02T06:00", code=None).stderr
+        [alert] = mailbox.received_by(TEAM)
+        assert "answers/esr STORAGE_UNAVAILABLE" in alert.get_body(("plain",)).get_content()
+        assert list((tmp_path / VPD / "to-lms").iterdir())
+
+
 def test_once_sends_the_summary_and_alerts_and_repeats_nothing(tmp_path):
     with run_mail_server() as mailbox, run_receiver() as receiver, keep_database_running(tmp_path):
         notify = [{"mail": [TEAM]}, {"webhook": f"http://{receiver.host}/", "secret_file": "hook"}]

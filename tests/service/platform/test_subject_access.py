@@ -79,6 +79,7 @@ def test_every_table_of_the_console_is_erased_or_has_no_data_about_staff() -> No
     erased = {"dead_letters", "edits", "letter_staff", "actions", "deeds"}  # by services.console.erasure
     impersonal = COMMON_TABLES | {
         "operations", "operation_letters", "staff_keys", "matters", "night_issues", "acknowledgements", "told",
+        "comparisons",
         "notices", "failing_recipients", "sessions", "sign_ins", "attempts", "scheduled_steps",
     }  # fmt: skip
     assert {table.name for table in CONSOLE.tables.values()} - impersonal == erased

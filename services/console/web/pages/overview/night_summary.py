@@ -100,6 +100,7 @@ def summarise_night(data: NightData) -> list[SummarySection]:
         summarise_steps(data.of("steps"), data.unread),
         summarise_dead_letters(data.letters, data.uncounted, data.of("letters")),
         summarise_accounts(data, today),
+        *_part_if_needed("stopped", "Stopped work", data, "settings"),
         *_part_if_needed("reconciliation", "Reconciliation", data, "reconciliation"),
         *_part_if_needed("mappings", "Mappings", data, "mappings"),
         *_part_if_needed("requirements", "Requirements", data, "requirements"),
