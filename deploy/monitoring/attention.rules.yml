@@ -31,7 +31,7 @@ groups:
           unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
         for: 1h
         labels:
-          severity: critical
+          severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: the trust is paused or has been handed over, so nothing is read or written for it here ({{ $value }} in total)"
           description: "If it has moved, remove it from the settings. To serve it here, run `esrbridge admin resume`."

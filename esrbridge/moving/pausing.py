@@ -37,8 +37,8 @@ async def resume_trust(request: Request, *, may_be_empty: bool) -> None:
             raise ConfigurationError(f"trust {request.vpd} is not paused. Check the VPD")
         if not (may_be_empty or (await import_trust.describe_stored(connection, request.vpd)).rows):
             raise ConfigurationError(
-                f"nothing is stored for trust {request.vpd}, so it would send its training to ESR again. Import it with "
-                "--yes first. If it is a new trust, add --empty"
+                f"nothing is stored for trust {request.vpd}, so it would send its training to ESR again. Import it "
+                "with --yes first. If it is a new trust, add --empty"
             )
         if pause.is_importing:
             await request_resync(connection, request)

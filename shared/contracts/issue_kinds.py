@@ -164,8 +164,7 @@ class IssueKind(StrEnum):
         "trust-paused",
         meaning="the trust is paused or has been handed over, so nothing is read or written for it here",
         advice="If it has moved, remove it from the settings. To serve it here, run `esrbridge admin resume`.",
-        severity=Severity.URGENT,
-        alert=Alert("TrustPaused", critical=True),
+        alert=Alert("TrustPaused"),
         topic=Topic.INSTALLATION,
         since="0.4.0",
         runbook="""

@@ -5,9 +5,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
-import asyncpg
 from sqlalchemy import text
-from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from shared.common.transient_errors import get_sqlstate
@@ -84,7 +82,7 @@ async def replace_rows(connection: AsyncConnection, vpd: str, counts: Mapping[st
             continue
         try:
             await _load_table(connection, table, vpd, count, read)
-        except (DBAPIError, asyncpg.PostgresError) as error:
+        except Exception as error:  # COPY raises the driver's errors, and the rest SQLAlchemy's
             if not get_sqlstate(error).startswith(_BAD_DATA_SQLSTATES):
                 raise
             raise _build_misfit_error(table.label) from None  # the server's message may quote a row

@@ -103,12 +103,13 @@ def test_trust_moves_to_the_services_and_on_to_a_folder_and_back(
         assert list_issues(trust.run(command, "--json", code=1)["trusts"], "901") == [("trust-paused", "handed-over")]
     assert "handed over" in run_cli("reconciliation", "run", pilot, code=2).stderr
     assert list_sent(pilot) == sent
+    assert "has been handed over" in run_cli("status", pilot, code=1).stdout
 
     monkeypatch.setattr(syncing, "MIN_LEASE_SECONDS", 1)
     monkeypatch.setenv("ESRBRIDGE_NOW", trust.clock.now().isoformat())
     asyncio.run(host_for_a_night(trust, hosted, database, passwords, rabbitmq_url))
     assert trust.lms.checksum() == lms
-    assert [kind for kind, _ in list_sent(hosted)] == ["CTC"]
+    assert [kind for kind, _ in list_sent(hosted)] == ["CTC", "CTC"]
 
     trust.move_to(last)
     with keep_database_running(last):
@@ -164,6 +165,12 @@ async def host_for_a_night(trust, folder, database, passwords, broker):
         connection = await asyncpg.connect(database)
         stack.push_async_callback(connection.close)
         await eventually(lambda: connection.fetch(UNFINISHED_STEPS, trust.clock.now()), lambda steps: not steps)
+
+        # A restore under running services pauses and resumes by itself, and reloads the night's file.
+        await admin("import", "901", folder.parent / "1.zip", *disks, "--yes", "--keep", folder.parent / "kept.zip")
+        await eventually(lambda: len(list_sent(folder)) == 2)
+        await eventually(lambda: connection.fetch(UNFINISHED_STEPS, trust.clock.now()), lambda steps: not steps)
+
         await admin("export", "901", folder.parent / "2.zip", *disks, "--hand-over")
         paused = [("trust-paused", "handed-over")]
         await services["console"].wait_for_json("/v1/needs", lambda trusts: list_issues(trusts, "901") == paused)
