@@ -34,6 +34,7 @@ from shared.messaging.tracing.tracer import TRACER
 from shared.network.tls import describe_failure, find_verification_error
 from shared.platform.service.component import Build, Component, Context
 from shared.platform.service.loops import ServiceLoops
+from shared.platform.service.memory import release_memory_daily
 from shared.platform.service.ports import PublicPortMiddleware, bind_ports, create_public_filter
 from shared.platform.service.reloader import ServiceReloader
 from shared.platform.service.web import WakeTasksMiddleware, create_http_app
@@ -131,6 +132,7 @@ def make_app(name: str, build: Build, settings: Settings, config: BridgeConfig |
 
     @asynccontextmanager
     async def lifespan(_: FastAPI) -> AsyncIterator[None]:
+        memory_task = asyncio.create_task(release_memory_daily(clock), name="memory")
         try:
             await _wait_for_backends(context, app.state.is_stopping)
             if config is None:  # a fixed configuration is not stored, so it identifies no installation
@@ -142,6 +144,7 @@ def make_app(name: str, build: Build, settings: Settings, config: BridgeConfig |
             log.error("startup failed", code=error.code, error=error.sentence)  # noqa: TRY400 - keeps the advice
             raise
         finally:
+            memory_task.cancel()
             await broker.stop()
             await engine.dispose()
             await asyncio.to_thread(TRACER.stop)
