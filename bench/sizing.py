@@ -22,6 +22,12 @@ CORES: Final = (2, 8, 16)
 CPU_UTILISATION: Final = 0.8
 """Fraction of the cores in use: the components sometimes wait for each other."""
 
+FIRST_NIGHT_SECONDS: Final = 27 * 60
+"""The slowest first night of such a trust that ``bench.first_night`` has measured on a real site."""
+
+SYNC_CPU_SECONDS: Final = 186 * STAFF / 18_000
+"""The processor time of writing it to the LMS, from ``bench.outbound``. It includes the database's."""
+
 SINGLE_CORE_SERVICES: Final = ("ingest", "people", "competency", "outbound")
 """Processes that use at most one core each and are scaled with replicas."""
 
@@ -47,20 +53,25 @@ def format_capacity_table(cost: Cost) -> str:
 
 
 def format_duration_table(cost: Cost) -> str:
-    """Return a table of nightly run times by number of trusts and cores."""
+    """Return a table of nightly run times by number of trusts and cores.
+
+    The sites work side by side, so their time counts once. Adding it assumes that it overlaps with nothing else.
+    """
     headings = " | ".join(f"{cores} cores" for cores in CORES)
     rows = [
-        f"| Trusts | Estimated time if each sends | Records | {headings} |",
-        "|---:|---|---:|" + "---:|" * len(CORES),
+        f"| Trusts | Estimated time if each sends | Records | The LMS alone | {headings} |",
+        "|---:|---|---:|---:|" + "---:|" * len(CORES),
     ]
     for trusts in TRUSTS:
-        for scenario, records, costs in (
-            (f"a changes file of {CHANGES}", CHANGES, cost.first),
-            ("a full file with 1 % changed", RECORDS, cost.again),
-            ("its first full file", RECORDS, cost.first),
+        for scenario, records, changed, costs in (
+            (f"a changes file of {CHANGES}", CHANGES, CHANGES, cost.first),
+            ("a full file with 1 % changed", RECORDS, RECORDS // 100, cost.again),
+            ("its first full file", RECORDS, RECORDS, cost.first),
         ):
-            seconds = trusts * records * sum(costs.values()) / 1e6
-            times = " | ".join(_format_duration(seconds / cores / CPU_UTILISATION) for cores in CORES)
+            lms_seconds = FIRST_NIGHT_SECONDS * changed / RECORDS
+            cpu_seconds = trusts * (records * sum(costs.values()) / 1e6 + SYNC_CPU_SECONDS * changed / RECORDS)
+            totals = [lms_seconds + cpu_seconds / cores / CPU_UTILISATION for cores in CORES]
+            times = " | ".join(_format_duration(seconds) for seconds in (lms_seconds, *totals))
             rows.append(f"| {trusts} | {scenario} | {trusts * records:,} | {times} |")
     return "\n".join(rows)
 
