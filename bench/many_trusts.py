@@ -30,7 +30,7 @@ from sandbox.totara.http import create_app
 from sandbox.totara.site import SandboxTotara
 from shared.common.clock import LONDON, FixedClock
 from tests.acceptance.simulated_totara import SimulatedSite
-from tests.acceptance.site_interface import NewAccount
+from tests.acceptance.site_interface import NewAccount, Site
 from tests.support.serving import serve_app
 
 MAX_RATIO: Final = 3.0
@@ -52,7 +52,7 @@ class SlowSites:
         self.delay_seconds = 0.0
         self.hung: set[str] = set()
         self.calls = Counter[str]()
-        self.sites: dict[str, SimulatedSite] = {}
+        self.sites: dict[str, Site] = {}
         self._apps: dict[str, ASGIApp] = {}
         self._last_call = time.monotonic()
 
