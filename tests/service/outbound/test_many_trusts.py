@@ -29,7 +29,8 @@ async def test_ten_hung_sites_delay_no_other(database, passwords, tmp_path):
     for vpd in hung:
         lms.transports[vpd].unblocked.clear()
     async with replicas(database, passwords, lms.trusts, lms.make_drivers, 1) as [replica]:
-        await replica.send_people(healthy, FERN)
+        for vpd in lms.sites:
+            await replica.send_people(vpd, FERN)
         await replica.reconciler.run()
         assert lms.transports[healthy].calls
         unblock(lms)
