@@ -51,8 +51,8 @@ class InboxFolder:
         """Like ``list_new``, but skip the listing while the folder and its newest files are unchanged."""
         try:
             stat = self._path.stat()
-        except (FileNotFoundError, NotADirectoryError):
-            return {}
+        except FileNotFoundError:
+            return self._list_files()
         now = self._timer()
         version = (stat.st_ino, stat.st_mtime_ns, stat.st_ctime_ns)
         if version != self._version:
@@ -90,7 +90,9 @@ class InboxFolder:
         try:
             with os.scandir(self._path) as entries:
                 found = [entry for entry in entries if _is_file(entry)]
-        except (FileNotFoundError, NotADirectoryError):
+        except FileNotFoundError:
+            if self._path.is_symlink():  # its share is not mounted. A folder that is simply absent is not in use
+                raise
             return {}
         files = {}
         for entry in found:

@@ -73,3 +73,13 @@ def test_a_deleted_file_takes_no_memory(inbox, tmp_path):
     (tmp_path / OLDEST).unlink()
     inbox.poll()
     assert OLDEST not in inbox.folder.ingested
+
+
+@pytest.mark.parametrize("read", [InboxFolder.poll, InboxFolder.list_new])
+def test_only_an_absent_folder_counts_as_empty(tmp_path, read):
+    (tmp_path / "file").touch()
+    (tmp_path / "link").symlink_to(tmp_path / "unmounted")
+    assert read(InboxFolder(tmp_path / "absent")) == {}
+    for name in ("file", "link"):
+        with pytest.raises(OSError, match=name):
+            read(InboxFolder(tmp_path / name))
