@@ -40,6 +40,11 @@ def render_queues() -> str:
             "[reserves the virtual host](postgresql.md#one-virtual-host-for-each-installation)."
         ),
         render_table(("Exchange", "Type", "Routing key", "Messages"), exchanges),
+        render_prose(
+            f"The bridge's own queues are bound to `{topology.EVENTS}` through `{topology.EVENT_FILTER}` and "
+            f"`{topology.OWN_EVENTS}`. Events that they get [in bundles](adr/0036-known-records-in-bundles.md#events) "
+            f"end in `{topology.BUNDLED_EVENTS}` instead. Bind nothing to these three."
+        ),
         "## Queues",
         render_prose(
             "Each is a durable quorum queue, named after the service that consumes it. At "

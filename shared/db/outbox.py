@@ -2,30 +2,42 @@
 
 They are published straight after the commit; a sweep publishes those left behind by a crash or a broker outage. Message
 ids are derived from their causes, so publishing twice is harmless.
+
+A bundle of events has a row of its own, which stays until its receipt comes. To the sweep it is a row like any other.
 """
 
 import itertools
 import time
 from collections.abc import Sequence
+from dataclasses import dataclass
+from operator import attrgetter
 from typing import Any, Final
 
 import msgspec
 import structlog
+from msgspec.structs import replace
 from sqlalchemy import MetaData, Row, text
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from shared.db import tables
-from shared.db.bulk import build_bulk_insert
+from shared.db.bulk import build_bulk_insert, to_columns
 from shared.db.conditions import has_rows
 from shared.db.engine import ASYNC_COMMIT
 from shared.errors import BrokerRefusedError, TransientError, UndeliverableError
 from shared.messaging.broker import Broker
+from shared.messaging.event_bundles import MIN_EVENTS, Receipt, can_bundle, pack_events
 from shared.messaging.message import Message
 
 SWEEP_AFTER_SECONDS: Final = 5
 """The age at which the sweep takes a row. A younger one is still being published by its own process."""
 
 SWEEP_ROWS: Final = 50
+
+RECEIPT_WAIT_SECONDS: Final = 30
+"""A published bundle's row is dated this far ahead, which makes the sweep of every release wait for the receipt."""
+
+MAX_ROWS_FOR_BUNDLING: Final = 100
+"""With more rows waiting, events go singly, because queue lengths and prefetch limits count a bundle as one message."""
 
 FULL_QUEUE_DELAY_SECONDS: Final = 60.0
 """The delay before retrying rows that a full queue refused. Each retry duplicates them in the other queues."""
@@ -35,10 +47,23 @@ _START_CURSOR: Final = ("", 0)
 
 _QUEUE_FULL_MESSAGE: Final = "a queue is full, so publishing must wait for its consumer to catch up"
 
+_KEY: Final = ("vpd", "id")
+_BY_TRUST: Final = attrgetter("vpd")
 _ENCODER: Final = msgspec.msgpack.Encoder()
 _DECODER: Final = msgspec.msgpack.Decoder(list[Message])
 
 log = structlog.get_logger(__name__)
+
+
+@dataclass(frozen=True, slots=True)
+class PendingMessages:
+    """What a transaction has stored, to be published once it has committed."""
+
+    singles: Sequence[Message] = ()
+    keys: Sequence[tuple[str, int]] = ()
+    bundles: Sequence[Message] = ()
+    bundle_keys: Sequence[tuple[str, int]] = ()
+    bundled_events: Sequence[Message] = ()
 
 
 class Outbox:
@@ -48,6 +73,9 @@ class Outbox:
         self._engine = engine
         self._autocommit = engine.execution_options(isolation_level="AUTOCOMMIT")
         self._broker = broker
+        self._schema = schema
+        self.bundles_events = False
+        """Whether every running process can read bundles."""
         self.stuck: dict[str, str] = {}
         """Trusts with undeliverable messages, and the error code."""
         self._cursor = _START_CURSOR
@@ -60,9 +88,7 @@ class Outbox:
         self.has_overdue = has_rows(
             table, f"published_at IS NULL AND written_at <= now() - interval '{SWEEP_AFTER_SECONDS} seconds'"
         )
-        self._insert = build_bulk_insert(
-            tables.outbox(MetaData(schema=schema)), ("vpd", "messages"), returning=("vpd", "id")
-        )
+        self._insert = build_bulk_insert(tables.outbox(MetaData(schema=schema)), ("vpd", "messages"), returning=_KEY)
         key_condition = "(vpd, id) IN (SELECT * FROM unnest(CAST(:vpd AS text[]), CAST(:id AS bigint[])))"
         # If this commit is lost, the messages are only published again.
         async_commit = f"(SELECT {ASYNC_COMMIT}) AS lazily"
@@ -71,6 +97,15 @@ class Outbox:
             if broker.durable
             else f"UPDATE {table} SET published_at = now() FROM {async_commit} WHERE {key_condition}"
         )
+        self._await_receipts = text(
+            f"UPDATE {table} SET written_at = now() + interval '{RECEIPT_WAIT_SECONDS} seconds' FROM {async_commit} "
+            f"WHERE (vpd, id) IN (SELECT vpd, id FROM {table} WHERE {key_condition} FOR UPDATE SKIP LOCKED)"
+        )
+        self._delete_received = text(
+            f"DELETE FROM {table} USING {async_commit} WHERE CASE WHEN {key_condition} "
+            "THEN sha256(messages) = ANY(CAST(:digests AS bytea[])) END"  # CASE: no other row is read and hashed
+        )
+        self._has_room = text(f"SELECT NOT EXISTS (SELECT FROM {table} OFFSET {MAX_ROWS_FOR_BUNDLING})")
         self._select_unpublished = text(
             f"SELECT vpd, id, messages FROM {table} WHERE published_at IS NULL "
             "AND written_at <= now() - make_interval(secs => :age) AND (vpd, id) > (:vpd, :behind) "
@@ -86,35 +121,55 @@ class Outbox:
             f"SELECT count(*), EXTRACT(epoch FROM now() - min(written_at)) FROM {table} WHERE published_at IS NULL"
         )
 
-    async def add(self, connection: AsyncConnection, messages: Sequence[Message]) -> list[tuple[str, int]]:
-        """Insert messages in the caller's transaction and return the row keys."""
-        by_trust = [
-            (vpd, _ENCODER.encode(list(group)))
-            for vpd, group in itertools.groupby(
-                sorted(messages, key=lambda message: message.vpd), key=lambda message: message.vpd
-            )
-        ]
-        if not by_trust:
-            return []
-        rows = await connection.execute(
-            self._insert, {"vpd": [vpd for vpd, _ in by_trust], "messages": [packed for _, packed in by_trust]}
+    async def add(self, connection: AsyncConnection, messages: Sequence[Message]) -> PendingMessages:
+        """Insert messages in the caller's transaction, and return them for ``publish``."""
+        if not messages:
+            return PendingMessages()
+        events = await self._choose_events_to_bundle(connection, messages)
+        bundles = pack_events(events)
+        singles = sorted(itertools.filterfalse(can_bundle, messages) if events else messages, key=_BY_TRUST)
+        by_trust = {vpd: _ENCODER.encode(list(group)) for vpd, group in itertools.groupby(singles, key=_BY_TRUST)}
+        columns = {
+            "vpd": [*by_trust, *(bundle.vpd for bundle in bundles)],
+            "messages": [*by_trust.values(), *(bundle.events for bundle in bundles)],
+        }
+        keys = [(row.vpd, row.id) for row in await connection.execute(self._insert, columns)]
+        bundle_keys = keys[len(by_trust) :]
+        stored_bundles = zip(bundles, bundle_keys, strict=True)
+        return PendingMessages(
+            singles=singles,
+            keys=keys[: len(by_trust)],
+            bundles=[bundle.to_message(self._schema, row) for bundle, (_, row) in stored_bundles],
+            bundle_keys=bundle_keys,
+            bundled_events=events,
         )
-        return [(row.vpd, row.id) for row in rows]
 
-    async def publish(self, keys: Sequence[tuple[str, int]], messages: Sequence[Message]) -> None:
+    async def publish(self, pending: PendingMessages) -> None:
         """Publish committed messages. On failure they stay in the table for the sweep.
 
         Nothing is raised then: the transaction has committed, and a broker failure must not dead-letter its input.
         """
-        if not keys:
+        messages = [*pending.bundles, *pending.singles]
+        if not messages:
             return
         try:
+            if pending.bundles:  # other subscribers come first, because a receipt deletes the events
+                await self._broker.publish([replace(event, bundled=True) for event in pending.bundled_events])
             await self._broker.publish(messages)
         except (TransientError, UndeliverableError) as error:
             log.warning("publishing postponed", code=error.code, messages=len(messages))
             return
         async with self._autocommit.connect() as connection:
-            await self._finish_rows(connection, keys)
+            await self._finish_rows(connection, pending.keys)
+            if pending.bundles:
+                await connection.execute(self._await_receipts, to_columns(_KEY, pending.bundle_keys))
+
+    async def delete_received(self, receipts: Sequence[Receipt]) -> None:
+        """Delete the rows of bundles whose events have all been handled or dead-lettered."""
+        params = to_columns(_KEY, [(receipt.vpd, receipt.row) for receipt in receipts])
+        params["digests"] = [receipt.digest for receipt in receipts]
+        async with self._autocommit.connect() as connection:
+            await connection.execute(self._delete_received, params)
 
     async def sweep(self, age: float = SWEEP_AFTER_SECONDS) -> int:
         """Publish rows that were left unpublished and return the count.
@@ -164,7 +219,14 @@ class Outbox:
         """Return the number of unpublished rows, and the age in seconds of the oldest; 0 if there is none."""
         async with self._autocommit.connect() as connection:
             count, seconds = (await connection.execute(self._backlog)).one()
-        return count, float(seconds or 0)
+        return count, max(float(seconds or 0), 0)
+
+    async def _choose_events_to_bundle(self, connection: AsyncConnection, messages: Sequence[Message]) -> list[Message]:
+        """Return all the events that can be bundled, or none."""
+        if not (self.bundles_events and self._broker.filters_events):
+            return []
+        events = [message for message in messages if can_bundle(message)]
+        return events if len(events) >= MIN_EVENTS and await connection.scalar(self._has_room) else []
 
     async def _publish_rows(self, rows: Sequence[Row[*tuple[Any, ...]]]) -> list[tuple[str, int]]:
         """Publish rows and return their keys. A row that the broker refuses stays, without blocking the others."""
@@ -183,6 +245,4 @@ class Outbox:
         return [(row.vpd, row.id) for row in rows]
 
     async def _finish_rows(self, connection: AsyncConnection, keys: Sequence[tuple[str, int]]) -> None:
-        await connection.execute(
-            self._mark_published, {"vpd": [vpd for vpd, _ in keys], "id": [number for _, number in keys]}
-        )
+        await connection.execute(self._mark_published, to_columns(_KEY, keys))

@@ -142,9 +142,9 @@ class UnitOfWorkFactory:
             uow = UnitOfWork(connection, int(self.clock.now().timestamp()))
             yield uow
             await self._add_outcome_messages(uow)
-            keys = await self.outbox.add(connection, uow.messages)
+            pending = await self.outbox.add(connection, uow.messages)
         self._update_metrics(uow.messages)
-        await self.outbox.publish(keys, sorted(uow.messages, key=lambda message: message.vpd))
+        await self.outbox.publish(pending)
 
     async def dead_letter(self, message: Message, queue: str, error: Exception) -> None:
         """Dead-letter a message that failed permanently. Consumers call this as their last resort."""

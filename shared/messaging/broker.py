@@ -36,6 +36,9 @@ class Broker(Protocol):
     #: The number of times the topology has been declared. It increases after each loss of the broker.
     declared: int
 
+    #: Whether the bridge's own queues skip the events that are marked as ``bundled``.
+    filters_events: bool
+
     async def start(self) -> None:
         """Connect and declare the topology.
 

@@ -13,6 +13,7 @@ from shared.common.backoff import compute_backoff
 from shared.common.transient_errors import get_error_code, is_transient
 from shared.errors import BridgeError, RecordError
 from shared.messaging.broker import Broker, Subscription
+from shared.messaging.event_bundles import Receipt, unpack_batch
 from shared.messaging.message import Message, trace_id
 from shared.messaging.tracing.tracer import TRACER
 
@@ -85,6 +86,10 @@ async def _async_noop() -> None:
     """Do nothing: the default ``before`` hook."""
 
 
+async def _ignore_receipts(_: Sequence[Receipt]) -> None:
+    """Do nothing: the default for ``on_receipts``."""
+
+
 def _accept_any_trust(_: str) -> bool:
     """Accept every trust: the default for ``knows``."""
     return True
@@ -141,6 +146,8 @@ class Consumer:
         """Whether a trust is configured. Other trusts' messages are dead-lettered, as no settings apply to them."""
         self.is_obsolete: Callable[[Message], bool] | None = None
         """Whether a message is about data that has been replaced. It is then dropped."""
+        self.on_receipts: Callable[[Sequence[Receipt]], Awaitable[None]] = _ignore_receipts
+        """Awaited with the receipts for this service's bundles of events."""
         self._broker = broker
         self._handle = handle
         self._dead_letter_handler = give_up
@@ -181,16 +188,33 @@ class Consumer:
         while True:
             lane.oldest = 0
             wait = max(self._wait(), BUSY_WAIT) if self._arrival_rate.exceeds(BUSY_MESSAGES) else self._wait()
-            batch = await subscription.next(self._batch, wait)
+            unpacked = unpack_batch(await subscription.next(self._batch, wait))
+            batch = unpacked.messages
             self._arrival_rate.add(len(batch))
             # A replayed message keeps its original timestamp, so it is excluded.
             lane.oldest = min((message.timestamp for message in batch if not message.replay), default=0)
             await self.before()
-            await self._process_known_trusts(batch, lane)
+            await self._accept_receipts(unpacked.receipts, lane)
+            for start in range(0, len(batch), self._batch):
+                await self._process_known_trusts(batch[start : start + self._batch], lane)
+            await self._send_receipts(unpacked.replies)
             await subscription.ack()
             backoff.reset()
             lane.handled += len(batch)
             self.after()
+
+    async def _accept_receipts(self, receipts: Sequence[Receipt], lane: Progress) -> None:
+        if receipts and (error := await self._retry(lane, lambda: self.on_receipts(receipts))):
+            log.warning("receipts dropped", queue=self.queue, code=get_error_code(error))
+
+    async def _send_receipts(self, receipts: Sequence[Message]) -> None:
+        """Try once, so that another service's full queue cannot stop this one."""
+        if not receipts:
+            return
+        try:
+            await self._broker.publish(receipts)
+        except BridgeError as error:
+            log.warning("receipts dropped", queue=self.queue, code=error.code)
 
     async def _process_known_trusts(self, batch: Sequence[Message], lane: Progress) -> None:
         """Process a batch, dead-lettering the messages of unknown trusts."""

@@ -14,7 +14,7 @@ from datetime import UTC, datetime
 from typing import Any, Final
 
 from shared.messaging.message import Message
-from shared.messaging.topology import EVENTS
+from shared.messaging.topology import BUNDLED_KEY, EVENTS
 from shared.messaging.wire import (
     CONTENT_TYPE,
     HAS_CONTENT_TYPE,
@@ -77,7 +77,7 @@ class FrameEncoder:
 
     def encode(self, message: Message) -> bytes:
         """Encode a message as a method frame, a properties frame and as many body frames as needed."""
-        method = self._method(message.exchange, message.routing_key)
+        method = self._method(message.exchange, message.routing_key, bundled=message.bundled)
         body = message.body
         if not body:
             return method + self._properties(message)
@@ -86,14 +86,14 @@ class FrameEncoder:
         head = _FRAME.pack(_BODY, self._channel, len(body))
         return b"".join((method, self._properties(message), head, body, _END))
 
-    def _method(self, exchange: str, routing_key: str) -> bytes:
-        cached = self._methods.get((exchange, routing_key))
+    def _method(self, exchange: str, routing_key: str, *, bundled: bool) -> bytes:
+        cached = self._methods.get((exchange, routing_key, bundled))
         if cached is None:
             start = _METHOD_START.pack(_BASIC, _PUBLISH, 0)
-            flag = bytes((self._mandatory(exchange, routing_key),))
+            flag = bytes((not bundled and self._mandatory(exchange, routing_key),))
             cached = self._frame(_METHOD, start + _short_string(exchange) + _short_string(routing_key) + flag)
             _evict_if_full(self._methods)
-            self._methods[exchange, routing_key] = cached
+            self._methods[exchange, routing_key, bundled] = cached
         return cached
 
     def _split(self, body: bytes) -> bytes:
@@ -123,7 +123,7 @@ class FrameEncoder:
     def _shared_properties(self, message: Message) -> _SharedProperties:
         key = (
             message.exchange, message.type, message.vpd, message.stream, message.file, message.file_no,
-            message.timestamp, message.code, message.reason, message.queue, message.replay,
+            message.timestamp, message.code, message.reason, message.queue, message.replay, message.bundled,
         )  # fmt: skip
         cached = self._shared_cache.get(key)
         if cached is None:
@@ -144,6 +144,8 @@ def _encode_shared_properties(message: Message) -> _SharedProperties:
         for name in NUMBERS
         if name not in per_message and (value := getattr(message, name))
     )
+    if message.bundled:
+        headers += _hidden_key_header(BUNDLED_KEY)
     middle, end = bytes((PERSISTENT,)), _TIMESTAMP.pack(message.timestamp)
     if message.file:
         flags, middle = flags | HAS_CORRELATION_ID, middle + _short_string(message.file)
@@ -177,6 +179,13 @@ def _text_header(name: str, value: str) -> bytes:
     """Encode a string header."""
     data = value.encode()
     return b"".join((_name(name), b"S", _SIZE.pack(len(data)), data))
+
+
+def _hidden_key_header(routing_key: str) -> bytes:
+    """Encode RabbitMQ's ``BCC`` header: an array of further routing keys, which it removes before delivery."""
+    data = routing_key.encode()
+    item = b"S" + _SIZE.pack(len(data)) + data
+    return _name("BCC") + b"A" + _SIZE.pack(len(item)) + item
 
 
 def _integer_header(name: str, value: int) -> bytes:

@@ -88,6 +88,7 @@ class MemoryBroker:
     """The broker protocol in memory. Setting ``down`` simulates an unavailable broker."""
 
     durable = False
+    filters_events = False
     declared = 0
 
     def __init__(

@@ -42,6 +42,8 @@ class Message(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True, gc=
     """How many times operators have replayed this message."""
     told: str = ""
     """On an event caused by a file: its sequence number among that file's events."""
+    bundled: bool = False
+    """Whether the bridge's own queues are to skip this event, because they get it in a bundle."""
 
     @property
     def routing_key(self) -> str:

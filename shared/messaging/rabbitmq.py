@@ -21,7 +21,20 @@ from shared.messaging.rabbit_legacy_queues import LegacyQueueMigrator
 from shared.messaging.rabbit_link import ConnectionPool, LinkChannel, broker_operation
 from shared.messaging.rabbit_publisher import Publisher
 from shared.messaging.rabbit_subscription import RabbitSubscription
-from shared.messaging.topology import DEAD, DEAD_LENGTH, DELIVERY_LIMIT, INSTALLATION, NO_DELIVERY_LIMIT, Topology
+from shared.messaging.topology import (
+    BUNDLED_EVENTS,
+    BUNDLED_KEY,
+    DEAD,
+    DEAD_LENGTH,
+    DELIVERY_LIMIT,
+    EVENT_FILTER,
+    EVENTS,
+    INSTALLATION,
+    NO_DELIVERY_LIMIT,
+    OWN_EVENTS,
+    Topology,
+    format_queue_key,
+)
 
 __all__ = ["DEAD", "DEAD_LENGTH", "DELIVERY_LIMIT", "RabbitBroker", "RabbitSubscription"]
 
@@ -58,6 +71,7 @@ class RabbitBroker:
         """Whether the broker may have lost the exchanges and queues."""
         self._installation = ""
         self.declared = 0
+        self.filters_events = False
 
     async def start(self) -> None:
         """Connect and declare all exchanges and queues. Redeclaring with the same arguments has no effect."""
@@ -67,13 +81,33 @@ class RabbitBroker:
             with broker_operation("declaring queues"):
                 try:
                     async with asyncio.timeout(rabbit_link.TIMEOUT_SECONDS):
-                        await declare(channel, self.topology)
+                        self.filters_events = EVENTS in self.topology.exchanges and await self._declare_event_filter()
+                        await declare(channel, self.topology, filters_events=self.filters_events)
                 except ChannelPreconditionFailed as error:
                     raise TopologyError(
                         "a queue or exchange on the broker has different settings from the ones this release "
                         "declares. Delete it when it is empty, or remove the policy that changes it"
                     ) from error
         self.declared += 1
+
+    async def _declare_event_filter(self) -> bool:
+        """Pass the events that are not marked as bundled to ``OWN_EVENTS``. Return whether that is permitted."""
+        otherwise: FieldTable = {"alternate-exchange": OWN_EVENTS}
+        async with self._links.channel() as channel:
+            try:
+                await channel.declare_exchange(EVENTS, "topic", durable=True)
+                await channel.declare_exchange(OWN_EVENTS, "topic", durable=True)
+                dead_end = await channel.declare_exchange(BUNDLED_EVENTS, "fanout", durable=True, internal=True)
+                event_filter = await channel.declare_exchange(
+                    EVENT_FILTER, "direct", durable=True, internal=True, arguments=otherwise
+                )
+                await dead_end.bind(EVENT_FILTER, BUNDLED_KEY)
+                await event_filter.bind(EVENTS, "#")
+            except ChannelAccessRefused:  # permissions written for an earlier release must keep working
+                advice = f"give the broker's user all permissions on names that start with {EVENTS}"
+                log.warning("events are not bundled, so full files are slower", error=advice)
+                return False
+        return True
 
     async def claim(self, installation: str) -> None:
         """Reserve the virtual host, now and after every loss of the broker. Raises VirtualHostTakenError.
@@ -205,7 +239,7 @@ async def _lock_with_timeout(lock: asyncio.Lock) -> AsyncIterator[None]:
         lock.release()
 
 
-async def declare(channel: LinkChannel, topology: Topology) -> None:
+async def declare(channel: LinkChannel, topology: Topology, *, filters_events: bool = False) -> None:
     """Declare the topology. Raises ChannelPreconditionFailed if anything exists with different settings."""
     for exchange in topology.exchanges:
         await channel.declare_exchange(exchange, topology.kind(exchange), durable=True)
@@ -235,6 +269,13 @@ async def declare(channel: LinkChannel, topology: Topology) -> None:
                 "x-delivery-limit": DELIVERY_LIMIT,
             },
         )
+        if filters_events and any(binding.exchange == EVENTS for binding in queue.bindings):
+            await declared.bind(OWN_EVENTS, format_queue_key(queue.name))
         for binding in queue.bindings:
             for key in topology.keys(binding):
-                await declared.bind(binding.exchange, key)
+                if filters_events and binding.exchange == EVENTS:
+                    # In this order, an event always has a route. An earlier release may restore its own at any time.
+                    await declared.bind(OWN_EVENTS, key)
+                    await declared.unbind(EVENTS, key)
+                else:
+                    await declared.bind(binding.exchange, key)

@@ -21,6 +21,14 @@ EXCHANGES: Final = (RECORDS, LMS, EVENTS, OUTCOMES, DEAD, BUNDLES, AUDIT)
 INSTALLATION: Final = "bridge.installation"
 """An unused exchange that records which installation the virtual host belongs to."""
 
+EVENT_FILTER: Final = "bridge.events.filter"
+BUNDLED_EVENTS: Final = "bridge.events.bundled"
+OWN_EVENTS: Final = "bridge.events.own"
+"""The filter passes each event to one of the other two. Our own queues are bound to the last (ADR 36)."""
+
+BUNDLED_KEY: Final = "bundled"
+"""The second routing key of a bundled event, by which the filter knows it. Subscribers never see it."""
+
 DIRECT: Final = frozenset((RECORDS, LMS))
 """Exchanges that match whole routing keys; the others are topic exchanges.
 
@@ -83,6 +91,11 @@ class Queue:
         Releases before 0.2 used this as the dead-letter queue's name, and let the broker drop messages from it.
         """
         return f"{self.name}.dead"
+
+
+def format_queue_key(queue: str) -> str:
+    """Return the key on ``OWN_EVENTS`` that reaches one queue. With three words, it matches no pattern for events."""
+    return f"to.{queue}"
 
 
 def _bind(exchange: str, *patterns: str) -> tuple[Binding, ...]:

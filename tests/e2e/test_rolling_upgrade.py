@@ -81,6 +81,36 @@ async def test_upgrade_from_the_first_release_needs_no_order(stack) -> None:
     await assert_same_outcome(stack, control, traffic, expected)
 
 
+@pytest.mark.release
+async def test_going_back_loses_no_events_that_are_queued_in_bundles(stack, last_release) -> None:
+    async def replace_all(code: Path) -> None:
+        for process in (stack.processes[name] for name in PROCESSES):
+            process.terminate()
+            await asyncio.to_thread(process.wait)
+        await asyncio.gather(*(stack.replace(name, code) for name in PROCESSES))
+        await stack.wait_until_ready(*PROCESSES)
+
+    await stack.wait_until_ready(*PROCESSES)
+    await asyncio.to_thread(stack.migrate, ROOT)
+    await replace_all(ROOT)
+    for name in ("outbound", "outbound.2"):
+        stack.processes[name].terminate()
+        await asyncio.to_thread(stack.processes[name].wait)
+    traffic = Traffic(stack, UPGRADED)
+    traffic.send_full_file()
+    await stack.wait_until("the file is complete", traffic.are_files_complete)
+    stack.processes["people"].kill()
+    connection = await asyncpg.connect(stack.database)
+    try:
+        assert await connection.fetchval("SELECT count(*) FROM people.outbox WHERE written_at > now()")
+    finally:
+        await connection.close()
+
+    await replace_all(last_release)
+    await stack.wait_until("everyone has an account", traffic.has_arrived)
+    assert await stack.request_json("console", f"/v1/trusts/{UPGRADED}/dead-letters") == []
+
+
 def draw_steps(rng: random.Random, at_once: int) -> list[list[str]]:
     order = rng.sample(PROCESSES, len(PROCESSES))
     return [order[first : first + at_once] for first in range(0, len(order), at_once)]

@@ -130,13 +130,15 @@ async def test_claim_is_repeated_after_the_broker_lost_it(rabbitmq_url, is_taken
             await second.claim("second")
 
 
+@pytest.mark.parametrize("is_exact", [False, True])
 async def test_permissions_that_list_the_names_of_an_earlier_release_still_work(
-    start, database, rabbitmq_server, fresh_vhosts
+    start, database, rabbitmq_server, fresh_vhosts, is_exact
 ):
     url = URL(next(fresh_vhosts))
-    queues = r".*\.(records|bundles|events|outcomes|audit)"
+    queues = r".*\.(records|bundles|events|outcomes|audit)" + (r"(\.dead-letters)?$" if is_exact else "")
     names = rf"^(bridge\.dead$|people\.mark$|{queues})"
     await asyncio.to_thread(rabbitmq_server.control, "set_permissions", "--vhost", url.name, url.user, *[names] * 3)
     with capture_logs() as logs:
         await start_and_stop(start(database, broker=str(url)))
     assert any(INSTALLATION in entry.get("error", "") for entry in logs)
+    assert any("events are not bundled" in entry["event"] for entry in logs) == is_exact

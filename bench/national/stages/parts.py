@@ -92,7 +92,9 @@ def _is_drained(bridge: Deployment, file: files.GeneratedFile) -> bool:
         "SELECT (SELECT count(*) FROM people.people WHERE vpd = $1 AND state = 'employee') AS people, "
         "(SELECT count(*) FROM competency.decisions"
         " WHERE vpd = $1 AND verdict IN ('certification', 'evidence')) AS told, "
-        "(SELECT count(*) FROM people.outbox) + (SELECT count(*) FROM competency.outbox) AS unpublished",
+        # Later rows are published bundles, whose receipts cannot come because outbound is not running.
+        "(SELECT count(*) FROM people.outbox WHERE written_at <= now()) + "
+        "(SELECT count(*) FROM competency.outbox WHERE written_at <= now()) AS unpublished",
         file.vpd,
     )
     expected_decisions = file.certifications + file.evidence

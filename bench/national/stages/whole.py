@@ -90,8 +90,11 @@ def is_desired_state_complete(bridge: Deployment, written: Sequence[GeneratedFil
         return False
     (row,) = bridge.query(
         "SELECT (SELECT count(*) FROM outbound.gates) AS gates, (SELECT count(*) FROM outbound.accounts) AS accounts,"
-        " (SELECT count(*) FROM outbound.deliveries) AS deliveries"
+        " (SELECT count(*) FROM outbound.deliveries) AS deliveries,"
+        " (SELECT count(*) FROM people.outbox) + (SELECT count(*) FROM competency.outbox) AS awaited_receipts"
     )
+    if row["awaited_receipts"]:
+        return False
     expected = [
         sum(column)
         for column in zip(*((1, file.people, file.certifications + file.evidence) for file in written), strict=True)

@@ -97,6 +97,7 @@ class ServiceLoops:
         """Run every loop until the context exits."""
         for consumer in self._component.consumers:
             consumer.after = self.wake
+            consumer.on_receipts = self._component.work.outbox.delete_received
             consumer.before = self._wait_until_ready
             if self._known is not None and consumer.queue.endswith(TRUST_QUEUE_SUFFIXES):
                 consumer.knows = self._known.__contains__

@@ -14,6 +14,7 @@ from shared.config import BridgeConfig
 from shared.config.console import EVERY_TRUST
 from shared.errors import ConfigurationError
 from shared.messaging.audit import AUDIT_QUEUE
+from shared.messaging.event_bundles import BUNDLES_SINCE
 from shared.messaging.message import Message
 from shared.platform.service import marks
 from shared.platform.service.authentication import find_sender_faults
@@ -105,6 +106,7 @@ class ServiceReloader:
             component = replace(component, jobs=(*component.jobs, task))
         component = replace(component, jobs=(*component.jobs, metrics_task))
         _drop_obsolete_messages(component, config)
+        component.work.outbox.bundles_events = not config.upgrade.find_lacking(BUNDLES_SINCE)
         known = None if self._follower.is_static else frozenset(trust.vpd for trust in config.known)
         if self._loops is not None:
             self._loops.successor = component

@@ -44,11 +44,11 @@ async def test_a_message_is_written_with_the_transaction_and_gone_once_published
 ) -> None:
     box = Outbox("people", engine, broker)
     async with engine.begin() as connection:
-        keys = await box.add(connection, [message(queues, vpd)])
+        pending = await box.add(connection, [message(queues, vpd)])
         assert await count_outbox_rows(engine) == 0
     assert await box.count_unpublished() == await count_outbox_rows(engine) == 1
     assert await broker.depth(people_queue(queues)) == 0
-    await box.publish(keys, [message(queues, vpd)])
+    await box.publish(pending)
     assert await box.count_unpublished() == await count_outbox_rows(engine) == 0
     assert ids(await drain(broker, people_queue(queues), 1)) == ["id-0"]
 
@@ -60,9 +60,9 @@ async def test_messages_of_one_transaction_take_one_row_per_trust(
     box = Outbox("people", engine, broker)
     messages = [message(queues, trust, number) for number in range(10) for trust in (vpd, f"{vpd} b")]
     async with engine.begin() as connection:
-        keys = await box.add(connection, messages)
-        assert await box.add(connection, []) == []
-    assert sorted(trust for trust, _ in keys) == [vpd, f"{vpd} b"]
+        pending = await box.add(connection, messages)
+        assert await box.add(connection, []) == outbox.PendingMessages()
+    assert sorted(trust for trust, _ in pending.keys) == [vpd, f"{vpd} b"]
     assert await box.sweep(age=0) == 2
     assert sorted((m.vpd, m.message_id) for m in await drain(broker, people_queue(queues), 20)) == sorted(
         (m.vpd, m.message_id) for m in messages
