@@ -88,7 +88,13 @@ class Outbox:
         self.has_overdue = has_rows(
             table, f"published_at IS NULL AND written_at <= now() - interval '{SWEEP_AFTER_SECONDS} seconds'"
         )
-        self._insert = build_bulk_insert(tables.outbox(MetaData(schema=schema)), ("vpd", "messages"), returning=_KEY)
+        self._insert = build_bulk_insert(
+            tables.outbox(MetaData(schema=schema)),
+            ("vpd", "messages"),
+            # By the default, now(), a long transaction's rows would be overdue at once, and be published twice.
+            expressions={"written_at": "clock_timestamp()"},
+            returning=_KEY,
+        )
         key_condition = "(vpd, id) IN (SELECT * FROM unnest(CAST(:vpd AS text[]), CAST(:id AS bigint[])))"
         # If this commit is lost, the messages are only published again.
         async_commit = f"(SELECT {ASYNC_COMMIT}) AS lazily"
