@@ -11,7 +11,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final, Protocol
 
 import structlog
-from sqlalchemy import MetaData, Row, delete, select, update
+from sqlalchemy import MetaData, Row, delete, select, text, update
 from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
@@ -63,6 +63,9 @@ class StateRepublisher:
         self._declared = 0
         is_marked = has_rows(f"{work.service}.told", "marked IS NOT NULL") if work.sequencer else NEVER
         self._is_pending = any_of(has_rows(self._table.fullname), is_marked)
+        # A queue's depth counts a bundle of events as one message, but its row stays in the outbox until it is handled.
+        has_unpublished = has_rows(f"{work.service}.outbox", "vpd = :vpd AND published_at IS NULL")
+        self._is_publishing = text(f"SELECT {any_of(has_rows(self._table.fullname, 'vpd = :vpd'), has_unpublished)}")
 
     def get_condition(self) -> str:
         """Return the SQL condition under which ``run`` has something to do."""
@@ -85,7 +88,7 @@ class StateRepublisher:
         if sum([await self._broker.depth(queue) for queue in queues]) > BUSY_MESSAGES:
             return None
         async with self._work.reading() as connection:
-            if await self.list_pending(connection, vpd):
+            if await connection.scalar(self._is_publishing, {"vpd": vpd}):
                 return None
             return await load_digests(connection, self._work.service, vpd)
 
