@@ -33,7 +33,7 @@ QUEUE = "people.records"
 
 def component(*jobs: BackgroundTask, consumers: Sequence[Consumer] = ()) -> Component:
     work: Any = SimpleNamespace(
-        outbox=SimpleNamespace(sweep=do_nothing, stuck={}, has_overdue=NEVER), metrics=Metrics()
+        outbox=SimpleNamespace(sweep=do_nothing, delete_received=None, stuck={}, has_overdue=NEVER), metrics=Metrics()
     )
     return Component("some", work, consumers=tuple(consumers), jobs=jobs)
 
