@@ -181,7 +181,7 @@ def test_the_status_says_how_far_each_direction_is_complete(busy):
     before = busy.trust.clock.now().isoformat()
     busy.work_a_day()
     busy.run_night(dict(list_connection_faults(busy))["esr.deliver_to"])
-    assert busy.report["complete_up_to"] == {"to-lms": busy.trust.clock.now().isoformat(), "to-esr": before}
+    assert busy.report["complete_up_to"] == {"to_lms": busy.trust.clock.now().isoformat(), "to_esr": before}
 
 
 def test_an_outdated_plugin_needs_attention(tmp_path):

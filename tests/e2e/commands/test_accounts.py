@@ -105,7 +105,7 @@ def test_match_is_shown_masked_and_revealed_then_decided_and_undone(folder: Path
     assert accounts_json("waiting", folder) == []
     assert [
         decision["decision"] for decision in accounts_json("decisions", folder, "--subject", str(MATCHED_PERSON))
-    ] == ["new", "undo", "link", "link"]
+    ] == ["new", "undo", "link", "cancel", "link"]
 
 
 def test_held_suspensions_are_shown_and_released(folder: Path) -> None:

@@ -103,4 +103,6 @@ _REPLIES: dict[str, Callable[[], Frame]] = {
     "Exchange.Declare": commands.Exchange.DeclareOk,
     "Queue.Declare": lambda: commands.Queue.DeclareOk("any", 0, 0),
     "Queue.Bind": commands.Queue.BindOk,
+    "Queue.Unbind": commands.Queue.UnbindOk,
+    "Exchange.Bind": commands.Exchange.BindOk,
 }

@@ -29,7 +29,7 @@ from shared.common.clock import LONDON, FixedClock
 from shared.config import BridgeConfig
 from shared.contracts import outcomes
 from shared.db.engine import make_engine
-from shared.db.outbox import Outbox
+from shared.db.outbox import Outbox, PendingMessages
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import BrokerUnavailableError
 from shared.messaging.memory import MemoryBroker
@@ -87,14 +87,14 @@ class CrashingOutbox(Outbox):
 
     crash_at = ""
 
-    async def add(self, connection: AsyncConnection, messages: Sequence[Message]) -> list[tuple[str, int]]:
-        keys = await super().add(connection, messages)
+    async def add(self, connection: AsyncConnection, messages: Sequence[Message]) -> PendingMessages:
+        pending = await super().add(connection, messages)
         self._crash_if("before")
-        return keys
+        return pending
 
-    async def publish(self, keys: Sequence[tuple[str, int]], messages: Sequence[Message]) -> None:
+    async def publish(self, pending: PendingMessages) -> None:
         self._crash_if("after")
-        await super().publish(keys, messages)
+        await super().publish(pending)
 
     def _crash_if(self, point: str) -> None:
         if self.crash_at == point:

@@ -1,6 +1,7 @@
 """Suspensions above a trust's daily limit are held for an operator."""
 
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 from sqlalchemy import text
@@ -37,9 +38,9 @@ async def test_trust_with_held_suspensions_is_idle_until_another_change(bench: B
     async with bench() as outbound:
         await outbound.sync_people(*make_people(400))
         await outbound.sync_people(*make_people(9, "leaver", 2, termination_date="2026-03-02"))
-        last_started = dict(outbound.reconciler._last_started)
-        await outbound.reconcile()
-        assert outbound.reconciler._last_started == last_started
+        with patch.object(outbound.reconciler.trusts[VPD], "run", return_value=0) as run_pass:
+            await outbound.reconcile()
+        run_pass.assert_not_called()
         await outbound.sync_people(make_person("9000399", revision=2, last_name="Changed"))
         assert outbound.account("9000399")["lastname"] == "Changed"
         assert count_suspended(outbound) == 0
