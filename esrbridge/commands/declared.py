@@ -126,7 +126,7 @@ def _find_type(option: Option, field: FieldInfo | None) -> tuple[Any, dict[str, 
         name: getattr(constraint, bound)
         for constraint in constraints
         for name, bound in (("min", "ge"), ("max", "le"))
-        if getattr(constraint, bound, MAX_BIGINT) != MAX_BIGINT
+        if info.annotation is not str and getattr(constraint, bound, MAX_BIGINT) != MAX_BIGINT
     }
     return info.annotation, limits
 

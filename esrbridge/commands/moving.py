@@ -1,6 +1,7 @@
 """Commands that bring a trust to this bridge, or restore it."""
 
 import os
+import shlex
 from collections.abc import Iterator
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
@@ -52,7 +53,7 @@ def import_trust(
     if json_:
         print_json(msgspec.to_builtins(report))
         return
-    for line in (*_describe_export(report), *_describe_outcome(report, keep)):
+    for line in (*_describe_export(report), *_describe_outcome(report, keep, folder)):
         typer.echo(line)
 
 
@@ -69,7 +70,7 @@ def pause(vpd: Vpd, why: Why, folder: Folder = None, json_: JsonOption = False) 
     if json_:
         print_json({"vpd": vpd, "paused": True})
     else:
-        typer.echo(f"Trust {vpd} is paused until you run `esrbridge admin resume {vpd}`.")
+        typer.echo(f"Trust {vpd} is paused until you run `{format_resume_command(vpd, folder)}`.")
 
 
 @returns(note="the `vpd`, and that it is not `paused`")
@@ -116,6 +117,12 @@ def choose_disks(folder: Path | None, files: Path | None, archive: Path | None) 
     raise typer.BadParameter("give either --folder, or the services' --files and --archive")
 
 
+def format_resume_command(vpd: str, folder: Path | None) -> str:
+    """Return the command that resumes a trust."""
+    place = ["--folder", str(folder)] if folder else []
+    return shlex.join(["esrbridge", "admin", "resume", vpd, *place, "--why", "REASON"])
+
+
 def _describe_export(report: "ImportReport") -> Iterator[str]:
     from shared.common.clock import LONDON
 
@@ -132,7 +139,7 @@ def _describe_export(report: "ImportReport") -> Iterator[str]:
         yield f"It replaces the trust's data here. People: {stored.people:,}. Rows: {stored.rows:,}. Last file: {last}."
 
 
-def _describe_outcome(report: "ImportReport", keep: Path | None) -> Iterator[str]:
+def _describe_outcome(report: "ImportReport", keep: Path | None, folder: Path | None) -> Iterator[str]:
     if not report.imported:
         saving = ", and --keep with a new file to save the present data in" if report.stored.rows else ""
         yield f"Nothing was changed. To import it, add --yes{saving}."
@@ -143,4 +150,4 @@ def _describe_outcome(report: "ImportReport", keep: Path | None) -> Iterator[str
     if report.partners:
         yield f"It shares people with {', '.join(report.partners)}. See 'Agreements' in docs/moving.md."
     if report.paused:
-        yield f"It is paused until you run `esrbridge admin resume {report.vpd}`."
+        yield f"It is paused until you run `{format_resume_command(report.vpd, folder)}`."

@@ -8,7 +8,7 @@ from typing import Annotated
 
 import typer
 
-from esrbridge.commands.moving import Files, build_request, choose_disks
+from esrbridge.commands.moving import Files, build_request, choose_disks, format_resume_command
 from esrbridge.commands.options import JsonOption, Why, exit_on_error, print_json, returns, run_async
 
 
@@ -96,9 +96,9 @@ def export(
     raw_files = "not included" if manifest["raw_files"] is None else manifest["raw_files"]
     typer.echo(f"Wrote {file} for trust {vpd}. Rows: {sum(manifest['rows'].values()):,}. Raw files: {raw_files}.")
     if hand_over:
-        typer.echo(f"This bridge no longer serves the trust. To undo that, run `esrbridge admin resume {vpd}`.")
+        typer.echo(f"This bridge no longer serves the trust. To undo that, run `{format_resume_command(vpd, folder)}`.")
         for path, count in manifest["uncollected"].items():
-            typer.echo(f"Files left in {path}: {count:,}. Check that they have been collected.")
+            typer.echo(f"Files left in {path}: {count:,}. Unless a connection delivered them, have them collected.")
 
 
 @returns(note="the number of rows by service")

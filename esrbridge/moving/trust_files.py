@@ -90,7 +90,7 @@ class StagedFiles:
         """Move the files into place. None is overwritten, and the numbers of sent files only rise."""
         folder = self._targets[FOLDER_PREFIX]
         folder.mkdir(0o770, exist_ok=True)
-        for name in (INBOX_FOLDERS["esr"], OUTBOX):
+        for name in (*INBOX_FOLDERS.values(), OUTBOX):
             (folder / name).mkdir(exist_ok=True)
         for name in self._export.files:
             prefix, _, relative = name.partition("/")

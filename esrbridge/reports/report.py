@@ -98,6 +98,8 @@ async def collect_report(
         for trust in selected:
             own_issues = [issue for issue in issues if issue.vpd == trust.vpd]
             unacknowledged, acknowledged = acknowledgements.split_acknowledged(own_issues, stored)
+            # Stopped work often causes the other issues, such as a file that seems late.
+            unacknowledged.sort(key=lambda issue: issue.what is not IssueKind.WORK_STOPPED)
             trusts[trust.vpd] = {
                 "name": trust.name,
                 "mode": trust.mode,
@@ -123,7 +125,7 @@ async def collect_report(
 
 
 def _describe_marks(work: WorkState, vpd: str) -> dict[str, str]:
-    times = {direction.value: work.find_complete_up_to(vpd, direction) for direction in Direction}
+    times = {direction.name.lower(): work.find_complete_up_to(vpd, direction) for direction in Direction}
     return {direction: time.astimezone(LONDON).isoformat() if time else "" for direction, time in times.items()}
 
 

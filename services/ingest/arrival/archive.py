@@ -62,7 +62,7 @@ class Archive:
         if (before.st_size, before.st_mtime_ns) != (stat.st_size, stat.st_mtime_ns):
             temporary.unlink()
             return None
-        with _translate_write_errors():
+        with _translate_write_errors(self.folder(vpd)):
             temporary.replace(self.path(vpd, sha256))
         return sha256, stat
 
@@ -70,15 +70,15 @@ class Archive:
         folder = self._folder / vpd
         temporary = folder / f".{uuid.uuid4().hex}.part"
         digest = hashlib.sha256()
-        with _translate_write_errors():
+        with _translate_write_errors(folder):
             folder.mkdir(parents=True, exist_ok=True)
             target = create_private_file(temporary)
         try:
             while chunk := source.read(CHUNK_BYTES):
                 digest.update(chunk)
-                with _translate_write_errors():
+                with _translate_write_errors(folder):
                     target.write(chunk)
-            with _translate_write_errors():
+            with _translate_write_errors(folder):
                 target.flush()
                 os.fsync(target.fileno())
                 target.close()
@@ -102,11 +102,12 @@ class Archive:
 
 
 @contextmanager
-def _translate_write_errors() -> Iterator[None]:
+def _translate_write_errors(folder: Path) -> Iterator[None]:
     try:
         yield
     except OSError as error:
-        raise StorageUnavailableError(f"could not archive a file: {error.strerror or type(error).__name__}") from error
+        reason = error.strerror or type(error).__name__
+        raise StorageUnavailableError(f"could not archive a file in {folder}: {reason}") from error
 
 
 class ArchivePurger:
