@@ -64,7 +64,7 @@ async def test_services_export_every_metric_used_by_alerts_and_dashboards(serve:
             samples = await wait_for_metric(
                 running, "esrbridge_figures_unread", {"service": service, "kind": "night"}, 0
             )
-            assert [value for _, value in samples["esrbridge_figures_unread"]] == [0, 0, 0, 0]
+            assert [value for _, value in samples["esrbridge_figures_unread"]] == [0] * 5
             assert [labels for labels, _ in samples["esrbridge_outbox_rows"]] == [{"service": service}]
             assert "python_info" in samples
             for name, series in samples.items():

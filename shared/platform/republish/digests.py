@@ -51,11 +51,14 @@ _RECORD: Final = "person_id, key, revision"
 _FOR_ESR: Final = Rows("competency.decisions", _RECORD, "verdict = 'to_esr'")
 _HAS_ENDED: Final = """decision->>'why' = 'ended' AND verdict <> 'removed'
     OR verdict IN ('mirror', 'older') AND decision->'provenance'->'copies' <> '[]'"""
-_IS_NEWEST_FILE: Final = """(stream, number) IN (
-    SELECT stream, max(number) FROM ingest.files WHERE vpd = :vpd AND status = 'complete' AND number > 0 GROUP BY 1)"""
+_STREAM: Final = "CASE stream WHEN 'posts' THEN 'feed' ELSE stream END"
+"""Posts are published as part of the feed."""
+_IS_NEWEST_FILE: Final = f"""status = 'complete' AND ({_STREAM}, number) IN (
+    SELECT {_STREAM}, max(number) FROM ingest.files WHERE vpd = :vpd AND status = 'complete' AND number > 0 GROUP BY 1)
+"""  # noqa: S608 - made of constants
 
 SHARES: Final = (
-    Share("files", Rows("ingest.files", "stream, number", _IS_NEWEST_FILE), Rows("outbound.gates", "stream, upto")),
+    Share("files", Rows("ingest.files", f"{_STREAM}, number", _IS_NEWEST_FILE), Rows("outbound.gates", "stream, upto")),
     Share("accounts", _PEOPLE, _ACCOUNTS),
     Share("ended-accounts", _ACCOUNTS, _PEOPLE),
     Share("learners", _PEOPLE, _LEARNERS),
