@@ -19,7 +19,7 @@ async def test_full_archive_is_reported_and_recovers_when_space_is_freed(serve: 
         async with serve("ingest") as running:
             drop_file(tmp_path)
             payload = await running.wait_for_json("/health/ready", lambda body: bool(body["waiting"]))
-            assert payload["waiting"] == {"door": "STORAGE_UNAVAILABLE"}
+            assert payload["waiting"] == dict.fromkeys(("door", "door 991/esr"), "STORAGE_UNAVAILABLE")
             assert (await running.client.get("/health/ready")).status_code == 503
             assert (await running.client.get("/v1/trusts/991/files")).json() == []
             assert [part.name for part in archive.rglob("*.part")] == []

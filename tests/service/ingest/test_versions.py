@@ -110,4 +110,4 @@ async def test_known_file_in_the_working_directory_is_not_looked_up_again(folder
     monkeypatch.chdir(tmp_path)
     inbox = Inbox(folder._work, Path())
     assert await inbox.save("staff.csv", "a", mtime=1000) == 1
-    assert inbox._scanner._scan() == ({}, None)
+    assert inbox._scanner._scan(set()) == ({}, None)
