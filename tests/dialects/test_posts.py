@@ -15,6 +15,8 @@ from tests.support.personal_data import connect_to_folder, search_tables
 VPD = "901"
 STAFF = range(1, 21)
 FACTS = ("assignment_number", "level_1", "organisation", "position", "status", "start", "manager_employee_number")
+SALARY = "48526.19"
+"""Its digits alone could occur in a checksum or a time."""
 
 
 def number(person):
@@ -27,7 +29,7 @@ def employee(person, **columns):
 
 def row(person, ward="Ward A", suffix="", manager=1, **cells):
     values = (number(person) + suffix, "Medicine", ward, "Nurse", "Active Assignment", "06/01/2020", number(manager))
-    return dict(zip(FACTS, values, strict=True)) | {"Salary": "48526.19"} | cells
+    return dict(zip(FACTS, values, strict=True)) | {"Salary": SALARY} | cells
 
 
 def list_jobs(trust, person):
@@ -82,7 +84,7 @@ async def test_lists_move_people_but_never_hire_or_suspend_them(trust):
     trust.put_feed([employee(6, actual_termination_date="2026-03-02")])  # the day's second file, after a list
     await trust.run()
     assert trust.lms.account(f"{VPD}-6")["suspended"]
-    assert await search_tables(trust.url, ["48526"]) == {}
+    assert await search_tables(trust.url, [SALARY]) == {}
 
 
 async def test_a_doubtful_list_is_not_applied_and_the_next_replaces_it(trust):

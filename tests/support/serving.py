@@ -18,6 +18,7 @@ def open_listener() -> socket.socket:
     """Bind a free port. Unless the protocol is named, asyncio leaves Nagle's algorithm on: 40 ms for each response."""
     listener = socket.socket(proto=socket.IPPROTO_TCP)
     listener.bind(("127.0.0.1", 0))
+    listener.listen()  # a client may connect before the server accepts
     return listener
 
 

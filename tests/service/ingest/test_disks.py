@@ -18,7 +18,7 @@ async def test_full_archive_is_reported_and_recovers_when_space_is_freed(serve: 
     with full_disk(archive) as free_space:
         async with serve("ingest") as running:
             drop_file(tmp_path)
-            payload = await running.wait_for_json("/health/ready", lambda body: bool(body["waiting"]))
+            payload = await running.wait_for_json("/health/ready", lambda body: "door" in body["waiting"])
             assert payload["waiting"] == dict.fromkeys(("door", "door 991/esr"), "STORAGE_UNAVAILABLE")
             assert (await running.client.get("/health/ready")).status_code == 503
             assert (await running.client.get("/v1/trusts/991/files")).json() == []
