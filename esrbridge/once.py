@@ -28,8 +28,18 @@ from shared.settings.secrets import verify_secrets
 __all__ = ["CONFIG", "NOW", "STATE", "clock_at", "log_file", "run_once", "with_bridge"]
 
 
-async def run_once(folder: Path, now: datetime | None, screen: Console, *, bars: bool) -> dict[str, Any]:
-    """Process all pending work in ``folder`` and return the report."""
+async def run_once(
+    folder: Path,
+    now: datetime | None,
+    screen: Console,
+    *,
+    bars: bool,
+    on_disk_error: Callable[[dict[str, Any]], None] | None = None,
+) -> dict[str, Any]:
+    """Process all pending work in ``folder`` and return the report.
+
+    A disk error is raised once the other work is done, after ``on_disk_error`` has been given the report.
+    """
 
     async def work(bridge: Bridge) -> dict[str, Any]:
         notify = partial(_record_and_notify, bridge)
@@ -38,7 +48,9 @@ async def run_once(folder: Path, now: datetime | None, screen: Console, *, bars:
                 await bridge.until_idle(on_progress)
         except (OSError, StorageUnavailableError) as error:
             if get_error_code(error) == StorageUnavailableError.code:  # nobody may be reading this run's output
-                await collect_report(bridge, on_issues=notify)
+                report = await collect_report(bridge, on_issues=notify)
+                if on_disk_error:
+                    on_disk_error(report)
             raise
         return await collect_report(bridge, on_issues=notify)
 

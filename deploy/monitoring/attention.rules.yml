@@ -143,7 +143,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: the LMS is unavailable or is rejecting the bridge's requests ({{ $value }} in total; {{ $labels.code }})"
+          summary: "Trust {{ $labels.vpd }}: the LMS or its folder is unavailable, or rejects the bridge's requests ({{ $value }} in total; {{ $labels.code }})"
           description: "Fix the problem shown by the error code."
           runbook_url: docs/runbook.md#lmswaits
       - alert: LmsShutForADay

@@ -50,7 +50,9 @@ def once(
     from esrbridge.once import run_once
 
     del until_idle
-    _print_report(run_async(run_once(folder, now, Console(soft_wrap=True), bars=not json_)), folder, json_=json_)
+    on_disk_error = None if json_ else partial(_print_text_report, folder=folder)
+    report = run_async(run_once(folder, now, Console(soft_wrap=True), bars=not json_, on_disk_error=on_disk_error))
+    _print_report(report, folder, json_=json_)
 
 
 @returns(note="[the report](#the-report)")
@@ -109,10 +111,14 @@ def _print_report(report: dict[str, Any], folder: Path, *, json_: bool) -> None:
     if json_:
         print_json(report)
     else:
-        from esrbridge.reports.text import print_report
-
-        print_report(report, Screen(), str(folder))
+        _print_text_report(report, folder)
     raise typer.Exit(report["exit"])
+
+
+def _print_text_report(report: dict[str, Any], folder: Path) -> None:
+    from esrbridge.reports.text import print_report
+
+    print_report(report, Screen(), str(folder))
 
 
 @returns(note="[a result for each file](#what-validate-prints)")

@@ -7,6 +7,7 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
+from services.ingest.arrival.used_folders import UsedFolders
 from shared.common.config_types.connections import Connection
 from shared.common.counts import format_count
 from shared.config import TrustConfig
@@ -21,9 +22,7 @@ _TEST_BYTES: Final = 1024 * 1024
 
 async def check_connections(files: Path, archive: Path, trust: TrustConfig) -> list[ConnectionCheck]:
     """Test the trust's own folder and archive, and its connections to ESR and to the LMS's files."""
-    probes: dict[str, Probe] = {
-        "folder": partial(asyncio.to_thread, _check_local_folders, files / trust.vpd, archive / trust.vpd)
-    }
+    probes: dict[str, Probe] = {"folder": partial(asyncio.to_thread, _check_local_folders, files, archive, trust)}
     connections = {"esr": trust.esr, "lms.connection": trust.lms.connection, "posts.connection": trust.posts.connection}
     for name, connection in connections.items():
         if connection.remote:
@@ -40,7 +39,8 @@ async def _list_remote_folders(connection: Connection) -> str:
     return f"{connection.transport} {connection.address}: {', '.join(counts)}. Writing was not tested"
 
 
-def _check_local_folders(folder: Path, archive: Path) -> str | list[ConnectionCheck]:
+def _check_local_folders(files: Path, archive: Path, trust: TrustConfig) -> str | list[ConnectionCheck]:
+    folder = files / trust.vpd
     nearest = _find_nearest(folder)
     subfolders = sorted(path for pattern in ("from-*", "to-*") for path in folder.glob(pattern))
     problems = [
@@ -49,11 +49,16 @@ def _check_local_folders(folder: Path, archive: Path) -> str | list[ConnectionCh
         if not path.is_dir() or not os.access(path, os.R_OK | os.X_OK | (0 if path.match("from-*") else os.W_OK))
     ]
     if not problems:
-        written = [_find_nearest(archive), nearest, *folder.glob("to-*"), *folder.glob("sent-to-esr")]
+        written = [_find_nearest(archive / trust.vpd), nearest, *folder.glob("to-*"), *folder.glob("sent-to-esr")]
         problems = [
             (f"{path} cannot be written: {error}", "Free space there, or correct its owner or mode.")
             for path in dict.fromkeys(written)
             if (error := _try_writing(path))
+        ]
+    if not problems:
+        problems = [
+            (f"{path} has supplied files and is gone", "Restore it. If it is no longer used, create it empty.")
+            for path in UsedFolders(files, archive, [trust]).list_lost()
         ]
     if unreadable := sorted(path for path in folder.glob("from-*/*") if _is_unreadable(path)):
         detail = f"{format_count(len(unreadable), 'file')} cannot be read, such as {unreadable[0]}"

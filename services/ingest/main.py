@@ -14,6 +14,7 @@ from services.ingest.arrival.calendar_monitor import CalendarMonitor
 from services.ingest.arrival.collector import JOB, FileCollector
 from services.ingest.arrival.inbox_purge import InboxPurger
 from services.ingest.arrival.inbox_scanner import InboxScanner
+from services.ingest.arrival.used_folders import UsedFolders
 from services.ingest.backlogs import BACKLOGS
 from services.ingest.checking.admission import AdmissionController, build_policy, build_post_policy
 from services.ingest.esr.files import EsrFileSource
@@ -92,7 +93,14 @@ def build(context: Context) -> Component:
     pollers = _build_pollers(context, archive)
     slots = FileSlots()
     scanner = InboxScanner(
-        work, sources, context.files, archive, context.settle_seconds, slots, lists_always=context.embedded
+        work,
+        sources,
+        context.files,
+        archive,
+        context.settle_seconds,
+        slots,
+        lists_always=context.embedded,
+        used_folders=UsedFolders(context.files, context.archive, trusts),
     )
     collector = FileCollector(work, context.config, context.files, context.settle_seconds, scanner.would_overwrite)
     recovery = ArchiveRecovery(work, sources, context.files, archive)

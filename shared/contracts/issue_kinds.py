@@ -344,11 +344,12 @@ class IssueKind(StrEnum):
     )
     LMS_WAITS = Declaration(
         "lms-waits",
-        meaning="the LMS is unavailable or is rejecting the bridge's requests",
+        meaning="the LMS or its folder is unavailable, or rejects the bridge's requests",
         advice="Fix the problem shown by the error code.",
         severity=Severity.URGENT,
         notify_after=timedelta(hours=1),
         page="lms",
+        command=Command("doctor"),
         alert=Alert(
             "LmsWaits",
             after="30m",
@@ -370,6 +371,7 @@ class IssueKind(StrEnum):
         * `LMS_MISCONFIGURED`: follow the [finding's](lms-codes.md) message. If a token or secret was refused, get a new
           one and save it in the file that `bridge.yaml` names.
         * `CONFIGURATION`: make the named secret file readable.
+        * `STORAGE_UNAVAILABLE`: free space in the trust's `to-lms`, or correct its owner or mode.
         * `DIRECTORY_UNAVAILABLE`: check the server and login in `accounts.directory`.
 
         Work resumes within ten minutes of the fix, or at once if you choose *Retry now* in the console.

@@ -192,6 +192,33 @@ def test_an_outdated_plugin_needs_attention(tmp_path):
         assert "plugin-old" in [issue["code"] for issue in trust.report["trusts"][VPD]["needs_somebody"]]
 
 
+def test_a_folder_that_supplied_files_needs_attention_while_it_is_gone(tmp_path):
+    with open_trust(tmp_path, simulated=True) as trust:
+        learner = trust.employ()
+        trust.run_nights()
+        volunteer = {"reference": "V1", "kind": "volunteer", "first_name": "Sam", "last_name": "Helper"}
+        trust.write_register([volunteer | {"start": "2026-01-01", "email": "sam@trust.example"}])
+        inbox = trust.folder / VPD / "from-lms"
+        inbox.mkdir(exist_ok=True)
+        header = "reference,user_idnumber,certification_idnumber,completed_at"
+        (inbox / "class.csv").write_text(f"{header}\n1,{account(learner)},FIRE,{trust.ago(3)}T10:00\n")
+        trust.run_nights()
+        for origin, direction in (("lms", "to-esr"), ("trust", "to-lms")):
+            with take_away(trust.folder / VPD / f"from-{origin}"):
+                issues = trust.run("once", "--json", code=1)["trusts"][VPD]["needs_somebody"]
+                assert [issue["code"] or issue["what"] for issue in issues] == [
+                    f"{direction} ingest door/{origin} STORAGE_UNAVAILABLE"
+                ]
+                assert f"from-{origin} has supplied files" in run_cli("doctor", trust.folder, "--json", code=1).stdout
+        trust.run("once", "--json", code=0)
+
+        with take_away(inbox, Path.touch):
+            assert (
+                "door/lms STORAGE_UNAVAILABLE"
+                in run_cli("once", trust.folder, "--now", f"{trust.clock.now():%Y-%m-%dT%H:%M}", code=2).stdout
+            )
+
+
 @contextmanager
 def lose_commits(queue, *, until_resync=True):
     """Acknowledge a queue's messages and keep nothing of them, as after a failover to a standby that lags."""

@@ -76,7 +76,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, vpd: "991", code: LMS_MISCONFIGURED token-refused}
             exp_annotations:
-              summary: "Trust 991: the LMS is unavailable or is rejecting the bridge's requests (1 in total; LMS_MISCONFIGURED token-refused)"
+              summary: "Trust 991: the LMS or its folder is unavailable, or rejects the bridge's requests (1 in total; LMS_MISCONFIGURED token-refused)"
               description: Fix the problem shown by the error code.
               runbook_url: docs/runbook.md#lmswaits
       - {eval_time: 23h, alertname: LmsShutForADay, exp_alerts: []}

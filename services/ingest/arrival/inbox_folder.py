@@ -39,7 +39,7 @@ class InboxFolder:
     """One folder, and the files in it that are known to be ingested."""
 
     def __init__(self, path: Path, timer: Callable[[], float] = monotonic) -> None:
-        self._path = path
+        self.path = path
         self._timer = timer
         self.ingested: dict[str, Signature] = {}
         """By file name."""
@@ -50,7 +50,7 @@ class InboxFolder:
     def poll(self) -> dict[str, Signature]:
         """Like ``list_new``, but skip the listing while the folder and its newest files are unchanged."""
         try:
-            stat = self._path.stat()
+            stat = self.path.stat()
         except FileNotFoundError:
             return self._list_files()
         now = self._timer()
@@ -65,7 +65,7 @@ class InboxFolder:
         # Timed by our own clock, because a file server's may differ.
         if not new and now - self._version_since > MTIME_RESOLUTION_SECONDS:
             newest = heapq.nlargest(WATCHED_FILES, files, key=lambda name: files[name].mtime_ns)
-            self._idle = _IdleListing(now, {str(self._path / name): files[name] for name in newest})
+            self._idle = _IdleListing(now, {str(self.path / name): files[name] for name in newest})
         return new
 
     def list_new(self) -> dict[str, Signature]:
@@ -88,10 +88,10 @@ class InboxFolder:
 
     def _list_files(self) -> dict[str, Signature]:
         try:
-            with os.scandir(self._path) as entries:
+            with os.scandir(self.path) as entries:
                 found = [entry for entry in entries if _is_file(entry)]
         except FileNotFoundError:
-            if self._path.is_symlink():  # its share is not mounted. A folder that is simply absent is not in use
+            if self.path.is_symlink():  # its share is not mounted. A folder that is simply absent is not in use
                 raise
             return {}
         files = {}

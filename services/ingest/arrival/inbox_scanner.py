@@ -16,6 +16,7 @@ from services.ingest.arrival import versions
 from services.ingest.arrival.archive import Archive
 from services.ingest.arrival.inbox_folder import InboxFolder, Signature
 from services.ingest.arrival.records import write_record
+from services.ingest.arrival.used_folders import UsedFolders
 from services.ingest.fair_share import FileSlots, TrustJob, run_per_trust
 from services.ingest.source import FileSource
 from services.ingest.store import Arrival
@@ -53,9 +54,11 @@ class InboxScanner:
         slots: FileSlots | None = None,
         *,
         lists_always: bool = False,
+        used_folders: UsedFolders | None = None,
     ) -> None:
         """``lists_always`` is for the one-shot mode, which cannot leave a change to a later scan."""
         self._lists_always = lists_always
+        self._used_folders = used_folders
         self._slots = slots or FileSlots()
         self._work = work
         self._sources = sources
@@ -66,7 +69,7 @@ class InboxScanner:
         self.ingested_count = 0
         """Files ingested since the process started."""
         self._unreadable: set[tuple[str, str]] = set()
-        """The folders, by trust and origin, with a file that could not be read in the last scan."""
+        """The folders, by trust and origin, that were lost or had a file that could not be read in the last scan."""
 
     @property
     def waiting(self) -> Mapping[str, str]:
@@ -154,6 +157,8 @@ class InboxScanner:
         for (vpd, origin), folder in self._folders.items():
             try:
                 files = folder.list_new() if self._lists_always else folder.poll()
+                if self._used_folders and self._used_folders.is_lost(folder.path):
+                    unreadable.add((vpd, origin))
             except OSError as error:
                 failure = error
                 unreadable.add((vpd, origin))
@@ -189,6 +194,8 @@ class InboxScanner:
     async def _ingest(self, vpd: str, origin: str, path: Path, sha256: str, stat: os.stat_result) -> int:
         name = self._sources[vpd, origin].canonical_name(display_name(path))
         candidate = Arrival(vpd, name, sha256, origin, stat.st_size, stat.st_mtime_ns)
+        if self._used_folders:
+            await asyncio.to_thread(self._used_folders.record_use, path.parent)
         async with self._work.unit() as uow:
             arrival = await versions.assign_name(uow.connection, candidate)
             name = arrival.name
