@@ -17,11 +17,12 @@ from statistics import median
 from tempfile import TemporaryDirectory
 from typing import Final
 
-from bench.release import BASELINE_RELEASE, REPO_ROOT, prepare_release
+from bench.release import REPO_ROOT, prepare_release
 from shared.common.clock import LONDON, FixedClock
 from tests.acceptance.simulated_totara import open_simulated_site
 from tests.acceptance.trust import FIRE, Trust
 
+BASELINE_RELEASE: Final = "e028b645"
 PEOPLE: Final = 20
 PR_SET_CHILD_SUBREAPER: Final = 36
 

@@ -15,13 +15,15 @@ from bench.national.servers.database import execute
 from bench.national.servers.deployment import FILES_LMS, SCAN_SECONDS, Servers, deploy_bridge, start_servers
 from bench.national.stages import idle, latency
 from bench.reconcile import create_totara
-from bench.release import BASELINE_RELEASE, prepare_release
+from bench.release import prepare_release
 from tests.support.serving import serve_app
 
 TOTARA_VPDS: Final = ("101", "102", "103")
 QUIET_SECONDS: Final = 12.0
 """The pause before each changes file, which is long enough for the services to poll at their slowest."""
 
+BASELINE_RELEASE: Final = "e028b645"
+"""The goals are ratios to this release."""
 MAX_STATEMENT_RATIO: Final = 0.2
 MAX_CONNECTION_RATIO: Final = 0.5
 
@@ -34,7 +36,7 @@ def measure(servers: Servers, release: Path | None, seconds: float, changes_file
         for vpd in TOTARA_VPDS:
             app, lms = create_totara(folder / f"{vpd}.sqlite", time.time)
             trusts[vpd] = lms | {"url": stack.enter_context(serve_app(app))}
-        bridge = stack.enter_context(deploy_bridge(servers, trusts))
+        bridge = stack.enter_context(deploy_bridge(servers, trusts, None if release else latency.WITHOUT_SURGES))
         bridge.release = release
         execute(servers.database.url, f"ALTER DATABASE {bridge.name} SET log_statement = 'all'")
         bridge.start(settings=idle.RUNNING_CLOCK)

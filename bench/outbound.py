@@ -12,8 +12,9 @@ from pathlib import Path
 from typing import Any, Final
 
 from bench.reconcile import MAX_GROWTH, MAX_MEMORY_MIB
-from bench.release import BASELINE_RELEASE, REPO_ROOT, prepare_release
+from bench.release import REPO_ROOT, prepare_release
 
+BASELINE: Final = "e028b645"
 PEOPLE: Final = 18_000
 PHASES: Final = {"load": "first night", "first_check": "reconciliation", "later_check": "quiet night"}
 
@@ -42,7 +43,7 @@ def main() -> None:
     """Print each goal with its figure. The exit code is 1 if one is missed."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--people", type=int, default=PEOPLE)
-    parser.add_argument("--baseline", default=BASELINE_RELEASE)
+    parser.add_argument("--baseline", default=BASELINE)
     options = parser.parse_args()
     tree = prepare_release(options.baseline)
     earlier = measure(tree, tree / ".venv" / "bin" / "python", options.people)

@@ -23,13 +23,16 @@ RECORDS: Final = 300
 MAX_LATENCY_SECONDS: Final = 300.0
 """A changes file that takes longer than this ends the run."""
 
+WITHOUT_SURGES: Final = {"surges": {"max_updates_always": 1_000_000}}
+"""All the files arrive on one day, so their changes would add up to a surge and wait for approval."""
+
 _COMPLETE: Final = "SELECT 1 FROM ingest.files WHERE vpd = $1 AND name = $2 AND status = 'complete'"
 
 
 def run(servers: Servers, quiet: int, beside: int, full: int) -> dict[str, Any]:
     """Measure ``quiet`` files, then up to ``beside`` while another trust's full file of ``full`` records runs."""
     lms = {VPD: UNREACHABLE_LMS, SMALL_VPD: FILES_LMS | {"batch": "5000"}}
-    with deploy_bridge(servers, lms) as bridge:
+    with deploy_bridge(servers, lms, WITHOUT_SURGES) as bridge:
         bridge.start()
         load_full_file(bridge, files.write_full(bridge.folder / "written", SMALL_VPD, PEOPLE))
         numbers = iter(range(2, 1_000_000))
