@@ -148,13 +148,14 @@ class Traffic:
         self._send_feed(0, [*competences, *feed.staff(STAFF)])
 
     def send_round(self) -> None:
-        """Send new names, training and leavers from ESR, completions from the LMS, and ESR's confirmations."""
+        """Send a new name, training and leavers from ESR, completions from the LMS, and ESR's confirmations."""
         self.rounds += 1
         leaver, *people = self._list_people(self.rounds)
         leavers = [leaver, *(STAFF[:LEAVERS] if self.rounds == 1 else ())]
         ended = {"system_person_type": "EX_EMP", "actual_termination_date": "2026-01-30"}
         records = [feed.person(person, **ended) for person in leavers]
-        records += [feed.person(person, last_name=f"Renamed {self.rounds}") for person in people]
+        # More new names would add up to a surge, and the last release has no setting for its limit.
+        records.append(feed.person(people[0], last_name=f"Renamed {self.rounds}"))
         records += [self._build_achievement(person) for person in people]
         self._send_feed(self.rounds, records)
         rows = [
@@ -184,7 +185,7 @@ class Traffic:
         outcome, people = self.read_outcome(), self.rounds * (PEOPLE_PER_ROUND - 1)
         renamed = sum("Renamed" in str(account) for account in outcome["accounts"])
         arrived = (len(outcome["accounts"]), renamed, len(outcome["training"]), len(outcome["received by ESR"]))
-        return arrived == (len(STAFF), people, people, people)
+        return arrived == (len(STAFF), self.rounds, people, people)
 
     async def are_files_complete(self) -> bool:
         files = await self.stack.request_json("ingest", f"/v1/trusts/{self.vpd}/files") or []

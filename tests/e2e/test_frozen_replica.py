@@ -11,7 +11,7 @@ from esrbridge.local.processes import free_ports
 from sandbox import database
 from tests.e2e import story
 from tests.e2e.stack import running_stack
-from tests.support.e2e.replicas import FIELDS, RECORDING_TRIGGERS, VPD, build_file, lms_matches_file
+from tests.support.e2e.replicas import FIELDS, RECORDING_TRIGGERS, STAFF, VPD, build_file, lms_matches_file
 
 pytestmark = pytest.mark.release
 
@@ -24,7 +24,10 @@ SELECT EXISTS (SELECT FROM pg_locks JOIN pg_stat_activity USING (pid) WHERE lock
 @pytest.fixture
 def stack(tmp_path, rabbitmq_url):
     broker, processes = LocalRabbitMQ(rabbitmq_url, "given"), ["ingest", "people", "competency", "outbound"]
-    with running_stack(tmp_path, tmp_path / "cluster", broker, [VPD], processes, {"fields": FIELDS}) as running:
+    surges = {"max_updates_always": 4 * len(STAFF)}  # each file renames everyone
+    with running_stack(
+        tmp_path, tmp_path / "cluster", broker, [VPD], processes, {"fields": FIELDS}, surges=surges
+    ) as running:
         yield running
 
 
