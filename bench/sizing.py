@@ -22,10 +22,10 @@ CORES: Final = (2, 8, 16)
 CPU_UTILISATION: Final = 0.8
 """Fraction of the cores in use: the components sometimes wait for each other."""
 
-FIRST_NIGHT_SECONDS: Final = 27 * 60
+FIRST_NIGHT_SECONDS: Final = 12 * 60
 """The slowest first night of such a trust that ``bench.first_night`` has measured on a real site."""
 
-SYNC_CPU_SECONDS: Final = 186 * STAFF / 18_000
+SYNC_CPU_SECONDS: Final = 300 * STAFF / 18_000
 """The processor time of writing it to the LMS, from ``bench.outbound``. It includes the database's."""
 
 SINGLE_CORE_SERVICES: Final = ("ingest", "people", "competency", "outbound")
