@@ -7,6 +7,7 @@ import pytest
 import yaml
 
 from esrbridge.folder import CONFIG
+from shared.common.upgrade import is_earlier
 from tests.acceptance.trust import FIRE
 from tests.released.folder import open_released_folder
 from tests.released.recordings import list_releases, read_recording
@@ -17,7 +18,7 @@ HELD = {
 }  # fmt: skip
 """The kinds of issue that every recorded folder has waiting for a decision."""
 
-REJECTED = {"0.3.0": {"repairs"}}
+REJECTED = {"0.3.0": {"repairs"}, "0.4.0": {"repairs"}}
 """By release, the holds whose rejection it recorded. They need no more attention."""
 STILL_ASSIGNING = {(vpd, "training-assigns"): None for vpd in ("901", "903")}
 """902 has recorded no training."""
@@ -120,8 +121,9 @@ def test_what_was_held_stays_held(upgrade):
     settled = REJECTED.get(upgrade.release, set())
     for name in ("status", "night"):
         recorded, current = count_issues(upgrade.recorded[name]), count_issues(getattr(upgrade, name))
-        assert {what for _, _, what, _ in recorded} >= HELD
-        assert {what for (_, _, what, _), _ in recorded.items() - current.items()} == settled
+        reported = {what for _, _, what, _ in recorded}
+        assert reported | settled >= HELD
+        assert {what for (_, _, what, _), _ in recorded.items() - current.items()} == settled & reported
 
 
 def test_decisions_on_holds_are_kept(upgrade):
@@ -147,8 +149,9 @@ def test_next_night_continues_the_files_and_completions(upgrade):
 
 
 def test_trust_that_recorded_training_is_told_that_it_still_assigns(upgrade):
+    assigning = {"901", "903"} if is_earlier(upgrade.release, "0.4.0") else set()
     for output in (upgrade.status, upgrade.night):
-        assert {vpd for vpd, _, what, _ in count_issues(output) if what == "training-assigns"} == {"901", "903"}
+        assert {vpd for vpd, _, what, _ in count_issues(output) if what == "training-assigns"} == assigning
 
 
 def test_trust_assigns_until_it_chooses_and_then_loses_no_completion(tmp_path):

@@ -20,7 +20,14 @@ from tests.released.story import list_read_commands, run_story
 from tests.support.databases import tune_for_tests
 from tests.support.embedded import keep_database_running
 
-TESTS = ("tests/e2e/test_loop_embedded.py", "tests/e2e/test_file_lifecycle.py", "tests/service", "tests/integration/db")
+TESTS = (
+    "tests/e2e/test_loop_embedded.py",
+    "tests/e2e/test_file_lifecycle.py",
+    "tests/service",
+    "tests/integration/db",
+    "tests/dialects/test_posts.py",
+    "tests/acceptance/test_recall.py",
+)
 PARTS = ("interface", "folder", "outputs", "statements")
 ABOUT_TABLES = re.compile(r"\s*(SELECT|INSERT|UPDATE|DELETE|WITH)\b")
 TESTS_OWN = re.compile(r"SELECT \* FROM (\w+\.(alembic_version|outbox)|pg_temp\.\w+)$")

@@ -14,10 +14,10 @@ from tests.acceptance.trust import FIRE, LOCAL, RESUSCITATION, SAFEGUARDING, Tru
 
 WHY = ("--why", "agreed with the trust")
 FIRST_DAY = date(2026, 2, 26)
-"""The third night stores February's figures."""
+"""February ends during the story, so its figures are stored."""
 STAFF = (
     "linked", "doubtful", "corrected", "withdrawn", "leaver", "erased", "returner", "shared", "held_leaver", "notice",
-    "arrived", "confirmed", "readmitted",
+    "arrived", "confirmed", "readmitted", "recalled", "exempted",
 )  # fmt: skip
 
 
@@ -107,6 +107,7 @@ def _go_live(trust, planning, merging, people):
     trust.run("go-live start", *WHY)
     for person in (people.corrected, people.withdrawn, people.leaver, people.notice):
         trust.lms.complete(trust.account(person), "RESUS", trust.ago(20))
+    trust.lms.complete(trust.account(people.recalled), "SGA", trust.ago(20))
     trust.lms.complete(trust.account("N-V1"), "FIRE", trust.ago(20))
     for person in (people.erased, people.readmitted, people.returner):
         trust.esr.terminate(person, trust.clock.today())
@@ -122,6 +123,8 @@ def _change_people_and_training(trust, planning, merging, people):
     trust.esr.terminate(people.notice, today + timedelta(days=30))
     trust.esr.edit(people.elements["corrected"], date_from=trust.ago(400))
     trust.run("files request", *WHY)
+    exemption = ("fire_safety", "--until", today + timedelta(days=90), "--reason", "Restricted duties", "--json")
+    trust.run("requirements exemptions add", people.exempted, *exemption)
     trust.run_nights()
 
 
@@ -137,6 +140,9 @@ def _correct_and_erase(trust, people):
     trust.run_nights()
     trust.run("people readmit", people.readmitted, *WHY)
     trust.run("reconciliation undo", people.confirmed, *WHY)
+    trust.run("completions recall open", "--course", "SGA", "--origin", "lms", *WHY)
+    _decide_hold(trust, "approve", "recall-1")
+    trust.run("reports months restate", "2026-02", "--json", *WHY)
     trust.run_nights()
 
 
@@ -154,6 +160,7 @@ def _hold_changes(trust, planning, merging, people):
     people.duplicate = trust.esr.add_employee(today, same_person_as=people.corrected)
     trust.esr.end_competence(SAFEGUARDING, trust.ago(10))
     trust.lms.complete(people.old_account, "SGA", trust.ago(5))
+    trust.lms.complete_course(trust.account(people.exempted), "RESUS", trust.ago(5), "rpl")
     planning.lms.complete(planning.account(people.planned), "FIRE", trust.ago(5))
     _write_completions(
         trust,
@@ -227,6 +234,9 @@ def list_read_commands(names: dict[str, str]) -> list[str]:
         "completions cases FOLDER", "withdrawals held FOLDER", "approvals list FOLDER --json",
         "approvals show FOLDER repairs --json", "go-live status FOLDER --json", "go-live wards FOLDER --json",
         "reconciliation overwritten FOLDER --json", "reports imports FOLDER --json",
-        "reports compliance FOLDER --pack --format json",
+        "reports compliance FOLDER --pack --format json", "reports months list FOLDER --json",
+        "requirements exemptions list FOLDER --json", "completions worklist FOLDER --json",
+        "completions recall list FOLDER --json", "completions recall show FOLDER 1 --json",
+        "approvals show FOLDER esr-completions --json", "reports differences FOLDER --json",
     )  # fmt: skip
     return ["check FOLDER --json", *(f"{command.format(**names)} --trust 901" for command in of_live_trust)]
