@@ -9,7 +9,7 @@ from sqlalchemy import delete, exists, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from esrbridge.folder_database import get_url
-from shared.db.engine import make_engine
+from shared.db.engine import autocommit, make_engine
 from shared.db.releases import SERVICES
 from shared.platform.erasure.register import STORAGE
 from shared.settings.schema import ERASURE_TASKS as TASKS
@@ -21,12 +21,12 @@ _TABLES: Final = text("SELECT format('%I.%I', schemaname, tablename) FROM pg_tab
 
 async def compact_after_erasure(database: AsyncEngine) -> None:
     """Rewrite the files if every service has finished an erasure since the last time."""
-    async with database.connect() as connection:
+    async with autocommit(database) as connection:
         if not await connection.scalar(_IS_DUE):
             return
     engine = make_engine(get_url(database), name="esrbridge-compact", pool=1, statement_seconds=None)
     try:
-        async with engine.execution_options(isolation_level="AUTOCOMMIT").connect() as connection:
+        async with autocommit(engine) as connection:
             await _rewrite(connection)
             await connection.execute(delete(TASKS).where(TASKS.c.service == STORAGE))
     finally:

@@ -13,7 +13,7 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 from esrbridge.folder import STATE
 from esrbridge.local.postgres import postgres
 from shared.config import BridgeConfig
-from shared.db.engine import make_engine
+from shared.db.engine import autocommit, make_engine
 from shared.db.releases import MIGRATION_PACKAGES, SERVICES, get_head_revision
 from shared.db.rights.roles import DEFAULT_ROLES
 from shared.settings import live_trusts, pauses
@@ -32,7 +32,7 @@ _STATE: Final = text(
 async def open_database(folder: Path) -> AsyncIterator[AsyncEngine]:
     """Start the folder's PostgreSQL, and yield an administrator's engine for its migrated database."""
     with postgres(folder / STATE / "postgres", prefer_wheel=True) as server:
-        engine = make_engine(server.url, name="esrbridge-folder")
+        engine = make_engine(server.url, name="esrbridge-folder", is_direct=True)
         try:
             await migrate_if_behind(engine)
             yield engine
@@ -48,7 +48,7 @@ async def migrate_if_behind(database: AsyncEngine) -> None:
     """
     revisions = " ".join(map(get_head_revision, MIGRATION_PACKAGES))
     try:
-        async with database.connect() as connection:
+        async with autocommit(database) as connection:
             if tuple((await connection.execute(_STATE)).one()) == (revisions, revisions):
                 return
     except ProgrammingError:  # a new database has no tables
@@ -64,7 +64,7 @@ async def reset_passwords(database: AsyncEngine) -> dict[str, str]:
     """Give each service's login a new password and return them, so that none has to be stored."""
     passwords = _create_passwords()
     changes = "".join(f"ALTER ROLE {DEFAULT_ROLES.login(name)} PASSWORD '{new}'; " for name, new in passwords.items())
-    async with database.begin() as connection:
+    async with autocommit(database) as connection:
         # Repeated hashing protects a password that could be guessed. These cannot, and every connection would pay.
         await connection.exec_driver_sql(f"DO $$ BEGIN SET LOCAL scram_iterations = 1; {changes}END $$")
     return passwords
@@ -80,13 +80,12 @@ def _create_passwords() -> dict[str, str]:
 
 
 async def _set_comment(database: AsyncEngine, comment: str) -> None:
-    async with database.begin() as connection:
+    async with autocommit(database) as connection:
         await connection.exec_driver_sql(f"COMMENT ON DATABASE {database.url.database} IS '{comment}'")
 
 
 async def apply_go_lives(database: AsyncEngine, config: BridgeConfig) -> BridgeConfig:
     """Return a folder's settings with the trusts live whose go-live was approved, and without the paused ones."""
-    async with database.connect() as connection:
-        await connection.execution_options(isolation_level="AUTOCOMMIT")
+    async with autocommit(database) as connection:
         config = await live_trusts.apply_to(connection, config)
         return config.apply_pauses(await pauses.load_all(connection))

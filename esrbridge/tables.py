@@ -55,7 +55,10 @@ async def with_tables(folder: Path, clock: Clock, query: Callable[[Tables], Awai
                 from shared.messaging.memory import MemoryBroker  # noqa: PLC0415
 
                 engine = make_engine(
-                    get_url(database), name=f"esrbridge-{service} {RELEASE}", role=f"esrbridge_{service}"
+                    get_url(database),
+                    name=f"esrbridge-{service} {RELEASE}",
+                    role=f"esrbridge_{service}",
+                    is_direct=True,
                 )
                 stack.push_async_callback(engine.dispose)
                 return UnitOfWorkFactory(service, engine, MemoryBroker(), clock)

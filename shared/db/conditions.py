@@ -2,9 +2,10 @@
 
 from collections.abc import Iterable
 from datetime import datetime
+from functools import lru_cache
 from typing import Any, Final
 
-from sqlalchemy import ARRAY, Column, ColumnElement, any_, cast, text
+from sqlalchemy import ARRAY, Column, ColumnElement, TextClause, any_, cast, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 ALWAYS: Final = "true"
@@ -26,17 +27,28 @@ def any_of(*conditions: str) -> str:
     return f"({' OR '.join(conditions)})"
 
 
+def has_trust_rows(table: str, where: str = ALWAYS) -> str:
+    """Return the SQL condition that a table has such a row for the trust that is given to ``check_conditions``."""
+    return has_rows(table, f"vpd = :vpd AND ({where})")
+
+
 async def check_condition(connection: AsyncConnection, condition: str, now: datetime) -> bool:
     """Return whether an SQL condition holds."""
     return (await check_conditions(connection, [condition], now))[condition]
 
 
-async def check_conditions(connection: AsyncConnection, conditions: Iterable[str], now: datetime) -> dict[str, bool]:
+async def check_conditions(
+    connection: AsyncConnection, conditions: Iterable[str], now: datetime, vpd: str = ""
+) -> dict[str, bool]:
     """Return whether each SQL condition holds, using one statement.
 
     Most queries of a one-shot run would find nothing, and asking first saves a round trip for each of them.
     """
     asked = sorted({*conditions} - {ALWAYS, NEVER})
-    query = text(f"SELECT CAST(ARRAY[{', '.join(asked)}] AS boolean[])")
-    answers = await connection.scalar(query, {"now": now, "today": now.date()})
+    answers = await connection.scalar(_build_query(tuple(asked)), {"now": now, "today": now.date(), "vpd": vpd})
     return {ALWAYS: True, NEVER: False} | dict(zip(asked, answers, strict=True))
+
+
+@lru_cache(maxsize=256)
+def _build_query(conditions: tuple[str, ...]) -> TextClause:
+    return text(f"SELECT CAST(ARRAY[{', '.join(conditions)}] AS boolean[])")

@@ -13,7 +13,9 @@ from sqlalchemy.engine import ExceptionContext
 from sqlalchemy.event import listen
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine, create_async_engine
 
+from shared.common.fencing import check_fences
 from shared.common.transient_errors import get_sqlstate
+from shared.db.dialect import DRIVER_NAME
 from shared.db.heartbeats import SessionKeeper
 from shared.db.locks import enforce_fences
 from shared.db.rights.roles import DEFAULT_ROLES
@@ -24,7 +26,7 @@ STATEMENT_TIMEOUT_SECONDS: Final = 60
 
 CONNECT_TIMEOUT_SECONDS: Final = 10.0
 
-_SESSION_SETTINGS: Final = "SET jit = off; SET plan_cache_mode = force_custom_plan"
+SESSION_SETTINGS: Final = {"jit": "off", "plan_cache_mode": "force_custom_plan"}
 """A plan cached while a table was empty would scan the whole table for ever.
 
 Statements carry whole batches, so planning each one costs almost nothing.
@@ -99,21 +101,32 @@ def make_engine(
     statement_seconds: int | None = STATEMENT_TIMEOUT_SECONDS,
     role: str = "",
     takeover_seconds: float | None = None,
+    is_direct: bool = False,
 ) -> AsyncEngine:
     """Return an engine for a ``postgresql://`` URL; ``name`` appears in ``pg_stat_activity``.
 
     ``pool`` is the maximum number of connections. They stay open, because opening one takes longer than most of the
     work. ``role`` is a role to switch to after logging in. ``statement_seconds=None`` disables the timeout, for
     migrations, which may build an index or wait for another host. With ``takeover_seconds``, this process loses its
-    transactions and locks if it is frozen for that long; see ``heartbeats``.
+    transactions and locks if it is frozen for that long; see ``heartbeats``. ``is_direct`` is for a folder's own
+    server. It has no TLS, and no PgBouncer that would refuse a session's settings in the start-up message.
     """
     address = parse_database_url(url)
     sessions: set[TypeCachingConnection] = set()
-    settings = _SESSION_SETTINGS + (f"; SET ROLE {role}" if role else "")
+    startup_settings = {"application_name": name, "timezone": "UTC", **address.options.get("server_settings", {})}
+    options = dict(address.options)
+    commands: list[str] = []
+    if is_direct:
+        options["ssl"] = False
+        startup_settings |= SESSION_SETTINGS
+    else:
+        commands += [f"SET {setting} = {value}" for setting, value in SESSION_SETTINGS.items()]
+    if role:
+        commands.append(f"SET ROLE {role}")
     if takeover_seconds:
-        settings += f"; SET idle_in_transaction_session_timeout = {round(takeover_seconds * 1000)}"
+        commands.append(f"SET idle_in_transaction_session_timeout = {round(takeover_seconds * 1000)}")
     engine = create_async_engine(
-        address.url.set(drivername="postgresql+asyncpg"),
+        address.url.set(drivername=DRIVER_NAME),
         pool_size=pool,
         max_overflow=0,
         pool_use_lifo=True,  # a session that was used last has the statements prepared and the tables in its cache
@@ -121,15 +134,11 @@ def make_engine(
         json_deserializer=msgspec.json.decode,
         hide_parameters=True,  # keep row data out of error messages
         connect_args={
-            **address.options,
+            **options,
             "timeout": CONNECT_TIMEOUT_SECONDS,
             "command_timeout": statement_seconds,
-            "server_settings": {
-                "application_name": name,
-                "timezone": "UTC",
-                **address.options.get("server_settings", {}),
-            },
-            "async_creator_fn": partial(_connect, sessions, settings),
+            "server_settings": startup_settings,
+            "async_creator_fn": partial(_connect, sessions, "; ".join(commands)),
         },
     )
     listen(engine.sync_engine, "handle_error", _disconnect_if_read_only)
@@ -142,6 +151,18 @@ def make_engine(
     return engine
 
 
+@asynccontextmanager
+async def autocommit(engine: AsyncEngine) -> AsyncIterator[AsyncConnection]:
+    """Yield a connection whose statements commit by themselves, which saves a transaction's two round trips.
+
+    There is no commit at which to check the fences, so they are checked first. Write at once.
+    """
+    async with engine.connect() as connection:
+        await connection.execution_options(isolation_level="AUTOCOMMIT")
+        check_fences()
+        yield connection
+
+
 def count_free_connections(engine: AsyncEngine) -> int:
     """Return how many more connections can be taken without waiting."""
     pool = cast("QueuePool", engine.pool)
@@ -150,10 +171,10 @@ def count_free_connections(engine: AsyncEngine) -> int:
 
 async def _connect(
     sessions: set[TypeCachingConnection],
-    settings: str,
+    set_up: str,
     **arguments: Any,  # noqa: ANN401 - passed to asyncpg
 ) -> TypeCachingConnection:
-    """Open a session. Settings that PgBouncer refuses as startup parameters are set afterwards."""
+    """Open a session, and run the commands in ``set_up``."""
     connect = partial(asyncpg.connect, **arguments, connection_class=TypeCachingConnection)
     try:
         connection: TypeCachingConnection = await connect()
@@ -161,7 +182,8 @@ async def _connect(
         # One attempt can hang while the server is well, and a one-shot command has no retry loop around it.
         connection = await connect()
     try:
-        await connection.execute(settings)
+        if set_up:
+            await connection.execute(set_up)
     except BaseException:
         connection.terminate()  # type: ignore[no-untyped-call]
         raise
