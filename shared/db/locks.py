@@ -8,6 +8,8 @@ Work under a lock is fenced: once the lock's session is lost, it can neither com
 
 import asyncio
 import hashlib
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from functools import partial
 from typing import Final, cast
@@ -18,7 +20,7 @@ from sqlalchemy import Connection, text
 from sqlalchemy.event import listen
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
-from shared.common.fencing import Fence, add_fence, check_fences, remove_fence
+from shared.common.fencing import Fence, add_fence, check_fences, fenced_by, remove_fence
 from shared.db.heartbeats import get_heartbeat, is_session_alive
 from shared.errors import LockLostError
 
@@ -73,7 +75,7 @@ def make_matching_key(vpd: str) -> LockKey:
     return NamedKey(f"confirmations/matching/{vpd}", 7)
 
 
-def make_night_step_key(service: str, step: str, vpd: str) -> LockKey:
+def make_night_step_key(service: str, step: str, vpd: str) -> NamedKey:
     """Return the key for running one step of a trust's nightly run."""
     return NamedKey(f"{service}/{step}/{vpd}", 23)
 
@@ -96,6 +98,10 @@ class _LockFunction:
             return bool(await connection.scalar(self._by_name, {"name": key.name, "seed": key.seed}))
         return bool(await connection.scalar(self._by_number, {"number": key}))
 
+
+TRY_LOCK_SQL: Final = "pg_try_advisory_lock(hashtextextended(:name, :seed))"
+UNLOCK_SQL: Final = "pg_advisory_unlock(hashtextextended(:name, :seed))"
+"""These lock and unlock a ``NamedKey`` as part of another statement, which saves a round trip."""
 
 _LOCK_TRANSACTION: Final = _LockFunction("pg_advisory_xact_lock")
 _TRY_TRANSACTION: Final = _LockFunction("pg_try_advisory_xact_lock")
@@ -135,6 +141,22 @@ async def unlock_for_session(connection: AsyncConnection, key: LockKey) -> bool:
     if was_held:
         await _count_session_locks(connection, -1)
     return was_held
+
+
+@asynccontextmanager
+async def holding_session_locks(connection: AsyncConnection) -> AsyncIterator[None]:
+    """Fence a block whose own statements take and release session locks, with ``TRY_LOCK_SQL`` and ``UNLOCK_SQL``.
+
+    If the block fails, the session is closed, because it must not return to the pool with a lock.
+    """
+    try:
+        await _count_session_locks(connection, 1)
+        with fenced_by(make_session_fence(connection)):
+            yield
+        await _count_session_locks(connection, -1)
+    except BaseException:
+        await connection.invalidate()
+        raise
 
 
 def make_session_fence(connection: AsyncConnection) -> Fence:

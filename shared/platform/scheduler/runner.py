@@ -1,14 +1,15 @@
 """Runs scheduled steps, each once, on whichever replica claims it first.
 
 Due runs are rows in a table, so a poll with nothing due costs one query for all trusts. A running step holds an
-advisory lock, and the transaction that holds the lock commits "done". A replica that crashes or loses its connection
+advisory lock, and the session that holds the lock records "done". A replica that crashes or loses its connection
 therefore releases the step without marking it done, and another takes over.
 """
 
 import asyncio
 import itertools
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import AsyncIterator, Mapping, Sequence
+from contextlib import asynccontextmanager
 from datetime import date, datetime
 from typing import TYPE_CHECKING, Final
 
@@ -19,6 +20,8 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from shared.common.transient_errors import get_error_code, is_transient
 from shared.config import TrustConfig
 from shared.db.conditions import ALWAYS, NEVER
+from shared.db.engine import autocommit
+from shared.db.locks import holding_session_locks
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError
 from shared.platform.scheduler.planner import RunPlanner
@@ -84,26 +87,24 @@ class Scheduler:
     async def run(self) -> int:
         """Run the steps that are due and return the number attempted."""
         now = self._work.clock.now()
-        if self._planned_on != now.date():
-            async with self._work.engine.begin() as connection:
+        async with self._work.reading() as connection:
+            if self._planned_on == now.date():
+                rows = await self._store.list_unfinished(connection, self._steps, now)
+            else:
                 rows = await self._planner.plan(connection, now)
-            self._planned_on = now.date()
-        else:
-            async with self._work.reading() as connection:
-                rows = await self._store.list_pending(connection, self._steps, now)
+                self._planned_on = now.date()
         self._report_late(rows, now)
         self.waiting = {f"{row.step} {row.vpd}": row.code for row in rows if row.state == "failed"}
-        tried, began = 0, time.monotonic()
-        due: dict[StepKey, date] = {}
+        began = time.monotonic()
+        due: dict[StepKey, list[AnyRow]] = {}
         for row in rows:
-            if row.next_at <= now:
-                due[row.vpd, row.step] = max(row.day, due.get((row.vpd, row.step), row.day))
-        for key, day in due.items():
+            due.setdefault((row.vpd, row.step), []).append(row)
+        tried = 0
+        for key, runs in due.items():
             if time.monotonic() - began > MAX_PASS_SECONDS:
                 break
-            is_ready = self._tasks[key].is_ready
-            if is_ready is None or await is_ready(StepRun(key[0], day)):
-                tried += await self._run_step(key)
+            if await self._can_start(key, runs, now):
+                tried += await self._run_step(key, runs)
         return tried
 
     async def run_manually(self, vpd: str, name: str, day: date, who: str, why: str) -> "StepResult":
@@ -117,35 +118,44 @@ class Scheduler:
         occurrence, now = Occurrence(day, compute_due_at(day, self._steps[key].at)), self._work.clock.now()
         if occurrence.due_at > now:
             raise DecisionError(f"step {name} for {day} is not due yet")
-        async with self._work.engine.begin() as lock_connection:
-            if not await self._store.lock(lock_connection, *key):
+        async with self._open_lock_session() as session:
+            if not await self._store.lock(session, key):
                 raise DecisionError(f"step {name} for trust {vpd} is already running. Try again when it has finished")
-            async with self._work.engine.begin() as connection:
-                await self._planner.plan_step(connection, key, now)
-                number = await self._store.add_manual_run(connection, key, day, now, who, why)
+            await self._planner.plan_step(session, key, now)
+            number = await self._store.add_manual_run(session, key, day, now, who, why)
             outcome = await self._attempt(key, StepRun(vpd, day, is_manual=True))
-            await self._record_result(lock_connection, key, occurrence, now, outcome, attempts=1)
-            await self._store.finish_manual_run(lock_connection, vpd, number, outcome)
+            await self._store.finish_manual_run(session, vpd, number, outcome)
+            await self._record_result(session, key, occurrence, now, outcome, attempts=1)
         async with self._work.reading() as connection:
             return await self.history.describe_result(connection, vpd, day, outcome)
 
-    async def _run_step(self, key: StepKey) -> int:
+    async def _can_start(self, key: StepKey, runs: Sequence[AnyRow], now: datetime) -> bool:
+        """Return whether a step has a run that is not waiting for a retry, and is ready for the latest of those."""
+        days = [run.day for run in runs if run.next_at <= now]
+        if not days:
+            return False
+        is_ready = self._tasks[key].is_ready
+        return is_ready is None or await is_ready(StepRun(key[0], max(days)))
+
+    async def _run_step(self, key: StepKey, runs: Sequence[AnyRow]) -> int:
         """Run one day of a step, unless another replica is running it or has just finished it."""
-        async with self._work.engine.begin() as lock_connection:
-            if not await self._store.lock(lock_connection, *key):
-                return 0
+        async with self._open_lock_session() as session:
             now = self._work.clock.now()
-            async with self._work.engine.begin() as connection:
-                row = await self._planner.claim(connection, key, now)
+            row = await self._planner.claim(session, key, runs, now)
             if row is None:
                 return 0
             outcome = await self._attempt(key, StepRun(key[0], row.day))
             occurrence = Occurrence(row.day, row.due_at)
-            await self._record_result(lock_connection, key, occurrence, now, outcome, attempts=row.attempts + 1)
+            await self._record_result(session, key, occurrence, now, outcome, attempts=row.attempts + 1)
         if not outcome.code and self.late.get(key) == 1:
             del self.late[key]
             self._work.metrics.late_steps.labels(self._work.service, key[1], key[0]).set(0)
         return 1
+
+    @asynccontextmanager
+    async def _open_lock_session(self) -> AsyncIterator[AsyncConnection]:
+        async with autocommit(self._work.engine) as session, holding_session_locks(session):
+            yield session
 
     async def _attempt(self, key: StepKey, night: StepRun) -> AttemptResult:
         """Run a step's action and return the result."""
@@ -166,7 +176,7 @@ class Scheduler:
 
     async def _record_result(
         self,
-        lock_connection: AsyncConnection,
+        session: AsyncConnection,
         key: StepKey,
         occurrence: Occurrence,
         started: datetime,
@@ -174,16 +184,16 @@ class Scheduler:
         *,
         attempts: int,
     ) -> None:
-        """Record the result, in the transaction that holds the step's lock."""
+        """Record the result in the session that holds the step's lock, and release that."""
         name = f"{key[1]} {key[0]}"
         if outcome.code:
             await self._store.mark_failed(
-                lock_connection, key, occurrence.day, outcome.code, outcome.at + compute_retry_delay(attempts)
+                session, key, occurrence.day, outcome.code, outcome.at + compute_retry_delay(attempts)
             )
             self.waiting[name] = outcome.code
             return
         late = is_late(self._steps[key], occurrence.due_at, outcome.at)
-        await self._store.mark_done(lock_connection, key, occurrence, started, outcome, late=late)
+        await self._store.mark_done(session, key, occurrence, started, outcome, late=late)
         self.waiting.pop(name, None)
         log.info("step finished", vpd=key[0], job=key[1], day=str(occurrence.day))
 

@@ -1,17 +1,16 @@
 """SQL on a service's two scheduler tables."""
 
-from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Container, Mapping, Sequence
+from dataclasses import asdict, dataclass
 from datetime import date, datetime
-from functools import cache
 from typing import Any, Final
 
-from sqlalchemy import Executable, MetaData, Row, Table, bindparam, case, func, select, text, tuple_, update
+from sqlalchemy import MetaData, Row, Table, func, select, text, tuple_, update
 from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from shared.db import locks
-from shared.db.bulk import build_bulk_insert
+from shared.db.bulk import build_bulk_insert, to_json
 from shared.db.conditions import has_rows
 from shared.platform.scheduler.schedule import Occurrence
 
@@ -30,13 +29,6 @@ class AttemptResult:
     at: datetime
     result: Mapping[str, int]
     code: str = ""
-
-
-@cache
-def _select_pending(table: Table) -> Executable:
-    """Every poll runs this query, and building it takes longer than running it."""
-    query = select(table).where(table.c.state.in_(PENDING), table.c.due_at <= bindparam("upto"))
-    return query.order_by(table.c.due_at, table.c.vpd, table.c.step)
 
 
 def _get_steps_table(metadata: MetaData) -> Table:
@@ -60,11 +52,52 @@ def _to_columns(nights: Sequence[tuple[StepKey, Occurrence]]) -> dict[str, list[
     }
 
 
-_START: Final = """
-WITH planned AS ({insert})
-UPDATE {table} SET state = 'running', started_at = :now, next_at = :next_at, attempts = attempts + 1
-WHERE (vpd, step, day) = (:run_vpd, :run_step, :run_day)
+_LOCK: Final = text(f"SELECT {locks.TRY_LOCK_SQL}")
+_UNLOCK: Final = text(f"SELECT {locks.UNLOCK_SQL}")
+
+_UNFINISHED: Final = """
+SELECT *, (SELECT max(day) FROM {table} p WHERE (p.vpd, p.step) = (n.vpd, n.step)) AS last_planned
+FROM {table} n WHERE state IN {pending} AND due_at <= :upto ORDER BY due_at, vpd, step
 """
+
+_START: Final = """
+WITH lock AS MATERIALIZED (SELECT {try_lock} AS is_held), started AS (
+    UPDATE {table} SET state = 'running', started_at = :now, next_at = :next_at, attempts = attempts + 1
+    WHERE (vpd, step, day) = (:vpd, :step, :day) AND (SELECT is_held FROM lock)
+        AND state IN {pending} AND attempts = :attempts AND next_at <= :now
+    RETURNING vpd, step
+), covered AS (
+    UPDATE {table} SET state = 'covered', covered_by = :day
+    WHERE (vpd, step) IN (SELECT * FROM started) AND day = ANY(CAST(:covered AS date[])) AND state IN {pending}
+), planned AS (
+    INSERT INTO {table} (vpd, step, day, due_at, next_at, state)
+    SELECT vpd, step, day, due_at, due_at, 'due'
+    FROM started, unnest(CAST(:later_days AS date[]), CAST(:later_times AS timestamptz[])) AS t(day, due_at)
+    ON CONFLICT DO NOTHING
+)
+SELECT is_held, EXISTS (SELECT FROM started) AS is_started FROM lock
+"""
+"""The run was read before the lock was taken, so it starts only if no other replica has tried it since."""
+
+_FINISH: Final = """
+INSERT INTO {table} AS stored (vpd, step, day, due_at, next_at, state, started_at, ended_at, result, late, attempts)
+VALUES (:vpd, :step, :day, :due_at, :due_at, 'done', :started_at, :ended_at, CAST(CAST(:result AS text) AS jsonb),
+    :late, 1)
+ON CONFLICT (vpd, step, day) DO UPDATE SET state = 'done', started_at = excluded.started_at,
+    ended_at = excluded.ended_at, result = excluded.result, code = '', covered_by = NULL,
+    late = CASE WHEN stored.state = 'done' THEN stored.late ELSE excluded.late END
+RETURNING {unlock}
+"""
+"""The row is locked before the step is unlocked, so a replica that starts meanwhile waits and then finds it done."""
+
+
+@dataclass(frozen=True, slots=True)
+class RunStart:
+    """A run to start, as it was read, with the missed days that it covers and the occurrences that follow it."""
+
+    row: AnyRow
+    covered: Sequence[date]
+    later: Sequence[Occurrence]
 
 
 class SchedulerStore:
@@ -80,35 +113,26 @@ class SchedulerStore:
             expressions={"next_at": "t.due_at", "state": "'due'"},
             on_conflict="ignore",
         )
-        self._start = text(_START.format(insert=self._insert.text, table=nights.fullname))
+        parts = {
+            "table": nights.fullname,
+            "pending": PENDING,
+            "try_lock": locks.TRY_LOCK_SQL,
+            "unlock": locks.UNLOCK_SQL,
+        }
+        self._unfinished = text(_UNFINISHED.format(**parts))
+        self._start = text(_START.format(**parts))
+        self._finish = text(_FINISH.format(**parts))
 
-    async def lock(self, connection: AsyncConnection, vpd: str, step: str) -> bool:
-        """Try to lock a trust's step until the transaction ends; return whether it was free."""
-        return await locks.try_lock_for_transaction(connection, locks.make_night_step_key(self._schema, step, vpd))
+    async def lock(self, connection: AsyncConnection, key: StepKey) -> bool:
+        """Try to lock a trust's step until its result is recorded; return whether it was free."""
+        return bool(await connection.scalar(_LOCK, self._describe_lock(key)))
 
-    async def list_pending(
-        self, connection: AsyncConnection, keys: Iterable[StepKey], upto: datetime
-    ) -> Sequence[AnyRow]:
-        """Return the unfinished runs of these steps that were due by ``upto``."""
-        selected = set(keys)
-        rows = await connection.execute(_select_pending(self._nights), {"upto": upto})
-        return [row for row in rows if (row.vpd, row.step) in selected]
-
-    async def list_unfinished(self, connection: AsyncConnection) -> dict[StepKey, list[AnyRow]]:
-        """Return every unfinished run, due or not. Each step that was ever planned has one."""
-        table = self._nights
-        by_step: dict[StepKey, list[AnyRow]] = {}
-        for row in await connection.execute(select(table).where(table.c.state.in_(PENDING))):
-            by_step.setdefault((row.vpd, row.step), []).append(row)
-        return by_step
-
-    async def lock_unfinished(self, connection: AsyncConnection, key: StepKey) -> Sequence[AnyRow]:
-        """Lock and return one step's unfinished runs, each with the step's ``last_planned`` day."""
-        table, planned = self._nights, self._nights.alias()
-        last = select(func.max(planned.c.day)).where(planned.c.vpd == key[0], planned.c.step == key[1])
-        query = select(table, last.scalar_subquery().label("last_planned"))
-        query = query.where(table.c.vpd == key[0], table.c.step == key[1], table.c.state.in_(PENDING))
-        return (await connection.execute(query.with_for_update(of=table))).all()
+    async def list_unfinished(
+        self, connection: AsyncConnection, keys: Container[StepKey], upto: datetime
+    ) -> list[AnyRow]:
+        """Return these steps' unfinished runs that are due by ``upto``, each with the step's ``last_planned`` day."""
+        rows = await connection.execute(self._unfinished, {"upto": upto})
+        return [row for row in rows if (row.vpd, row.step) in keys]
 
     async def get_last_planned(self, connection: AsyncConnection, keys: Sequence[StepKey]) -> dict[StepKey, date]:
         """Return the last planned day of each step, omitting steps that have never been planned."""
@@ -130,29 +154,28 @@ class SchedulerStore:
         condition = self._match_run(*key, day) & (self._nights.c.state == "due")
         await connection.execute(update(self._nights).where(condition).values(values))
 
-    async def mark_covered(self, connection: AsyncConnection, key: StepKey, days: Sequence[date], by: date) -> None:
-        """Mark missed runs as covered by a later one."""
-        if not days:
-            return
-        table = self._nights
-        condition = (table.c.vpd == key[0]) & (table.c.step == key[1]) & table.c.day.in_(days)
-        await connection.execute(update(table).where(condition).values(state="covered", covered_by=by))
-
-    async def mark_running(
-        self,
-        connection: AsyncConnection,
-        key: StepKey,
-        day: date,
-        now: datetime,
-        next_at: datetime,
-        later: Sequence[Occurrence],
-    ) -> None:
-        """Mark a run as started, and add the step's ``later`` runs.
+    async def start(self, connection: AsyncConnection, run: RunStart, now: datetime, next_at: datetime) -> bool:
+        """Lock a step and mark its run as started. Return False, without the lock, if another replica was first.
 
         After ``next_at`` another replica may take the run over if it was abandoned.
         """
-        run = {"run_vpd": key[0], "run_step": key[1], "run_day": day, "now": now, "next_at": next_at}
-        await connection.execute(self._start, run | _to_columns([(key, occurrence) for occurrence in later]))
+        row = run.row
+        lock = self._describe_lock((row.vpd, row.step))
+        params = {
+            "vpd": row.vpd,
+            "step": row.step,
+            "day": row.day,
+            "attempts": row.attempts,
+            "now": now,
+            "next_at": next_at,
+            "covered": list(run.covered),
+            "later_days": [occurrence.day for occurrence in run.later],
+            "later_times": [occurrence.due_at for occurrence in run.later],
+        }
+        answer = (await connection.execute(self._start, params | lock)).one()
+        if answer.is_held and not answer.is_started:
+            await connection.execute(_UNLOCK, lock)
+        return bool(answer.is_started)
 
     async def mark_done(
         self,
@@ -164,28 +187,27 @@ class SchedulerStore:
         *,
         late: bool,
     ) -> None:
-        """Mark a run as done. ``late`` is unchanged if it had been done before."""
-        table = self._nights
-        done = {"state": "done", "started_at": started, "ended_at": result.at, "result": dict(result.result)}
-        identity = {
+        """Mark a run as done and unlock its step. ``late`` is unchanged if it had been done before."""
+        params = {
             "vpd": key[0],
             "step": key[1],
             "day": occurrence.day,
             "due_at": occurrence.due_at,
-            "next_at": occurrence.due_at,
+            "started_at": started,
+            "ended_at": result.at,
+            "result": to_json(dict(result.result)),
+            "late": late,
         }
-        row = insert(table).values(**identity, **done, late=late, attempts=1)
-        was_late = case((table.c.state == "done", table.c.late), else_=row.excluded.late)
-        changed = done | {"late": was_late, "code": "", "covered_by": None}
-        await connection.execute(row.on_conflict_do_update(index_elements=["vpd", "step", "day"], set_=changed))
+        await connection.execute(self._finish, params | self._describe_lock(key))
 
     async def mark_failed(
         self, connection: AsyncConnection, key: StepKey, day: date, code: str, next_at: datetime
     ) -> None:
-        """Record a run's error and its next attempt. A finished run stays finished."""
+        """Record a run's error and its next attempt, and unlock its step. A finished run stays finished."""
         condition = self._match_run(*key, day) & self._nights.c.state.in_(PENDING)
         values = {"state": "failed", "code": code, "next_at": next_at}
         await connection.execute(update(self._nights).where(condition).values(values))
+        await connection.execute(_UNLOCK, self._describe_lock(key))
 
     async def add_manual_run(
         self, connection: AsyncConnection, key: StepKey, day: date, now: datetime, who: str, why: str
@@ -219,6 +241,10 @@ class SchedulerStore:
         """Return one day's manual runs with who and why, oldest first."""
         query = select(self._runs).where(self._runs.c.vpd == vpd, self._runs.c.day == day)
         return (await connection.execute(query.order_by(self._runs.c.id))).all()
+
+    def _describe_lock(self, key: StepKey) -> dict[str, object]:
+        vpd, step = key
+        return asdict(locks.make_night_step_key(self._schema, step, vpd))
 
     def _match_run(self, vpd: str, step: str, day: date) -> Any:  # noqa: ANN401 - a SQL condition
         table = self._nights
