@@ -1,7 +1,7 @@
 """The dependencies that the services pass to an LMS product to create a writer or a reader."""
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Generic, Protocol, TypeVar
 
@@ -60,6 +60,8 @@ class WriterContext(Generic[SettingsT]):
     """Applies the site's rate limit across all of the trust's writers. None if ``lms.url`` is not set."""
     syncs_jobs: bool = False
     """Whether the trust has job assignments written, which a driver may need more rights for."""
+    clients: dict[str, object] = field(default_factory=dict)
+    """The clients that the trust's writers share, under names that their product chooses."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -131,7 +131,7 @@ class TotaraClient:
         except ValueError:
             raise LostReplyError("Totara's response cannot be read") from None
         if isinstance(body, dict):  # the whole request was rejected
-            return [self._handle_rejection(read_reply(body))]
+            return [self._handle_rejection(read_reply(body))] * len(documents)
         if not isinstance(body, list) or len(body) != len(documents):
             raise LostReplyError("Totara returned the wrong number of results")
         try:

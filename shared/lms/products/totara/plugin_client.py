@@ -4,15 +4,17 @@ It uses the site's external GraphQL API (Totara 17 and later), or REST web servi
 """
 
 import json
-from collections.abc import Callable, Mapping
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, Final, Literal, Protocol
+from time import monotonic
+from typing import Any, Final, Literal, NamedTuple
 
 import httpx2
 
 from shared.errors import LmsBusyError, LmsMisconfiguredError, LmsUnavailableError
 from shared.lms.products.totara.client import LostReplyError, TotaraClient
-from shared.lms.products.totara.responses import format_selection, has_missing_fields
+from shared.lms.products.totara.responses import Reply, format_selection, has_missing_fields
 from shared.lms.products.totara.settings import TotaraSiteSettings
 from shared.lms.web_services.client import MoodleClient
 from shared.lms.writer_port import ListingUnsupportedError
@@ -43,6 +45,9 @@ MAX_ROWS_PER_CALL: Final = 200
 
 MAX_FORM_VARIABLES: Final = 50
 """More than enough, because a REST call sends its entire input as one JSON variable."""
+
+SITE_CACHE_SECONDS: Final = 20.0
+"""For how long the plugin's version is relied on. An upgrade or a restore changes it, but takes longer than this."""
 
 NAME: Final = "local_esrbridge"
 PluginResponse = Mapping[str, Any]
@@ -119,25 +124,55 @@ OPERATIONS: Final[Mapping[str, Operation]] = {
 }  # fmt: skip
 
 
-class PluginClient(Protocol):
-    """A client for the plugin on one site."""
+class PluginCall(NamedTuple):
+    """An operation with its parameters."""
+
+    operation: str
+    params: Mapping[str, Any] | None = None
+
+
+class PluginClient(ABC):
+    """A client for the plugin on one site.
+
+    Requests raise LmsBusyError if they should be retried later, LmsUnavailableError if nothing was done, LostReplyError
+    if the outcome is unknown, and LmsMisconfiguredError if the plugin is missing or lacks permission.
+    """
+
+    def __init__(self) -> None:
+        self._site: PluginResponse = {}
+        self._site_expires_at = 0.0
 
     async def request(self, operation: str, params: Mapping[str, Any] | None = None) -> PluginResponse:
-        """Run an operation and return its response.
+        """Run an operation and return its response."""
+        (response,) = await self.request_all(PluginCall(operation, params))
+        return response
 
-        Raises LmsBusyError if it should be retried later, LmsUnavailableError if nothing was done, LostReplyError if
-        the outcome is unknown, and LmsMisconfiguredError if the plugin is missing or lacks permission.
-        """
-        ...
+    async def request_all(self, *calls: PluginCall) -> list[PluginResponse]:
+        """Run operations in order, in one request if the site's API allows that."""
+        try:
+            return await self._send(calls)
+        except BaseException:
+            self._site_expires_at = 0.0  # the site may be down for an upgrade or a restore
+            raise
 
+    async def describe_site(self, *, refresh: bool = False) -> PluginResponse:
+        """Return the response to ``site``, which may be ``SITE_CACHE_SECONDS`` old."""
+        if refresh or monotonic() >= self._site_expires_at:
+            self._site = await self.request("site")
+            self._site_expires_at = monotonic() + SITE_CACHE_SECONDS
+        return self._site
+
+    @abstractmethod
     async def close(self) -> None:
         """Close connections."""
-        ...
+
+    @abstractmethod
+    async def _send(self, calls: Sequence[PluginCall]) -> list[PluginResponse]: ...
 
 
 async def fetch_protocol_version(plugin: PluginClient) -> int:
-    """Return the plugin's protocol version. It is never cached, because an upgrade or a restore changes it."""
-    return int((await plugin.request("site"))["protocol"])
+    """Return the plugin's protocol version."""
+    return int((await plugin.describe_site())["protocol"])
 
 
 async def require_protocol(plugin: PluginClient, version: int, purpose: str) -> int:
@@ -162,42 +197,37 @@ def create_plugin_client(
     )
 
 
-class GraphqlPluginClient:
+class GraphqlPluginClient(PluginClient):
     """Calls the plugin through the external GraphQL API."""
 
     def __init__(self, call: TotaraClient) -> None:
-        self._call = call
+        super().__init__()
+        self.api = call
 
     async def close(self) -> None:
         """Close connections."""
-        await self._call.close()
+        await self.api.close()
 
-    async def request(self, operation: str, params: Mapping[str, Any] | None = None) -> PluginResponse:
-        """Run an operation."""
-        reply = await self._call.request(_build_document(operation, params or {}))
-        if reply.data is not None:
-            return _require_complete(operation, reply.data.get(f"{NAME}_{_get_name(operation)}"))
-        if reply.code == "busy":
-            raise LmsBusyError("the plugin is busy with another request")
-        if reply.code == "right-missing":
-            raise _permission_error()
-        if reply.code == "schema-differs":
-            raise _plugin_missing_error()
-        raise LostReplyError(f"the plugin failed ({reply.code})")
+    async def _send(self, calls: Sequence[PluginCall]) -> list[PluginResponse]:
+        replies = await self.api.request_batch([_build_document(call.operation, call.params or {}) for call in calls])
+        return [_read_response(call.operation, reply) for call, reply in zip(calls, replies, strict=True)]
 
 
-class RestPluginClient:
+class RestPluginClient(PluginClient):
     """Calls the plugin through REST web services."""
 
     def __init__(self, call: MoodleClient) -> None:
+        super().__init__()
         self._call = call
 
     async def close(self) -> None:
         """Close connections."""
         await self._call.close()
 
-    async def request(self, operation: str, params: Mapping[str, Any] | None = None) -> PluginResponse:
-        """Run an operation."""
+    async def _send(self, calls: Sequence[PluginCall]) -> list[PluginResponse]:
+        return [await self._exchange(call.operation, call.params) for call in calls]
+
+    async def _exchange(self, operation: str, params: Mapping[str, Any] | None) -> PluginResponse:
         form = [("operation", _get_name(operation)), ("input", json.dumps(dict(params or {})))]
         reply = await self._call.exchange(f"{NAME}_ask", form)
         if reply.verdict == "done":
@@ -212,6 +242,18 @@ class RestPluginClient:
         if reply.verdict == "odd":
             raise LmsBusyError("the plugin is temporarily unavailable")
         raise LostReplyError(f"the plugin did not respond ({reply.verdict})")
+
+
+def _read_response(operation: str, reply: Reply) -> PluginResponse:
+    if reply.data is not None:
+        return _require_complete(operation, reply.data.get(f"{NAME}_{_get_name(operation)}"))
+    if reply.code == "busy":
+        raise LmsBusyError("the plugin is busy with another request")
+    if reply.code == "right-missing":
+        raise _permission_error()
+    if reply.code == "schema-differs":
+        raise _plugin_missing_error()
+    raise LostReplyError(f"the plugin failed ({reply.code})")
 
 
 def _get_name(operation: str) -> str:

@@ -22,6 +22,7 @@ from shared.lms.products.totara.plugin_client import (
     MAX_LIGHT_ROWS_PER_CALL,
     MAX_ROWS_PER_CALL,
     MIN_PROTOCOL_VERSION,
+    PluginCall,
     PluginClient,
     fetch_protocol_version,
     require_protocol,
@@ -92,7 +93,7 @@ class TotaraPlugin:
     async def check(self) -> list[Finding]:
         """Check that the plugin is installed, recent enough and has the permissions it needs."""
         try:
-            site = await self._plugin.request("site")
+            site = await self._plugin.describe_site(refresh=True)
         except LmsMisconfiguredError as error:
             return [Finding(error.finding, error.sentence)]
         findings = [
@@ -110,17 +111,18 @@ class TotaraPlugin:
 
     async def describe_plugin(self) -> PluginDescription:
         """Ask the plugin for its version, Totara's, and the site's health."""
-        site = await self._plugin.request("site")
+        site = await self._plugin.describe_site()
         version = f"plugin {site['plugin']} (protocol {site['protocol']}), Totara {site['totara']}"
         missing = [limit for protocol, limit in _ADDED_BY_PROTOCOL.items() if site["protocol"] < protocol]
         limits = f"which cannot {', or '.join(missing)}" if missing else ""
         if site["protocol"] < HEALTH_PROTOCOL_VERSION:
             return PluginDescription(version, limits)
         scope = {"prefix": self._prefix} if site["protocol"] >= ASSIGNMENTS_PROTOCOL_VERSION else {}
-        report = await self._plugin.request("health", {"capabilities": list(self._capabilities), **scope})
+        health_call = PluginCall("health", {"capabilities": list(self._capabilities), **scope})
+        report, certifications = await self._plugin.request_all(health_call, PluginCall("certifications"))
         problems = health.describe_problems((item["code"], item["subject"]) for item in report["problems"])
-        listed = (await self._plugin.request("certifications"))["items"]
-        return PluginDescription(version, limits, problems, frozenset(item["idnumber"] for item in listed))
+        idnumbers = frozenset(item["idnumber"] for item in certifications["items"])
+        return PluginDescription(version, limits, problems, idnumbers)
 
     async def close(self) -> None:
         """Close connections."""

@@ -10,8 +10,9 @@ from shared.lms.contexts import ReaderContext
 from shared.lms.products.totara.plugin_client import (
     ASSIGNMENTS_PROTOCOL_VERSION,
     CORRECTIONS_PROTOCOL_VERSION,
+    PluginCall,
+    PluginResponse,
     create_plugin_client,
-    fetch_protocol_version,
 )
 from shared.lms.products.totara.settings import TotaraSiteSettings
 from shared.lms.reader_port import ReadStatus
@@ -32,10 +33,13 @@ class StatusReader:
         self._reads_basis = context.reads_basis
         secret = context.open_secret(context.settings.plugin_secret)
         self._plugin = create_plugin_client(context.settings, secret, context.transport)
+        self._page_count = 0
+        self._certifications: PluginResponse = {}
 
     async def read(self) -> bool:
         """Save all changes since the stored cursor, the list of certifications and, once a day, the assignments."""
-        protocol = await fetch_protocol_version(self._plugin)
+        self._page_count = 0
+        protocol = int((await self._plugin.describe_site(refresh=True))["protocol"])
         fetch_page = partial(self._fetch_page, self._choose_operation(protocol))
         await read_status_feed(self._store, fetch_page, partial(self._list_certifications, protocol))
         if self._assignments and protocol >= ASSIGNMENTS_PROTOCOL_VERSION:
@@ -55,11 +59,18 @@ class StatusReader:
         params: dict[str, object] = {"cursor": cursor, "prefix": f"{self._vpd}-"}
         if operation == "changes_with_basis":
             params["with_basis"] = True
-        page = await self._plugin.request(operation, params)
+        if self._page_count:
+            page = await self._plugin.request(operation, params)
+        else:  # most polls have a single page, and this saves them a request
+            calls = PluginCall(operation, params), PluginCall("certifications")
+            page, self._certifications = await self._plugin.request_all(*calls)
+        self._page_count += 1
         return StatusPage([_to_status(item) for item in page["items"]], page["cursor"], page["more"], page["restarted"])
 
     async def _list_certifications(self, protocol: int) -> list[ListedCertification]:
-        items = (await self._plugin.request("certifications"))["items"]
+        if self._page_count > 1:  # a later page may name a new certification
+            self._certifications = await self._plugin.request("certifications")
+        items = self._certifications["items"]
         ability = {"counts_early_renewals": protocol >= ASSIGNMENTS_PROTOCOL_VERSION}
         return [msgspec.convert(item | ability, ListedCertification) for item in items]
 

@@ -3,7 +3,7 @@
 from typing import Final
 
 from shared.errors import LmsMisconfiguredError, LmsUnavailableError
-from shared.lms.products.totara.client import TotaraClient
+from shared.lms.products.totara.client import Document, TotaraClient
 from shared.lms.products.totara.graphql.accounts import UPDATE
 from shared.lms.products.totara.graphql.index import QUERY, extract_user_page, list_missing_capabilities
 from shared.lms.products.totara.responses import ERROR_HIDDEN, NOT_FOUND, Reply, has_missing_fields
@@ -42,40 +42,39 @@ async def check_site(call: TotaraClient, *, by_email: bool) -> list[Finding]:
 
     Raises LmsMisconfiguredError if access is denied.
     """
-    status = await call.request({"query": STATUS_QUERY})
+    # An empty update of a missing user can only fail, which shows how errors are reported.
+    failing_update = {"query": UPDATE, "variables": {"target": {"id": MISSING_USER_ID}, "input": {}}}
+    status, probe, users = await call.request_batch([{"query": STATUS_QUERY}, failing_update, _build_user_query("ASC")])
     if has_missing_fields(status.data or {}, {"totara_webapi_status": {"status": {}}}):
         raise LmsMisconfiguredError(
             "Totara did not return its status. Check that the site runs Totara 17 or later", "api-differs"
         )
     findings = []
-    # An empty update of a missing user can only fail, which shows how errors are reported.
-    probe = await call.request({"query": UPDATE, "variables": {"target": {"id": MISSING_USER_ID}, "input": {}}})
     if probe.code == ERROR_HIDDEN or probe.has_trace:
         findings.append(ERROR_LEVEL)
     elif probe.code != NOT_FOUND:
         raise LmsUnavailableError(f"Totara sent an unexpected response to a test request ({probe.code or 'no error'})")
-    return findings + await _check_user_visibility(call, by_email=by_email)
+    return findings + _check_user_visibility(users, by_email=by_email)
 
 
 async def find_missing_capabilities(call: TotaraClient) -> list[str]:
     """Return the capabilities for lack of which the newest accounts have hidden fields."""
-    reply = await _request_users(call, "DESC")
+    reply = await call.request(_build_user_query("DESC"))
     users = extract_user_page(reply.data, reply.code)["items"]
     return sorted({name for user in users for name in list_missing_capabilities(user)})
 
 
-async def _request_users(call: TotaraClient, direction: str) -> Reply:
-    """Request two users, because one may be the service account, which sees all of its own fields."""
+def _build_user_query(direction: str) -> Document:
+    """Ask for two users, because one may be the service account, which sees all of its own fields."""
     query = {"pagination": {"limit": 2, "cursor": ""}, "sort": [{"column": "id", "direction": direction}]}
-    return await call.request({"query": QUERY, "variables": {"query": query}})
+    return {"query": QUERY, "variables": {"query": query}}
 
 
-async def _check_user_visibility(call: TotaraClient, *, by_email: bool) -> list[Finding]:
+def _check_user_visibility(reply: Reply, *, by_email: bool) -> list[Finding]:
     """Check that the client can list users.
 
     A missing permission causes no error; the list is simply empty or contains only the service account.
     """
-    reply = await _request_users(call, "ASC")
     if reply.data is not None:
         try:
             page = extract_user_page(reply.data, reply.code)

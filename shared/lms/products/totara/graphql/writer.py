@@ -18,7 +18,7 @@ from shared.lms.products.totara.graphql.plugin_index import PluginAccountCache
 from shared.lms.products.totara.graphql.writes import NO_ACCOUNT, AccountWriter
 from shared.lms.products.totara.health import CAPABILITY_MISSING, describe_problems
 from shared.lms.products.totara.plugin_accounts import PROTECTED_USER_IDS, PluginAccountOperations
-from shared.lms.products.totara.plugin_client import PluginClient
+from shared.lms.products.totara.plugin_client import GraphqlPluginClient, PluginClient
 from shared.lms.products.totara.rules import NOT_BY_THIS_DRIVER, validate_text
 from shared.lms.products.totara.settings import TotaraSiteSettings
 from shared.lms.writer_port import (
@@ -57,7 +57,10 @@ class TotaraGraphql(PluginAccountOperations):
         link: LinkSettings = NO_LINKS,
     ) -> None:
         self.commit_delay_seconds = settings.timeout_seconds + COMMIT_DELAY_SECONDS
-        self._call = TotaraClient(settings, secret, transport)
+        if isinstance(plugin, GraphqlPluginClient):
+            self._call = plugin.api  # so that one token serves both
+        else:
+            self._call = TotaraClient(settings, secret, transport)
         zone = settings.time_zone
         super().__init__(plugin, zone, uses_hr_import=False)
         self._index = AccountCache(self._call, zone) if plugin is None else PluginAccountCache(plugin, link, zone)

@@ -7,7 +7,7 @@ from shared.lms.products.totara.hr_import.plugin_writer import PluginHrImport
 from shared.lms.products.totara.hr_import.state import ImportState
 from shared.lms.products.totara.hr_import.writer import HrImport
 from shared.lms.products.totara.settings import TotaraSiteSettings
-from shared.lms.products.totara.writers import create_writer_client
+from shared.lms.products.totara.writers import get_writer_client
 
 
 async def create_hr_import_writer(
@@ -28,7 +28,7 @@ async def create_hr_import_writer(
             settings,
             drop_folder,
             context.clock,
-            plugin=create_writer_client(context),
+            plugin=get_writer_client(context),
             link=context.link,
             state=state,
             get_account=context.records.get_account,

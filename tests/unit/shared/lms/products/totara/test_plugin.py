@@ -3,6 +3,7 @@
 from dataclasses import replace
 from datetime import datetime
 from pathlib import Path
+from time import monotonic
 from unittest.mock import Mock
 
 import pytest
@@ -11,12 +12,18 @@ from graphql import build_schema, parse, validate
 from sandbox.totara.schema import PLUGIN, SDL
 from sandbox.totara.site import SandboxTotara
 from shared.common.clock import LONDON
-from shared.errors import LmsMisconfiguredError
+from shared.errors import LmsMisconfiguredError, LmsUnavailableError
 from shared.lms.account_settings import LinkSettings
 from shared.lms.linking_port import AccountLink
+from shared.lms.products.totara import plugin_client
 from shared.lms.products.totara.hr_import.plugin_writer import PluginHrImport
 from shared.lms.products.totara.hr_import.state import ImportState
-from shared.lms.products.totara.plugin_client import OPERATIONS, _build_document
+from shared.lms.products.totara.plugin_client import (
+    OPERATIONS,
+    SITE_CACHE_SECONDS,
+    _build_document,
+    fetch_protocol_version,
+)
 from shared.lms.products.totara.plugin_writer import TotaraPlugin
 from shared.lms.writer_port import (
     AccountSearchCriteria,
@@ -111,7 +118,7 @@ async def test_call_has_at_most_four_certifications_and_results_keep_their_order
         [completion("2026-10-01", name) for name in names]
     )
     assert [name for name, result in zip(names, results, strict=True) if result == APPLIED] == ["IG", "FIRE"]
-    assert [len(call.args[1]["rows"]) for call in plugin.request.call_args_list[1:]] == [4, 2]
+    assert [len(call.args[1]["rows"]) for call in plugin.request.call_args_list] == [4, 2]
 
 
 async def test_old_plugin_assigns_unless_the_trust_forbids_it(site: SandboxTotara) -> None:
@@ -218,8 +225,24 @@ async def test_plugin_without_a_health_report_says_so(site: SandboxTotara, drive
     description = await driver.describe_plugin()
     assert ("health" in description.limits, description.problems) == (True, ())
     site.plugin.upgrade()
+    assert await driver.check() == []  # as after every failure
     description = await driver.describe_plugin()
     assert (description.limits, [problem.code for problem in description.problems]) == ("", ["cron-stopped"])
+
+
+async def test_version_is_asked_for_again_after_a_while_or_a_failure(site: SandboxTotara, monkeypatch) -> None:
+    plugin = new_plugin(site)
+    site.settings.plugin_protocol = 4
+    assert await fetch_protocol_version(plugin) == 4
+    site.settings.plugin_protocol = 5
+    assert await fetch_protocol_version(plugin) == 4
+    later = monotonic() + SITE_CACHE_SECONDS
+    monkeypatch.setattr(plugin_client, "monotonic", lambda: later)
+    assert await fetch_protocol_version(plugin) == 5
+    site.settings.plugin_protocol = 3
+    with pytest.raises(LmsUnavailableError):
+        await plugin.request("health", {"capabilities": []})
+    assert await fetch_protocol_version(plugin) == 3
 
 
 @pytest.mark.parametrize("capability", ["moodle/site:viewfullnames", "moodle/user:viewhiddendetails"])
