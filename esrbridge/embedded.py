@@ -47,7 +47,7 @@ from shared.common.transient_errors import get_error_code
 from shared.common.upgrade import RELEASE
 from shared.config import BridgeConfig
 from shared.config.trust_profiles import require_usable_profile
-from shared.db.engine import TrustReader, make_engine
+from shared.db.engine import TrustReader, autocommit, make_engine
 from shared.db.outbox import Outbox
 from shared.db.releases import SERVICES
 from shared.db.rights.roles import DEFAULT_ROLES
@@ -164,7 +164,7 @@ class Bridge:
             tasks = (*part.jobs, *part.on_demand, *part.when_idle)
             errors = {task.name: get_error_code(error) for task, error in failures if task in tasks}
             causes |= list_causes(part, self.config.trusts, errors)
-        async with self.database.begin() as connection:
+        async with autocommit(self.database) as connection:
             await save_marks(connection, causes, self.clock.now(), is_final=True)
 
     async def _reread_feeds(self, runner: TaskRunner) -> bool:
@@ -206,7 +206,7 @@ class Bridge:
 
     async def recover(self) -> None:
         """Recover a killed run's messages and clear every LMS's backoff. No other process uses this folder."""
-        async with self.components["outbound"].work.engine.begin() as connection:
+        async with autocommit(self.components["outbound"].work.engine) as connection:
             await site_store.reset_all(connection)
         tasks = [_list_outbox_tasks(part.work.outbox).reopen for part in self.components.values()]
         await TaskRunner(self.database, self.clock).run([*tasks, *self.components["ingest"].on_demand])
@@ -338,7 +338,7 @@ def _list_outbox_tasks(outbox: Outbox) -> _OutboxTasks:
 
     return _OutboxTasks(
         BackgroundTask("reopen", partial(run_once, outbox.reopen), when=outbox.has_published),
-        BackgroundTask("sweep", partial(outbox.sweep, age=0), when=outbox.has_unpublished),
+        BackgroundTask("sweep", partial(outbox.sweep, age=0), when=outbox.get_sweep_condition),
         BackgroundTask("delete-published", partial(run_once, outbox.delete_published), when=outbox.has_published),
     )
 
@@ -348,7 +348,8 @@ async def _create_engines(database: AsyncEngine, stack: AsyncExitStack) -> dict[
     url, passwords = get_url(database), await reset_passwords(database)
     engines: dict[str, AsyncEngine] = {}
     for service in SERVICES:
-        engine = make_engine(as_role(url, service, passwords[service]), name=f"esrbridge-{service} {RELEASE}", pool=6)
+        login_url = as_role(url, service, passwords[service])
+        engine = make_engine(login_url, name=f"esrbridge-{service} {RELEASE}", pool=6, is_direct=True)
         stack.push_async_callback(engine.dispose)
         engines[service] = engine
     return engines

@@ -22,6 +22,7 @@ from shared.common.clock import Clock
 from shared.common.transient_errors import get_error_code
 from shared.config import load_config
 from shared.contracts.issues import Issue
+from shared.db.engine import autocommit
 from shared.errors import StorageUnavailableError
 from shared.settings.secrets import verify_secrets
 
@@ -60,7 +61,7 @@ async def run_once(
 
 async def _record_and_notify(bridge: Bridge, issues: list[Issue]) -> bool:
     """Do at the end of a run what a running console does every minute. Return whether notifications were tried."""
-    async with bridge.components["console"].work.engine.begin() as connection:
+    async with autocommit(bridge.components["console"].work.engine) as connection:
         covered = await acknowledgements.reconcile_acknowledgements(connection, issues, complete=True)
         unacknowledged = [issue for issue in issues if issue.cause not in covered]
         await history.record_night_issues(connection, unacknowledged, bridge.clock.now())

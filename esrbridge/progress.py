@@ -4,7 +4,6 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from rich.console import Console
-from rich.progress import BarColumn, MofNCompleteColumn, Progress, TaskID, TextColumn, TimeElapsedColumn
 
 from esrbridge.embedded import OnProgress
 from esrbridge.reports.batches import BATCH_NAME
@@ -16,6 +15,8 @@ def progress_bars(screen: Console, *, shown: bool) -> Iterator[OnProgress | None
     if not shown or not screen.is_terminal:
         yield None
         return
+    from rich.progress import BarColumn, MofNCompleteColumn, Progress, TaskID, TextColumn, TimeElapsedColumn  # noqa: PLC0415
+
     columns = (TextColumn("{task.description}"), BarColumn(), MofNCompleteColumn(), TimeElapsedColumn())
     with Progress(*columns, console=screen) as bars:
         tasks: dict[tuple[str, str], TaskID] = {}

@@ -9,7 +9,6 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from esrbridge.local.cluster import running_cluster
-from esrbridge.local.docker import ContainerError, container, is_docker_available
 
 IMAGE = "postgres:17-alpine"
 
@@ -52,6 +51,8 @@ def postgres(data_dir: Path, *, external_url: str | None = None, prefer_wheel: b
 
 
 def _open(stack: ExitStack, data_dir: Path, external_url: str | None, prefer_wheel: bool) -> LocalPostgres:
+    from esrbridge.local.docker import ContainerError, container, is_docker_available  # noqa: PLC0415
+
     if external_url:
         return LocalPostgres(external_url, "given")
     if not prefer_wheel and is_docker_available():

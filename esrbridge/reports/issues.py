@@ -30,7 +30,7 @@ CHECKS: Final = {
     competency.find_issues: ALWAYS,
     report_store.find_issues: ALWAYS,
     confirmations.find_issues: HAS_UNSETTLED,
-    console.list_issues: ALWAYS,
+    console.list_issues: console.CONDITION,
     erasures.find_issues: erasures.CONDITION,
 }
 """Each check, with the SQL condition under which it can find anything."""

@@ -16,7 +16,6 @@ from services.competency import schema as competency
 from services.confirmations import schema as confirmations
 from services.console import schema as console
 from services.ingest import schema as ingest
-from services.ingest.arrival.inbox_scanner import INBOX_FOLDERS
 from services.outbound.store import schema as outbound
 from services.people import schema as people
 from shared.common.clock import Clock
@@ -61,6 +60,8 @@ def find_stuck_steps(vpd: str, late: Sequence[Mapping[str, Any]], last_run: Last
 
 def has_overdue_work(inboxes: Path, report: Mapping[str, Any], now: datetime) -> bool:
     """Whether a trust's step, or its very first file, has waited for longer than a daily run explains."""
+    from services.ingest.arrival.inbox_scanner import INBOX_FOLDERS  # noqa: PLC0415
+
     if any(_is_overdue(step, now) for step in report["late_steps"]):
         return True
     paths = (path for name in INBOX_FOLDERS.values() for path in (inboxes / name).glob("*"))

@@ -4,11 +4,13 @@ Facts are committed before deriving, so if two replicas each receive half of the
 all.
 """
 
+from __future__ import annotations
+
 from collections import defaultdict
 from collections.abc import Container, Sequence
 from datetime import date
-from functools import partial
-from typing import Final
+from functools import cached_property, partial
+from typing import TYPE_CHECKING, Final
 
 from services.competency import esr_confirmations, lms_certifications, queue, reinstatement, store
 from services.competency.closing.reports import save_reports
@@ -24,7 +26,6 @@ from services.competency.record_parsing import (
     parse_deletion,
     parse_fact,
 )
-from services.competency.rules.commands import RequirementCommands
 from services.competency.sharing import store as sharing
 from services.competency.store import PersonKey
 from services.competency.translation.catalogue import competence_names
@@ -35,7 +36,8 @@ from shared import events, records
 from shared.accounting import Fate
 from shared.config import BridgeConfig
 from shared.db.changed_facts import select_changed_facts
-from shared.db.conditions import ALWAYS, any_of, check_condition, has_rows
+from shared.db.conditions import ALWAYS, any_of, check_conditions, has_rows
+from shared.db.engine import autocommit
 from shared.db.facts import FactStore
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.events import Cause
@@ -43,6 +45,9 @@ from shared.events.terms import NO_CAUSE
 from shared.facts import Fact
 from shared.messaging.message import Message
 from shared.records import Batch, Record
+
+if TYPE_CHECKING:
+    from services.competency.rules.commands import RequirementCommands
 
 RECORDS_QUEUE: Final = "competency.records"
 BUNDLES_QUEUE: Final = "competency.bundles"
@@ -57,6 +62,9 @@ _HAS_DUE: Final = any_of(
     has_rows("competency.mapping_state", "next_on <= :today"),
     has_rows("competency.again"),
 )
+_HAS_REVIEWS: Final = any_of(
+    has_rows("competency.people", "review_on <= :today"), has_rows("competency.requirement_state", "next_on <= :today")
+)
 
 
 class CompetencyHandlers:
@@ -67,11 +75,18 @@ class CompetencyHandlers:
         self._facts = FactStore(store.SCHEMA)
         self.deriver = DecisionDeriver(config, self._facts, work.clock)
         self.mapping_commands = MappingCommands(work, self.deriver, self._facts)
-        self.requirement_commands = RequirementCommands(work, config)
+        self._config = config
         self.comparer = FullFileComparer(work, config.trusts)
         self.uploads = UploadVerifier(work, self.deriver, config.trusts)
         self._to_configure = {trust.vpd for trust in config.trusts}
         self._reviewed_on: date | None = None
+
+    @cached_property
+    def requirement_commands(self) -> RequirementCommands:
+        """The commands on requirements, which most runs never load."""
+        from services.competency.rules.commands import RequirementCommands  # noqa: PLC0415
+
+        return RequirementCommands(self._work, self._config)
 
     async def on_records(self, messages: Sequence[Message]) -> None:
         """Store definitions, elements and completions, then derive decisions for the affected people."""
@@ -154,17 +169,18 @@ class CompetencyHandlers:
         if self._to_configure:  # handlers are recreated when settings change
             configured = await self.mapping_commands.sync_configured(self._to_configure)
             self._to_configure.clear()
-        if self._reviewed_on != (today := self._work.clock.today()):
-            async with self._work.engine.begin() as connection:
-                await queue.enqueue_reviews(connection, today)
-                with_new_requirements = await REQUIREMENTS.list_due_trusts(connection, today)
-            for trust_vpd in with_new_requirements:
-                await self.requirement_commands.activate_scheduled(trust_vpd)
+        today = self._work.clock.today()
+        async with self._work.reading() as connection:
+            holds = await check_conditions(connection, (_HAS_DUE, _HAS_REVIEWS), self._work.clock.now())
+        is_new_day = self._reviewed_on != today
+        has_reviews = is_new_day and holds[_HAS_REVIEWS]
+        if has_reviews:
+            await self._start_reviews(today)
+        if is_new_day:
             self._reviewed_on = today
             self._to_configure |= self.mapping_commands.with_refused_edit
-        async with self._work.reading() as connection:
-            if not await check_condition(connection, _HAS_DUE, self._work.clock.now()):
-                return configured
+        if not (has_reviews or holds[_HAS_DUE]):
+            return configured
         await self._queue_shared_updates()
         async with self._work.reading() as connection:
             trusts = [
@@ -183,16 +199,22 @@ class CompetencyHandlers:
     async def prune(self, vpd: str) -> None:
         """Delete data that a trust no longer needs."""
         await self._work.prune_counters(vpd)
-        async with self._work.engine.begin() as connection:
+        async with autocommit(self._work.engine) as connection:
             await lms_assignments.prune_history(connection, vpd, self._work.clock.today())
+
+    async def _start_reviews(self, today: date) -> None:
+        async with autocommit(self._work.engine) as connection:
+            await queue.enqueue_reviews(connection, today)
+            with_new_requirements = await REQUIREMENTS.list_due_trusts(connection, today)
+        for vpd in with_new_requirements:
+            await self.requirement_commands.activate_scheduled(vpd)
 
     async def _save_lms_assignments(self, received: Sequence[events.Event]) -> None:
         read_events = [event for event in received if isinstance(event, lms_assignments.ReadEvent)]
         if not read_events:
             return
-        async with self._work.engine.begin() as connection:
+        async with autocommit(self._work.engine) as connection:
             await lms_assignments.save_events(connection, read_events)
-        async with self._work.engine.begin() as connection:
             await lms_assignments.mark_arrived(connection, read_events)
 
     async def _queue_shared_updates(self) -> None:

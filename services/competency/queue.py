@@ -1,15 +1,19 @@
 """Queries for the people a mapping affects, and the queue of people to re-derive."""
 
+from __future__ import annotations
+
 from collections.abc import Iterable, Sequence
 from datetime import date
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from sqlalchemy import func, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.schema import REDERIVE_QUEUE, UNMAPPED_COMPETENCES
-from shared.contracts.mappings import UnmappedTraining
 from shared.db.bulk import build_bulk_insert
+
+if TYPE_CHECKING:
+    from shared.contracts.mappings import UnmappedTraining
 
 PersonKey = tuple[str, str]
 
@@ -86,6 +90,8 @@ async def record_unmapped(connection: AsyncConnection, names: Iterable[tuple[str
 
 async def list_unmapped(connection: AsyncConnection, vpd: str, limit: int = 1000) -> list[UnmappedTraining]:
     """Return the achievements and completions that no mapping covers, most frequent first."""
+    from shared.contracts.mappings import UnmappedTraining  # noqa: PLC0415
+
     rows = await connection.execute(_UNMAPPED, {"vpd": vpd, "most": limit})
     return [UnmappedTraining(**row) for row in rows.mappings()]
 

@@ -1,13 +1,17 @@
 """Summarises a trust's decisions. It needs none of the rules, which a folder's status would otherwise import."""
 
-from typing import Final
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
 
 from sqlalchemy import func, select
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.schema import DECISIONS
-from shared.contracts.competency import ParkedRecord
 from shared.db.conditions import has_rows
+
+if TYPE_CHECKING:
+    from shared.contracts.competency import ParkedRecord
 
 
 async def count_by_verdict(connection: AsyncConnection, vpd: str) -> dict[str, int]:
@@ -22,6 +26,8 @@ HAS_PARKED: Final = has_rows(DECISIONS.fullname, "verdict LIKE 'parked%'")
 
 async def list_parked(connection: AsyncConnection, vpd: str, limit: int = 1000) -> list[ParkedRecord]:
     """Return the parked records, each with its file, line and missing dependency."""
+    from shared.contracts.competency import ParkedRecord  # noqa: PLC0415
+
     query = (
         select(DECISIONS.c.person_id, DECISIONS.c.verdict, DECISIONS.c.need, DECISIONS.c.decision)
         .where(DECISIONS.c.vpd == vpd, DECISIONS.c.verdict.like("parked%"))

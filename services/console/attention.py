@@ -11,9 +11,9 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.comparison.store import BACKLOGS
 from services.console.erasure import attention as erasures
-from services.console.notifications.health import failing_channels
 from shared.config import BridgeConfig, TrustConfig
 from shared.contracts.issues import Issue, IssueKind
+from shared.db.conditions import any_of, has_rows
 from shared.platform.progress.store import WorkReader
 
 if TYPE_CHECKING:  # slow to import, and the status of a folder does not need them
@@ -77,10 +77,19 @@ def list_paused_issues(config: BridgeConfig) -> list[Issue]:
 
 async def list_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Issue]:
     """Return issues for open dead letters not on hold, pending or halted replays, and failing channels."""
+    from services.console.notifications.health import failing_channels  # noqa: PLC0415
+
     rows = await connection.execute(_ISSUES, {"vpd": [trust.vpd for trust in trusts], "now": now})
     issues = [Issue(row.vpd, IssueKind(row.what), row.number, row.code, row.since, row.latest) for row in rows]
     return [*issues, *await failing_channels(connection, trusts, now)]
 
+
+CONDITION: Final = any_of(
+    has_rows("console.dead_letters", "state = 'open'"),
+    has_rows("console.operations", "state IN ('proposed', 'halted')"),
+    has_rows("console.failing_recipients"),
+)
+"""The SQL condition under which ``list_issues`` can find anything."""
 
 _ISSUES: Final = text(f"""
 SELECT t.vpd, '{IssueKind.DEAD_LETTERS}' AS what, '' AS code, l.number, l.since, l.latest

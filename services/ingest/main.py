@@ -166,7 +166,7 @@ def build(context: Context) -> Component:
             ),
             BackgroundTask("judge", reingester.precede(admission.run), prompt=True, when=store.HAS_UNDECIDED),
             BackgroundTask("split", splitter.run, prompt=True, when=leases.HAS_CLAIMABLE),
-            BackgroundTask(stalled.JOB, stalled.StalledFileMonitor(work, context.broker).run, when=leases.HAS_STARTED),
+            BackgroundTask(stalled.JOB, stalled.StalledFileMonitor(work, context.broker).run, when=stalled.HAS_STALLED),
             BackgroundTask(
                 "answers",
                 confirmation_writer.run,
@@ -206,7 +206,7 @@ def build(context: Context) -> Component:
         nights=scheduler,
         retelling=republisher,
         on_demand=(BackgroundTask("start-over", start_over, when=leases.HAS_STARTED),),
-        when_idle=(BackgroundTask(MARKS_JOB, marks.report_all),),
+        when_idle=(BackgroundTask(MARKS_JOB, marks.report_all, when=marks.get_change_condition),),
         feed_resets=tuple(poller.make_due for poller in pollers),
         reloadables={JOB: collector, **{poller.name: poller for poller in pollers}},
         attention=attention.find_issues,

@@ -1,10 +1,12 @@
 """Queries for ``ingest``: files, their checkpoints and their outcome totals."""
 
+from __future__ import annotations
+
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 from sqlalchemy import Row, func, select, text, update
@@ -13,13 +15,15 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.ingest.domain import ACCEPTED_STATUSES, FEED_STREAMS, AdmissionDecision, StreamFile
 from services.ingest.schema import FILES, METADATA
-from services.ingest.source import FileCheckResult
 from shared.accounting import Fate, summary
 from shared.db import locks
 from shared.db.conditions import has_rows, one_of
 from shared.esr.faults import FileCode
 from shared.esr.specification.layout import SEQUENCE_SPAN
 from shared.events import Told
+
+if TYPE_CHECKING:
+    from services.ingest.source import FileCheckResult
 
 __all__ = ["METADATA"]
 

@@ -12,6 +12,7 @@ from services.outbound.store.to_esr.confirmation_store import COMPLETION_EVENTS
 from services.outbound.store.to_lms import delivery_store
 from shared import events
 from shared.config.accounts import AccountPolicy
+from shared.db.engine import autocommit
 from shared.db.sequencing.barrier import BarrierStore
 from shared.db.sequencing.sequencer import SEQUENCED_SERVICES
 from shared.db.unit_of_work import UnitOfWorkFactory
@@ -76,7 +77,7 @@ class OutboundHandlers:
 
     async def open_barriers(self) -> int:
         """Open the barrier of each file whose last event any replica has received, and return their number."""
-        async with self._work.engine.begin() as connection:
+        async with autocommit(self._work.engine) as connection:
             opened, closed = await self.barrier.open_ready(connection, self._work.metrics)
         waiting = Counter(file.vpd for file in closed)
         for vpd in self._policies:

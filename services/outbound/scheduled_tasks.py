@@ -10,6 +10,7 @@ from services.outbound.store.holds import hold_store
 from services.outbound.store.reconciliation import run_store
 from services.outbound.to_esr.completions import CompletionFileService
 from shared.config import TrustConfig
+from shared.db.engine import autocommit
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.esr.profile import Profile
 from shared.platform.scheduler.schedule import Step, compute_due_at
@@ -29,6 +30,8 @@ def build_completion_task(completions: CompletionFileService, profiles: Mapping[
 
     async def run(night: StepRun) -> dict[str, int]:
         day = int(night.day.strftime("%Y%m%d"))
+        if await completions.skip_empty_cut_off(night.vpd, day):
+            return {"completions": 0}
         written = await completions.write(night.vpd, once_on=day)
         # an on-demand write is running; if it never ends, this task is reported late
         while not await completions.is_cut_off_done(night.vpd, day):
@@ -58,7 +61,7 @@ def build_reconciliation_task(work: UnitOfWorkFactory, trusts: Sequence[TrustCon
     async def run(night: StepRun) -> dict[str, int]:
         if night.vpd in planning:  # the LMS is meant to differ until the plan has been applied
             return {"requested": 0}
-        async with work.engine.begin() as connection:
+        async with autocommit(work.engine) as connection:
             due_at = compute_due_at(night.day, times[night.vpd])
             if not night.is_manual and await run_store.was_requested_since(connection, night.vpd, due_at):
                 return {"requested": 0}
@@ -73,7 +76,7 @@ def build_purge_task(work: UnitOfWorkFactory, trusts: Sequence[TrustConfig], fil
     by_vpd = {trust.vpd: trust for trust in trusts}
 
     async def run(night: StepRun) -> dict[str, int]:
-        async with work.engine.begin() as connection:
+        async with autocommit(work.engine) as connection:
             await hold_store.delete_old_lists(connection, night.vpd)
         return {"files": await purge_outgoing(work, files, by_vpd[night.vpd])}
 

@@ -9,7 +9,6 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people.duplicates.pairs import IS_IMPLIED
 from services.people.erasure.restored import LISTED
-from services.people.posts.coverage import find_coverage_issues
 from services.people.restriction_store import parse_settings
 from services.people.schema import RESTRICTIONS
 from shared.common.clock import LONDON
@@ -24,6 +23,8 @@ async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig]
     issues = [Issue(row.vpd, IssueKind(row.what), row.number, row.code) for row in rows]
     for trust in trusts:
         if trust.posts.source:
+            from services.people.posts.coverage import find_coverage_issues  # noqa: PLC0415
+
             issues += await find_coverage_issues(connection, trust.vpd, now.astimezone(LONDON).date())
     applied = await connection.execute(select(RESTRICTIONS.c.vpd, RESTRICTIONS.c.content))
     return issues + [

@@ -70,8 +70,11 @@ class PersonDeriver:
 
         Full files would not do this, because repeated records are not derived again.
         """
+        async with self._work.reading() as connection:
+            stored = await restriction_store.load_ni_number_settings(connection)
+        changed = [vpd for vpd in vpds if vpd in stored and stored[vpd] != self._needs_ni_numbers(vpd)]
         people = 0
-        for vpd in sorted(vpds):  # one at a time, because each blocks derivation for its trust
+        for vpd in sorted(changed):  # one at a time, because each blocks derivation for its trust
             async with self._work.engine.begin() as connection:
                 if await restriction_store.set_publishes_ni_numbers(
                     connection, vpd, enabled=self._needs_ni_numbers(vpd)
@@ -86,10 +89,11 @@ class PersonDeriver:
         """
         if self.are_agreements_synced:
             return
-        async with self._work.engine.begin() as connection:  # one transaction, so both sides always agree
+        async with self._work.reading() as connection:
             stored = await restriction_store.load_partners(connection)
-            configured = {vpd: read_partners(self._config, vpd) for vpd in sorted(stored)}
-            changed = {vpd: partners for vpd, partners in configured.items() if partners != stored[vpd]}
+        configured = {vpd: read_partners(self._config, vpd) for vpd in sorted(stored)}
+        changed = {vpd: partners for vpd, partners in configured.items() if partners != stored[vpd]}
+        async with self._work.engine.begin() as connection:  # one transaction, so both sides always agree
             for vpd, partners in changed.items():
                 await restriction_store.set_partners(connection, vpd, partners)
             for vpd, partners in changed.items():

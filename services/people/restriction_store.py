@@ -46,6 +46,12 @@ async def apply_first(
     await connection.execute(_INSERT_FIRST, params)
 
 
+async def load_ni_number_settings(connection: AsyncConnection) -> dict[str, bool]:
+    """Return whether each trust's events include NI numbers."""
+    rows = await connection.execute(select(RESTRICTIONS.c.vpd, RESTRICTIONS.c.ni_numbers))
+    return {row.vpd: row.ni_numbers for row in rows}
+
+
 async def set_publishes_ni_numbers(connection: AsyncConnection, vpd: str, *, enabled: bool) -> bool:
     """Store whether a trust's events include NI numbers. Return whether that changed."""
     return bool((await connection.execute(_SET_NI_NUMBERS, {"vpd": vpd, "ni": enabled})).rowcount)

@@ -30,7 +30,6 @@ class OutcomeLedger:
     """Reads and writes line outcomes in one schema's ``line_fates`` table."""
 
     def __init__(self, schema: str) -> None:
-        self._create = text(_CREATE.format(schema=schema))
         self._lock = text(_LOCK.format(schema=schema))
         self._lookup = text(_LOOKUP.format(schema=schema))
         self._write = text(_WRITE.format(schema=schema))
@@ -126,8 +125,7 @@ class OutcomeLedger:
         if not keys:
             return {}
         columns = _key_columns(sorted(keys))
-        await connection.execute(self._create, columns | {"cells": bytes(Block.empty(0).cells)})
-        rows = await connection.execute(self._lock, columns)
+        rows = await connection.execute(self._lock, columns | {"cells": bytes(Block.empty(0).cells)})
         return {(row.vpd, row.file, row.block): Block(row.block, bytearray(row.cells)) for row in rows}
 
     async def _save(self, connection: AsyncConnection, blocks: dict[tuple[str, str, int], Block]) -> None:
@@ -149,15 +147,12 @@ def _key_columns(keys: Sequence[tuple[str, str, int]]) -> dict[str, list[str] | 
 
 _KEYS: Final = "unnest(CAST(:vpd AS text[]), CAST(:file AS text[]), CAST(:block AS int[])) AS t(vpd, file, block)"
 
-_CREATE: Final = (
-    "INSERT INTO {schema}.line_fates (vpd, file, block, cells) SELECT t.vpd, t.file, t.block, CAST(:cells AS bytea) "
-    f"FROM {_KEYS} ORDER BY 1, 2, 3 ON CONFLICT (vpd, file, block) DO NOTHING"
-)
-
 _LOCK: Final = (
-    f"SELECT f.vpd, f.file, f.block, f.cells FROM {{schema}}.line_fates f JOIN {_KEYS} USING (vpd, file, block) "
-    "ORDER BY f.vpd, f.file, f.block FOR UPDATE OF f"
+    "INSERT INTO {schema}.line_fates AS f (vpd, file, block, cells) "
+    f"SELECT t.vpd, t.file, t.block, CAST(:cells AS bytea) FROM {_KEYS} ORDER BY 1, 2, 3 "
+    "ON CONFLICT (vpd, file, block) DO UPDATE SET cells = f.cells RETURNING vpd, file, block, cells"
 )
+"""Creates the missing blocks. The update changes nothing, but it locks and returns the others."""
 
 _LOOKUP: Final = (
     f"SELECT f.vpd, f.file, f.block, f.cells FROM {_KEYS} CROSS JOIN LATERAL ("

@@ -21,7 +21,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from shared.db import tables
 from shared.db.bulk import build_bulk_insert, to_columns
-from shared.db.conditions import has_rows
+from shared.db.conditions import ALWAYS, has_rows
 from shared.db.engine import ASYNC_COMMIT
 from shared.errors import BrokerRefusedError, TransientError, UndeliverableError
 from shared.messaging.broker import Broker
@@ -88,11 +88,16 @@ class Outbox:
         self.has_overdue = has_rows(
             table, f"published_at IS NULL AND written_at <= now() - interval '{SWEEP_AFTER_SECONDS} seconds'"
         )
+        self._unconfirmed: set[tuple[str, int]] = set()
+        """For a non-durable broker: the rows that were stored as published, and are not known to have been."""
+        # By the default, now(), a long transaction's rows would be overdue at once, and be published twice.
+        times = {"written_at": "clock_timestamp()"}
+        if not broker.durable:  # which saves an update: after a crash, all rows are published again anyway
+            times["published_at"] = "now()"
         self._insert = build_bulk_insert(
             tables.outbox(MetaData(schema=schema)),
             ("vpd", "messages"),
-            # By the default, now(), a long transaction's rows would be overdue at once, and be published twice.
-            expressions={"written_at": "clock_timestamp()"},
+            expressions=times,
             returning=_KEY,
         )
         key_condition = "(vpd, id) IN (SELECT * FROM unnest(CAST(:vpd AS text[]), CAST(:id AS bigint[])))"
@@ -103,6 +108,7 @@ class Outbox:
             if broker.durable
             else f"UPDATE {table} SET published_at = now() FROM {async_commit} WHERE {key_condition}"
         )
+        self._mark_unpublished = text(f"UPDATE {table} SET published_at = NULL WHERE {key_condition}")
         self._await_receipts = text(
             f"UPDATE {table} SET written_at = now() + interval '{RECEIPT_WAIT_SECONDS} seconds' FROM {async_commit} "
             f"WHERE (vpd, id) IN (SELECT vpd, id FROM {table} WHERE {key_condition} FOR UPDATE SKIP LOCKED)"
@@ -140,6 +146,8 @@ class Outbox:
             "messages": [*by_trust.values(), *(bundle.events for bundle in bundles)],
         }
         keys = [(row.vpd, row.id) for row in await connection.execute(self._insert, columns)]
+        if not self._broker.durable:
+            self._unconfirmed.update(keys)
         bundle_keys = keys[len(by_trust) :]
         stored_bundles = zip(bundles, bundle_keys, strict=True)
         return PendingMessages(
@@ -164,6 +172,10 @@ class Outbox:
             await self._broker.publish(messages)
         except (TransientError, UndeliverableError) as error:
             log.warning("publishing postponed", code=error.code, messages=len(messages))
+            await self._reopen_unconfirmed()
+            return
+        if not self._broker.durable:
+            self._unconfirmed.difference_update(pending.keys)
             return
         async with self._autocommit.connect() as connection:
             await self._finish_rows(connection, pending.keys)
@@ -184,6 +196,7 @@ class Outbox:
         have been attempted.
         """
         self.stuck.clear()
+        await self._reopen_unconfirmed()
         if time.monotonic() < self._retry_at:
             raise BrokerRefusedError(_QUEUE_FULL_MESSAGE)
         async with self._autocommit.connect() as connection:
@@ -207,6 +220,10 @@ class Outbox:
             raise BrokerRefusedError(_QUEUE_FULL_MESSAGE)
         return len(published)
 
+    def get_sweep_condition(self) -> str:
+        """Return the SQL condition under which a sweep of any age may find something."""
+        return ALWAYS if self._unconfirmed else self.has_unpublished
+
     async def reopen(self) -> None:
         """For a non-durable broker: republish everything that was not known to be consumed at shutdown."""
         async with self._autocommit.connect() as connection:
@@ -223,9 +240,18 @@ class Outbox:
 
     async def measure_backlog(self) -> tuple[int, float]:
         """Return the number of unpublished rows, and the age in seconds of the oldest; 0 if there is none."""
+        await self._reopen_unconfirmed()
         async with self._autocommit.connect() as connection:
             count, seconds = (await connection.execute(self._backlog)).one()
         return count, max(float(seconds or 0), 0)
+
+    async def _reopen_unconfirmed(self) -> None:
+        """Leave the rows to the sweep whose publishing has failed or was cancelled."""
+        keys = sorted(self._unconfirmed)
+        if keys:
+            async with self._autocommit.connect() as connection:
+                await connection.execute(self._mark_unpublished, to_columns(_KEY, keys))
+            self._unconfirmed.difference_update(keys)
 
     async def _choose_events_to_bundle(self, connection: AsyncConnection, messages: Sequence[Message]) -> list[Message]:
         """Return all the events that can be bundled, or none."""

@@ -13,6 +13,7 @@ from shared.codes import MessageCode
 from shared.common.clock import Clock
 from shared.common.metrics.registry import Metrics
 from shared.contracts import outcomes
+from shared.db.engine import autocommit
 from shared.db.ledger import FileKey, OutcomeLedger
 from shared.db.outbox import Outbox
 from shared.db.sequencing.sequencer import SEQUENCED_SERVICES, EventSequencer, FileNumber, Watermark
@@ -127,6 +128,8 @@ class UnitOfWorkFactory:
         self._autocommit = engine.execution_options(isolation_level="AUTOCOMMIT")
         self.clock = clock
         self.metrics = Metrics()
+        self.commits = 0
+        """The number of units of work that have been committed."""
         self.outbox = Outbox(service, engine, broker)
         self.ledger = OutcomeLedger(service)
         self.sequencer = EventSequencer(service) if service in SEQUENCED_SERVICES else None
@@ -143,6 +146,7 @@ class UnitOfWorkFactory:
             yield uow
             await self._add_outcome_messages(uow)
             pending = await self.outbox.add(connection, uow.messages)
+        self.commits += 1
         self._update_metrics(uow.messages)
         await self.outbox.publish(pending)
 
@@ -154,7 +158,7 @@ class UnitOfWorkFactory:
     async def prune_counters(self, vpd: str) -> None:
         """Delete a trust's old event counters."""
         if self.sequencer:
-            async with self.engine.begin() as connection:
+            async with autocommit(self.engine) as connection:
                 await self.sequencer.prune(connection, vpd)
 
     def _update_metrics(self, messages: Sequence[Message]) -> None:

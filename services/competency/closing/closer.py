@@ -13,6 +13,7 @@ from shared.common.clock import find_month_end
 from shared.common.transient_errors import get_error_code, is_transient
 from shared.config import BridgeConfig
 from shared.db.conditions import ALWAYS, has_rows
+from shared.db.engine import autocommit
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.events import CutOffSet
 from shared.events.terms import NO_CAUSE
@@ -53,7 +54,7 @@ class MonthCloser:
         """Return the number of steps taken."""
         today = self._work.clock.today()
         done = await self._open_current(today) if self._opened_on != today else 0
-        async with self._work.engine.begin() as connection:
+        async with autocommit(self._work.engine) as connection:
             await open_months.copy_mappings(connection, today)
             params = {"vpds": [trust.vpd for trust in self._config.trusts], "today": today}
             ended = (await connection.execute(_ENDED, params)).all()

@@ -14,6 +14,7 @@ from services.competency.closing import open_months
 from services.competency.closing.waits import has_esr_file
 from services.competency.schema import LMS_CHECKS, SOURCE_MARKS
 from shared.common.json_types import Json
+from shared.db.engine import autocommit
 from shared.events import Event, LmsChecked, MonthStaffListed, SourcesApplied
 
 MAX_FEED_AGE: Final = timedelta(days=2)
@@ -23,14 +24,14 @@ MAX_FEED_AGE: Final = timedelta(days=2)
 async def save_reports(engine: AsyncEngine, received: Sequence[Event]) -> None:
     """Store each of these events that closing a month needs, in a transaction of its own."""
     for event in received:
-        if not isinstance(event, SourcesApplied | LmsChecked | MonthStaffListed):
-            continue
-        async with engine.begin() as connection:
-            if isinstance(event, SourcesApplied):
+        if isinstance(event, SourcesApplied):
+            async with autocommit(engine) as connection:
                 await _save_marks(connection, event)
-            elif isinstance(event, LmsChecked):
+        elif isinstance(event, LmsChecked):
+            async with autocommit(engine) as connection:
                 await _save_check(connection, event)
-            else:
+        elif isinstance(event, MonthStaffListed):
+            async with engine.begin() as connection:
                 await _save_staff(connection, event)
 
 

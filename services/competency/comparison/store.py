@@ -1,10 +1,12 @@
 """Queries for comparisons: pending full files, confirmed completions and the differences found."""
 
+from __future__ import annotations
+
 from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from sqlalchemy import exists, func, select, text, update
 from sqlalchemy.dialects.postgresql import insert
@@ -13,9 +15,11 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.competency.comparison.compare import NOT_LOADED_CODES, ConfirmedCompletion, Difference
 from services.competency.esr_confirmations import LAST_SENT_FIRST
 from services.competency.schema import COMPARISONS, DIFFERENCES, GATES, SUPERSEDED_RECORDS
-from shared.contracts import competency as contract
 from shared.db.conditions import has_rows
 from shared.events import RecordSuperseded
+
+if TYPE_CHECKING:
+    from shared.contracts import competency as contract
 
 
 @dataclass(frozen=True, slots=True)
@@ -124,6 +128,8 @@ async def save_result(
 
 async def latest_comparison(connection: AsyncConnection, vpd: str, limit: int) -> contract.Comparison:
     """Return a trust's latest comparison: totals, counts by kind and the first differences."""
+    from shared.contracts import competency as contract  # noqa: PLC0415
+
     query = select(COMPARISONS).where(COMPARISONS.c.vpd == vpd, COMPARISONS.c.compared_at.is_not(None))
     last = (await connection.execute(query.order_by(COMPARISONS.c.file_no.desc()).limit(1))).first()
     if last is None:

@@ -8,7 +8,6 @@ import msgspec
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.competency import store
 from services.competency.mappings.validation import MappingFinding, check_names, find_contradictions, find_obstacles
 from services.competency.translation.catalogue import Catalogue, Definition
 from services.competency.versioning.store import BRIDGE_YAML
@@ -56,6 +55,8 @@ async def count_settings_faults(connection: AsyncConnection, active: ActiveMappi
         return 0
     if configured == active.catalogue.mapping_set:
         return len(find_contradictions(active.catalogue))
+    from services.competency import store  # noqa: PLC0415
+
     edited = await store.load_catalogue(connection, active.vpd, configured)
     return len(find_obstacles(edited, active.catalogue.mapping_set))
 

@@ -1,7 +1,9 @@
 """Operator commands for mappings: check, propose and preview, on top of the commands for versions."""
 
+from __future__ import annotations
+
 from collections.abc import Collection
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 from sqlalchemy import select
@@ -11,8 +13,6 @@ from services.competency.deriver import DecisionDeriver
 from services.competency.lms_certifications import load_certifications, load_completed_idnumbers
 from services.competency.mappings import questions
 from services.competency.mappings.active import CONFIRM_ACTION
-from services.competency.mappings.preview import MappingPreviewer, changed_rows
-from services.competency.mappings.proposal import build_proposal
 from services.competency.mappings.successors import propose_successors
 from services.competency.mappings.validation import check_names, find_obstacles, validate_mappings
 from services.competency.schema import MAPPING_VERSIONS
@@ -22,20 +22,22 @@ from services.competency.versioning.commands import SYSTEM_ACTOR, VersionCommand
 from services.competency.versioning.store import BRIDGE_YAML, MAPPINGS, ActiveVersion
 from shared.common.json_types import Json
 from shared.config.mappings import MappingSet, mappings_from_json, mappings_to_json
-from shared.contracts.mappings import (
-    Answer,
-    AnsweredQuestion,
-    Certification,
-    MappingCheck,
-    MappingQuestion,
-    Preview,
-    Proposal,
-    SavedDraft,
-)
 from shared.db.facts import FactStore
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
 from shared.identity import HOW_TO_CONFIRM
+
+if TYPE_CHECKING:
+    from shared.contracts.mappings import (
+        Answer,
+        AnsweredQuestion,
+        Certification,
+        MappingCheck,
+        MappingQuestion,
+        Preview,
+        Proposal,
+        SavedDraft,
+    )
 
 INITIAL_VERSION_AUDIT: Final = ("bridge.yaml", "the mappings from bridge.yaml, before the first version was applied")
 
@@ -47,6 +49,8 @@ class MappingCommands(VersionCommands[MappingSet]):
     versions = MAPPINGS
 
     def __init__(self, work: UnitOfWorkFactory, deriver: DecisionDeriver, facts: FactStore) -> None:
+        from services.competency.mappings.preview import MappingPreviewer  # noqa: PLC0415
+
         super().__init__(work)
         self._deriver = deriver
         self._preview = MappingPreviewer(work, facts)
@@ -57,11 +61,15 @@ class MappingCommands(VersionCommands[MappingSet]):
         self, vpd: str, mappings: MappingSet, who: str, why: str, checksum: str | None = None
     ) -> SavedDraft:
         """Create a draft or replace its content. Nothing changes until it is applied."""
+        from shared.contracts.mappings import SavedDraft  # noqa: PLC0415
+
         number = await self.store_draft(vpd, mappings, who, why, checksum)
         return SavedDraft(version=number, mappings=len(mappings.mappings))
 
     async def check(self, vpd: str) -> MappingCheck:
         """Validate the draft, or the active mappings if there is no draft."""
+        from shared.contracts.mappings import MappingCheck  # noqa: PLC0415
+
         async with self._work.unit() as uow:
             mappings, number = await self._draft_or_active(uow, vpd)
             if number == BRIDGE_YAML:  # the file may hold an edit that was refused
@@ -77,6 +85,8 @@ class MappingCommands(VersionCommands[MappingSet]):
 
     async def list_certifications(self, vpd: str) -> list[Certification]:
         """Return the LMS's certifications, with the competences that the draft or active version maps to each."""
+        from shared.contracts.mappings import Certification  # noqa: PLC0415
+
         async with self._work.unit() as uow:
             mappings, _ = await self._draft_or_active(uow, vpd)
             certifications = await load_certifications(uow.connection, vpd) or {}
@@ -90,6 +100,8 @@ class MappingCommands(VersionCommands[MappingSet]):
 
     async def get_proposal(self, vpd: str) -> Proposal:
         """Return the competences that the draft or active version leaves unmapped, each with its best match."""
+        from services.competency.mappings.proposal import build_proposal  # noqa: PLC0415
+
         async with self._work.unit() as uow:
             mappings, number = await self._draft_or_active(uow, vpd)
             catalogue = await self._deriver.load_catalogue(uow, vpd, mappings)
@@ -100,6 +112,8 @@ class MappingCommands(VersionCommands[MappingSet]):
 
     async def preview(self, vpd: str, limit: int) -> Preview:
         """Return the people that applying the draft would affect, and how. Raises DecisionError if there is none."""
+        from shared.contracts.mappings import Preview  # noqa: PLC0415
+
         async with self._work.unit() as uow:
             checksum = await self._read_checksum(uow, vpd)
             status = await self.versions.get_active(uow.connection, vpd)
@@ -117,6 +131,8 @@ class MappingCommands(VersionCommands[MappingSet]):
 
     async def answer(self, vpd: str, number: int, answer: Answer, who: str, why: str) -> AnsweredQuestion:
         """Record that a replaced mapping ended, or open a recall if it was wrong. Raises DecisionError."""
+        from shared.contracts.mappings import AnsweredQuestion  # noqa: PLC0415
+
         async with self._work.unit() as uow:
             await self.versions.lock_exclusive(uow.connection, vpd)
             asked = {question.number: question for question in await questions.load_questions(uow.connection, vpd)}
@@ -227,6 +243,8 @@ class MappingCommands(VersionCommands[MappingSet]):
 
     async def _on_activated(self, uow: UnitOfWork, vpd: str, before: MappingSet, after: MappingSet) -> int:
         """Queue the people affected by a change, and ask about what it leaves behind. Return the queue's length."""
+        from services.competency.mappings.preview import changed_rows  # noqa: PLC0415
+
         rows = changed_rows(before, after)
         catalogue = Catalogue(await store.load_definitions(uow.connection, vpd), after)
         if rows:

@@ -4,24 +4,26 @@ A question is stored as a version that holds only the replaced mapping and is ne
 each answer was about. Whoever changes a question holds the exclusive lock on the trust's mappings.
 """
 
+from __future__ import annotations
+
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from datetime import date, datetime
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from sqlalchemy import select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.mappings.replaced import CopiedTraining, ReplacedMapping, list_replaced
-from services.competency.recalls.opening import save_recall, select_entries
 from services.competency.recalls.selection import Criteria
 from services.competency.schema import MAPPING_VERSIONS
 from services.competency.translation.catalogue import Catalogue
 from services.competency.versioning.commands import SYSTEM_ACTOR
 from services.competency.versioning.store import MAPPINGS
 from shared.config.mappings import MappingSet, mappings_from_json, mappings_to_json
-from shared.contracts.mappings import MappingQuestion
-from shared.contracts.recalls import Selection
+
+if TYPE_CHECKING:
+    from shared.contracts.mappings import MappingQuestion
 
 UNANSWERED: Final = "replaced"
 """The state of an open question. It becomes the answer, or ``_LAPSED``."""
@@ -72,6 +74,8 @@ async def describe_questions(
     connection: AsyncConnection, vpd: str, questions: Sequence[Question], active: Catalogue
 ) -> list[MappingQuestion]:
     """Return the questions with the numbers of records that they concern."""
+    from shared.contracts.mappings import MappingQuestion  # noqa: PLC0415
+
     copied = await _load_copied(connection, vpd, [question.mapping for question in questions])
     described = []
     for question in questions:
@@ -96,6 +100,9 @@ async def open_recall(
     connection: AsyncConnection, vpd: str, mapping: ReplacedMapping, active: Catalogue, who: str, why: str, at: datetime
 ) -> int | None:
     """Open a recall of a wrong mapping, sparing the directions and days that still count. None if nothing is left."""
+    from services.competency.recalls.opening import save_recall, select_entries  # noqa: PLC0415
+    from shared.contracts.recalls import Selection  # noqa: PLC0415
+
     competence_id, certification = mapping.key
     entries = []
     for entry in await select_entries(connection, vpd, Criteria({competence_id}, certification)):

@@ -1,17 +1,22 @@
 """Finds errors and warnings in a trust's mappings. No I/O."""
 
+from __future__ import annotations
+
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import date
 from itertools import combinations
+from typing import TYPE_CHECKING
 
 from services.competency.mappings.mismatches import describe_level_mismatch
 from services.competency.mappings.name_matching import describe_subject_mismatch
 from services.competency.mappings.successors import find_successions
 from services.competency.translation.catalogue import Catalogue, Definition, version_family
 from shared.config.mappings import MappingCode, MappingRow, MappingSet
-from shared.contracts import mappings as contract
+
+if TYPE_CHECKING:
+    from shared.contracts import mappings as contract
 
 NumberedRow = tuple[int, MappingRow, Definition | None]
 """A mapping with its 1-based number and its definition."""
@@ -33,6 +38,8 @@ class MappingFinding:
 
     def describe(self) -> contract.MappingFinding:
         """Return the finding as the API shows it, with advice added to the message."""
+        from shared.contracts import mappings as contract  # noqa: PLC0415
+
         return contract.MappingFinding(
             code=str(self.code),
             level="error" if self.is_error else "warning",

@@ -1,24 +1,27 @@
 """Opens a recall: stores the training that it selects, which then waits for approval."""
 
+from __future__ import annotations
+
 from collections import defaultdict
 from collections.abc import AsyncIterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.recalls import store
 from services.competency.recalls.entries import RecallEntry
 from services.competency.recalls.selection import Criteria, select_records, select_shared_copies
-from services.competency.store import load_decisions, load_people
 from services.competency.translation.acceptance import PersonState
 from services.competency.translation.catalogue import Definition
 from services.competency.translation.decision import Decision
 from services.competency.translation.legacy import add_missing_provenance
 from services.competency.translation.recall_marks import RecalledRecord
 from services.competency.versioning.store import MAPPINGS
-from shared.contracts.recalls import Selection
+
+if TYPE_CHECKING:
+    from shared.contracts.recalls import Selection
 
 PEOPLE_PER_PAGE: Final = 500
 
@@ -31,6 +34,8 @@ def find_competence_ids(competence: str, definitions: Mapping[str, Definition]) 
 
 async def select_entries(connection: AsyncConnection, vpd: str, criteria: Criteria) -> list[RecallEntry]:
     """Return the training that meets the criteria, by person."""
+    from services.competency.store import load_people  # noqa: PLC0415
+
     people = await store.list_candidates(connection, vpd, criteria.certification or criteria.course)
     linked = await store.list_linked(connection, vpd)
     placements: set[str] = set()
@@ -54,6 +59,8 @@ async def select_entries(connection: AsyncConnection, vpd: str, criteria: Criter
 async def _read_decisions(
     connection: AsyncConnection, vpd: str, people: Sequence[str]
 ) -> AsyncIterator[tuple[str, list[Decision]]]:
+    from services.competency.store import load_decisions  # noqa: PLC0415
+
     for start in range(0, len(people), PEOPLE_PER_PAGE):
         keys = [(vpd, person_id) for person_id in people[start : start + PEOPLE_PER_PAGE]]
         for (_, person_id), stored in (await load_decisions(connection, keys)).items():

@@ -1,20 +1,24 @@
 """Queries for recalls and their records. Whoever changes them holds the exclusive lock on the trust's mappings."""
 
+from __future__ import annotations
+
 from collections.abc import Sequence
 from datetime import date, datetime
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 from sqlalchemy import func, insert, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.competency.recalls.entries import RecallEntry
-from services.competency.recalls.progress import Standing
 from services.competency.schema import DECISIONS, PEOPLE, RECALLED_RECORDS, RECALLS
 from services.competency.translation.recall_marks import RecalledRecord
-from shared.contracts.recalls import Recall, RecordState, Selection
 from shared.db.bulk import build_bulk_insert, build_unnest, execute_bulk, to_json
 from shared.errors import DecisionError
+
+if TYPE_CHECKING:
+    from services.competency.recalls.entries import RecallEntry
+    from services.competency.recalls.progress import Standing
+    from shared.contracts.recalls import Recall, RecordState, Selection
 
 _RECORD: Final = msgspec.json.Decoder(RecalledRecord)
 
@@ -23,6 +27,8 @@ async def add_recall(
     connection: AsyncConnection, vpd: str, selection: Selection, who: str, why: str, at: datetime
 ) -> int:
     """Store a recall and return its number."""
+    from shared.contracts.recalls import Selection  # noqa: PLC0415
+
     highest = await connection.scalar(select(func.max(RECALLS.c.number)).where(RECALLS.c.vpd == vpd))
     number: int = (highest or 0) + 1
     values = selection.model_dump(mode="json", include=set(Selection.model_fields))
@@ -38,6 +44,8 @@ async def add_entries(connection: AsyncConnection, vpd: str, number: int, entrie
 
 async def list_recalls(connection: AsyncConnection, vpd: str, number: int | None = None) -> list[Recall]:
     """Return a trust's recalls, newest first, or only the one with this number."""
+    from shared.contracts.recalls import Recall, Selection  # noqa: PLC0415
+
     rows = await connection.execute(_RECALLS, {"vpd": vpd, "number": number})
     return [Recall(**row, description=Selection(**row["selection"]).describe()) for row in rows.mappings()]
 
@@ -54,6 +62,8 @@ async def load_standings(
     connection: AsyncConnection, vpd: str, entries: Sequence[RecallEntry], today: date, *, reveal: bool
 ) -> dict[int, Standing]:
     """Return the standing of each record by its position. Names and employee numbers need ``reveal``."""
+    from services.competency.recalls.progress import Standing  # noqa: PLC0415
+
     names = ("position", "person_id", "source", "key", "certification", "day")
     rows = [
         (item.position, item.person_id, item.record.source, item.record.key, item.record.certification, item.record.day)
@@ -65,6 +75,8 @@ async def load_standings(
 
 async def load_entries(connection: AsyncConnection, vpd: str, number: int) -> list[RecallEntry]:
     """Return a recall's records in order."""
+    from services.competency.recalls.entries import RecallEntry  # noqa: PLC0415
+
     rows = await connection.execute(_ENTRIES, {"vpd": vpd, "number": number})
     return [RecallEntry(row.person_id, row.position, _RECORD.decode(row.record), row.state, row.is_due) for row in rows]
 

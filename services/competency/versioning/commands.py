@@ -4,27 +4,30 @@ A command may be given the checksum that its user saw. It is compared while the 
 who start from the same state only one succeeds.
 """
 
+from __future__ import annotations
+
 import hashlib
 from abc import ABC, abstractmethod
 from datetime import date
-from typing import Any, ClassVar, Final, Generic, TypeVar
+from typing import TYPE_CHECKING, Any, ClassVar, Final, Generic, TypeVar
 
 import msgspec
 from sqlalchemy import Row
 
 from services.competency.versioning.store import SCHEDULED_FOR, ActiveVersion, VersionStore
 from shared.common.json_types import Json
-from shared.contracts.mappings import (
-    AppliedVersion,
-    DiscardedDraft,
-    Draft,
-    MappingQuestion,
-    Mappings,
-    ScheduledVersion,
-    UndoneVersion,
-)
-from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
+
+if TYPE_CHECKING:
+    from shared.contracts.mappings import (
+        AppliedVersion,
+        DiscardedDraft,
+        Draft,
+        MappingQuestion,
+        Mappings,
+        UndoneVersion,
+    )
+    from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 
 SYSTEM_ACTOR: Final = "the bridge"
 
@@ -69,6 +72,8 @@ class VersionCommands(ABC, Generic[Content]):
 
     async def show(self, vpd: str) -> Mappings:
         """Return the active content, the scheduled version and the draft."""
+        from shared.contracts.mappings import Mappings, ScheduledVersion  # noqa: PLC0415
+
         async with self._work.unit() as uow:
             status = await self.versions.get_active(uow.connection, vpd)
             content = await self._load(uow, vpd, status.version)
@@ -98,6 +103,8 @@ class VersionCommands(ABC, Generic[Content]):
 
     async def discard(self, vpd: str, who: str, why: str, checksum: str | None = None) -> DiscardedDraft:
         """Discard the draft. Raises DecisionError if there is none."""
+        from shared.contracts.mappings import DiscardedDraft  # noqa: PLC0415
+
         _require_reason(who, why)
         async with self._work.unit() as uow:
             await self._lock_unchanged(uow, vpd, checksum)
@@ -120,6 +127,8 @@ class VersionCommands(ABC, Generic[Content]):
 
         Raises DecisionError if there is no draft, or it is based on another version, has errors or needs confirmation.
         """
+        from shared.contracts.mappings import AppliedVersion  # noqa: PLC0415
+
         _require_reason(who, why)
         clock = self._work.clock
         async with self._work.unit() as uow:
@@ -150,6 +159,8 @@ class VersionCommands(ABC, Generic[Content]):
         self, vpd: str, who: str, why: str, checksum: str | None = None, *, confirmed: bool = False
     ) -> UndoneVersion:
         """Restore the previous version or cancel a scheduled one. Raises DecisionError if there is neither."""
+        from shared.contracts.mappings import UndoneVersion  # noqa: PLC0415
+
         _require_reason(who, why)
         async with self._work.unit() as uow:
             status = await self._lock_unchanged(uow, vpd, checksum)
@@ -235,6 +246,8 @@ def _compute_checksum(status: ActiveVersion, active: Json, draft: Row[Any] | Non
 
 
 def _describe_draft(row: Row[Any]) -> Draft:
+    from shared.contracts.mappings import Draft  # noqa: PLC0415
+
     return Draft(version=row.version, who=row.who, why=row.why, at=row.at.replace(microsecond=0), content=row.content)
 
 

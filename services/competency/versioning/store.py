@@ -1,9 +1,11 @@
 """Queries for versions: drafts, the active version and the audit history."""
 
+from __future__ import annotations
+
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import date, datetime
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from sqlalchemy import Row, Table, func, insert, select, update
 from sqlalchemy.ext.asyncio import AsyncConnection
@@ -11,8 +13,10 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.competency import schema
 from shared.common.clock import find_day_end
 from shared.common.credentials import describe_credential
-from shared.contracts.mappings import MappingAction
 from shared.db.bulk import build_bulk_insert
+
+if TYPE_CHECKING:
+    from shared.contracts.mappings import MappingAction
 
 BRIDGE_YAML: Final = 0
 """The version of a trust that has never applied one: what is in ``bridge.yaml``."""
@@ -122,6 +126,8 @@ class VersionStore:
 
     async def list_history(self, connection: AsyncConnection, vpd: str, limit: int = 1000) -> list[MappingAction]:
         """Return the audit history, newest first."""
+        from shared.contracts.mappings import MappingAction  # noqa: PLC0415
+
         query = select(self._actions).where(self._actions.c.vpd == vpd).order_by(self._actions.c.id.desc())
         return [
             MappingAction(

@@ -3,7 +3,6 @@
 from base64 import b64decode
 from typing import Protocol
 
-from shared.contracts import common
 from shared.network.service_client import ServiceClient
 from shared.platform.republish.digests import Digests
 
@@ -27,6 +26,8 @@ class RemotePeer:
 
     async def read_digests(self, vpd: str) -> Digests | None:
         """See ``Peer``."""
+        from shared.contracts import common  # noqa: PLC0415
+
         response = await self._client.call(common.GET_DIGESTS.on(self._service).at(vpd))
         if response.digests is None:
             return None
@@ -34,4 +35,6 @@ class RemotePeer:
 
     async def request(self, vpd: str, who: str, why: str) -> object:
         """See ``Peer``."""
+        from shared.contracts import common  # noqa: PLC0415
+
         return await self._client.call(common.START_RESYNC.on(self._service).at(vpd), who=who, why=why)

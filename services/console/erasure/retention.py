@@ -13,7 +13,6 @@ from services.console.schema import ACTIONS, AUDIT_EVENTS, LETTERS
 from shared.config.bridge import BridgeConfig, TrustConfig
 from shared.config.retention import RetentionSettings
 from shared.contracts import erasure as contract
-from shared.contracts.approvals import ADMIT_ERASURES
 from shared.contracts.erasure import PersonRecords, RetentionQuery, RetentionReport
 from shared.db.conditions import check_condition, one_of
 from shared.db.unit_of_work import UnitOfWorkFactory
@@ -150,6 +149,8 @@ class Retention:
 
     async def _admit(self, vpd: str, due: _DuePeople, *, is_preview: bool = False) -> list[PersonRecords]:
         """Return who may be erased now. ``outbound`` holds the others, and drops those who are no longer due."""
+        from shared.contracts.approvals import ADMIT_ERASURES  # noqa: PLC0415
+
         people = {min(person.file_numbers): person for person in due.people}
         reasons = {person_id: str(person.status) for person_id, person in people.items()}
         result = await self._client.call(ADMIT_ERASURES.at(vpd), people=reasons, limit=due.limit, is_preview=is_preview)

@@ -4,22 +4,26 @@ An acknowledgement covers only the items that existed when it was made. Its coun
 removed when the issue is resolved or new items appear.
 """
 
+from __future__ import annotations
+
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from datetime import UTC, datetime
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from sqlalchemy import ColumnElement, delete, insert, select, update
 from sqlalchemy.dialects import postgresql
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.schema import ACKNOWLEDGEMENTS, AUDIT_EVENTS
-from shared.common.metrics.snapshot import ACKNOWLEDGED, GaugeReading
 from shared.config import TrustConfig
 from shared.contracts.issues import ACCEPTABLE_KINDS, Issue, IssueCause, IssueKind, merge_issues
 from shared.db.conditions import has_rows
 from shared.errors import DecisionError
-from shared.network.service_client import ServiceClient, ServiceError
+
+if TYPE_CHECKING:
+    from shared.common.metrics.snapshot import GaugeReading
+    from shared.network.service_client import ServiceClient
 
 
 @dataclass(frozen=True, slots=True)
@@ -131,6 +135,7 @@ async def accept_changes(client: ServiceClient, created: Iterable[Acknowledgemen
     Call it in the transaction of ``acknowledge``, so that a failure leaves no audit entry of an acknowledgement.
     """
     from shared.contracts.requirements import ACCEPT_CHANGES  # noqa: PLC0415 - a quiet night needs no API models
+    from shared.network.service_client import ServiceError  # noqa: PLC0415
 
     for item in created:
         if item.what in ACCEPTABLE_KINDS:
@@ -161,6 +166,8 @@ async def withdraw(
 
 async def read_metrics(connection: AsyncConnection, _: Sequence[TrustConfig], __: datetime) -> GaugeReading:
     """Return the gauge that alert rules use to exclude acknowledged issues."""
+    from shared.common.metrics.snapshot import ACKNOWLEDGED  # noqa: PLC0415
+
     stored = (await load_all(connection)).values()
     return {ACKNOWLEDGED: {(item.vpd, item.what.value, item.code): item.number for item in stored}}
 

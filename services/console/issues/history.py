@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from datetime import date, datetime, timedelta
-from typing import Final, Literal
+from typing import TYPE_CHECKING, Final, Literal
 
 from sqlalchemy import delete, func, select
 from sqlalchemy.dialects.postgresql import insert
@@ -11,10 +11,12 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.schema import NIGHT_ISSUES
 from shared.common.clock import LONDON
-from shared.contracts import ingest
 from shared.contracts.issues import Issue, IssueKind, merge_issues
 from shared.db.conditions import one_of
 from shared.network.service_client import ServiceClient, ServiceError
+
+if TYPE_CHECKING:
+    from shared.contracts.ingest import FeedDay
 
 NIGHTS_SHOWN: Final = 14
 """The number of nights shown on the history pages."""
@@ -24,7 +26,7 @@ RETENTION: Final = timedelta(days=60)
 NOON: Final = timedelta(hours=12)
 """A night ends at noon. Anything later belongs to the next night."""
 
-FeedDays = Sequence[ingest.FeedDay]
+FeedDays = Sequence["FeedDay"]
 """The response from ``ingest``'s ``feed-days`` route."""
 
 
@@ -71,6 +73,8 @@ async def record_night_issues(connection: AsyncConnection, issues: Iterable[Issu
 
 async def fetch_feed_days(client: ServiceClient, vpds: Sequence[str]) -> FeedDays | None:
     """Fetch file data for the displayed nights, or return None if ``ingest`` is unavailable."""
+    from shared.contracts import ingest  # noqa: PLC0415
+
     operation = ingest.LIST_FEED_DAYS.at(vpds[0]) if len(vpds) == 1 else ingest.LIST_ALL_FEED_DAYS
     try:
         return await client.call(operation, days=NIGHTS_SHOWN)

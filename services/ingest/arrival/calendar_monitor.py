@@ -1,10 +1,12 @@
 """Monitors the file calendar for silence, late files and early files. Each alarm is raised once."""
 
+from __future__ import annotations
+
 from collections.abc import Callable, Sequence
 from datetime import date, datetime, timedelta
 from itertools import groupby
 from operator import itemgetter
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import structlog
 from sqlalchemy import select, text
@@ -12,7 +14,6 @@ from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.ingest.arrival.calendar import LOOKBACK_DAYS, CalendarAlarm, FeedArrival, find_alarms
-from services.ingest.arrival.unread import UnreadCheck
 from services.ingest.domain import FEED_STREAM, StreamFile
 from services.ingest.esr.feed import build_feed_calendar
 from services.ingest.schema import ALARMS, FEEDS, FILES
@@ -20,7 +21,10 @@ from shared import events
 from shared.common.clock import LONDON
 from shared.config import WEEKDAYS, TrustConfig
 from shared.db.conditions import has_rows, one_of
-from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
+
+if TYPE_CHECKING:
+    from services.ingest.arrival.unread import UnreadCheck
+    from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 
 log = structlog.get_logger(__name__)
 

@@ -4,19 +4,23 @@ A feed file's people are recorded at validation (``mentions``) and merged into t
 guard can therefore count before anything is applied, in bounded memory.
 """
 
+from __future__ import annotations
+
 import asyncio
 import itertools
 from collections.abc import Iterable, Iterator, Sequence
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from sqlalchemy import delete, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.ingest.domain import AbsenceCount, StreamFile
 from services.ingest.schema import MENTIONS, ROSTER
-from services.ingest.source import PersonMention
 from shared.db.bulk import build_bulk_insert
 from shared.db.conditions import has_rows
+
+if TYPE_CHECKING:
+    from services.ingest.source import PersonMention
 
 CHUNK_SIZE: Final = 5_000
 
@@ -52,8 +56,6 @@ async def merge_file(connection: AsyncConnection, vpd: str, file: StreamFile, ot
     """Merge an admitted file into the roster. Return the number of people newly omitted by a full file."""
     params: dict[str, Any] = {"vpd": vpd, "sha256": file.sha256, "file": file.name, "number": file.number}
     await connection.execute(_MERGE, params)
-    await connection.execute(_REMOVE, {"vpd": vpd, "sha256": file.sha256})
-    await delete_mentions(connection, vpd, file.sha256)
     if file.mode != "full":
         return 0
     return (await connection.execute(_MARK_ABSENT, params | {"other_kinds": list(other_kinds)})).rowcount
@@ -94,18 +96,18 @@ _ABSENCE: Final = text(
     f"AND NOT gone LIMIT 1) m ON true WHERE {_IS_EXPECTED}"
 )
 
-_MERGE: Final = text(
-    "INSERT INTO ingest.roster AS r (vpd, person_id, file, file_no) "
-    "SELECT vpd, person_id, :file, :number FROM ingest.mentions m WHERE vpd = :vpd AND sha256 = :sha256 AND NOT gone "
-    "AND NOT EXISTS (SELECT FROM settings.erased_people e WHERE (e.vpd, e.person_id) = (m.vpd, m.person_id)) "
-    "ORDER BY person_id ON CONFLICT (vpd, person_id) DO UPDATE "
-    "SET file = excluded.file, file_no = excluded.file_no, absent_from = ''"
+_MERGE: Final = text("""
+WITH mentioned AS (
+    DELETE FROM ingest.mentions WHERE vpd = :vpd AND sha256 = :sha256 RETURNING vpd, person_id, gone
+), removed AS (
+    DELETE FROM ingest.roster WHERE vpd = :vpd AND person_id = ANY(ARRAY(SELECT person_id FROM mentioned WHERE gone))
 )
-
-_REMOVE: Final = text(
-    "DELETE FROM ingest.roster WHERE vpd = :vpd AND person_id = ANY(ARRAY("
-    "SELECT person_id FROM ingest.mentions WHERE vpd = :vpd AND sha256 = :sha256 AND gone))"
-)
+INSERT INTO ingest.roster AS r (vpd, person_id, file, file_no)
+SELECT vpd, person_id, :file, :number FROM mentioned m
+WHERE NOT gone AND NOT EXISTS (SELECT FROM settings.erased_people e WHERE (e.vpd, e.person_id) = (m.vpd, m.person_id))
+ORDER BY person_id
+ON CONFLICT (vpd, person_id) DO UPDATE SET file = excluded.file, file_no = excluded.file_no, absent_from = ''
+""")
 
 _MARK_ABSENT: Final = text(
     f"UPDATE ingest.roster r SET absent_from = :file WHERE r.file_no < :number AND {_IS_EXPECTED}"  # noqa: S608

@@ -14,6 +14,7 @@ from services.ingest.schema import LMS_ASSIGNMENT_READS as READS
 from services.ingest.schema import LMS_ASSIGNMENTS as ACCOUNTS
 from shared.common.clock import LONDON
 from shared.db.bulk import build_bulk_insert, execute_bulk, to_json
+from shared.db.engine import autocommit
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.events import AssignmentsChanged, AssignmentsRead
 from shared.events.terms import NO_CAUSE
@@ -44,7 +45,7 @@ class DatabaseAssignmentStore:
             read = read._replace(number=last.number + 1, since=last.read_at if is_complete else last.since)
         values = read._asdict() | {"is_requested": False}
         row = insert(READS).values(vpd=self.vpd, **values)
-        async with self._work.engine.begin() as connection:
+        async with autocommit(self._work.engine) as connection:
             await connection.execute(row.on_conflict_do_update(index_elements=["vpd"], set_=values))
         return read
 

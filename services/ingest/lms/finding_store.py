@@ -11,6 +11,7 @@ from services.ingest.schema import FEED_FINDINGS
 from shared.config import TrustConfig
 from shared.db.conditions import has_rows
 from shared.lms.finding import Finding
+from shared.lms.product import FeedContent
 from shared.lms.registry import list_feeds
 
 
@@ -30,7 +31,9 @@ HAS_FINDINGS: Final = has_rows(FEED_FINDINGS.fullname)
 async def list_findings(connection: AsyncConnection, trusts: Sequence[TrustConfig]) -> list[tuple[str, Finding]]:
     """Return each finding with its trust. A feed that has been turned off cannot clear its own, so it is left out."""
     settings = {trust.vpd: trust.lms for trust in trusts}
-    feeds = {feed.name: feed for feed in list_feeds()}
+    feeds = {feed.name: feed for feed in list_feeds() if FeedContent.COMPLETIONS in feed.reads}
+    if not any(feed.is_enabled(lms, lms.routing) for feed in feeds.values() for lms in settings.values()):
+        return []
     query = select(FEED_FINDINGS).where(FEED_FINDINGS.c.vpd.in_(settings), FEED_FINDINGS.c.feed.in_(feeds))
     return [
         (row.vpd, Finding(row.code, row.sentence))

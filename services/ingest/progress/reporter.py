@@ -4,7 +4,7 @@ import hashlib
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
 from time import monotonic
-from typing import Final
+from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 from sqlalchemy import text
@@ -14,7 +14,7 @@ from services.ingest.domain import AdmissionPolicy
 from services.ingest.lms.readers import FeedPoller
 from services.ingest.progress.marks import TrustSources, load_marks
 from shared import events
-from shared.db.conditions import ALWAYS, has_rows
+from shared.db.conditions import ALWAYS, NEVER, has_rows
 from shared.db.unit_of_work import UnitOfWorkFactory
 
 JOB: Final = "marks"
@@ -24,6 +24,14 @@ INTERVAL_SECONDS: Final = 300.0
 
 SETTLE_TIME: Final = timedelta(minutes=2)
 """After an outage, the LMS's files are collected one by one."""
+
+
+class _Inputs(NamedTuple):
+    """The marks can change only if one of these does."""
+
+    minute: datetime
+    commits: int
+    polled_at: list[dict[str, datetime | None]]
 
 
 class MarkReporter:
@@ -42,11 +50,16 @@ class MarkReporter:
         self._has_unread = has_unread
         self._busy: set[str] = set()
         self._next_round = 0.0
+        self._reported: _Inputs | None = None
 
     def get_condition(self) -> str:
         """Return the SQL condition under which ``run`` has a trust to look at."""
         is_due = self._busy or monotonic() >= self._next_round
         return ALWAYS if is_due else has_rows("ingest.files", "status = 'checked'")
+
+    def get_change_condition(self) -> str:
+        """Return the SQL condition under which ``report_all`` may report news, if no other process runs."""
+        return NEVER if self._reported == self._describe_inputs() else ALWAYS
 
     async def run(self) -> int:
         """Report on the trusts that are due, and return the number of events."""
@@ -59,7 +72,14 @@ class MarkReporter:
 
     async def report_all(self) -> int:
         """Report on every trust, and return the number of events."""
-        return sum([await self._report(vpd) for vpd in self._policies])
+        before = self._describe_inputs()
+        reported = sum([await self._report(vpd) for vpd in self._policies])
+        self._reported = before._replace(commits=before.commits + len(self._policies))  # one for each report
+        return reported
+
+    def _describe_inputs(self) -> _Inputs:
+        minute = self._work.clock.now().replace(second=0, microsecond=0)
+        return _Inputs(minute, self._work.commits, [dict(poller.training_read_at) for poller in self._pollers])
 
     async def _report(self, vpd: str) -> bool:
         now = self._work.clock.now()

@@ -24,6 +24,7 @@ from services.ingest.splitting.pipeline import PublishPipeline
 from services.ingest.splitting.report_diff import UnchangedRowFilter
 from shared import events
 from shared.accounting import Fate, LineFate, Range, to_ranges
+from shared.db.engine import autocommit
 from shared.db.ledger import FileKey
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import FileRefusedError
@@ -80,7 +81,7 @@ class FileSplitter:
 
     async def run(self) -> int:
         """Give one file a turn, and more while no other file waits. Return the number of records sent."""
-        async with self._work.engine.begin() as connection:
+        async with autocommit(self._work.engine) as connection:
             lease = await leases.claim(connection, self._vpds, self._claim_seconds, _in_flight_limits())
         if lease is None:
             return 0

@@ -9,6 +9,7 @@ from typing import Final
 import structlog
 
 from services.ingest.splitting import leases
+from shared.db.conditions import has_rows
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.broker import Broker
 from shared.messaging.topology import QUEUES
@@ -20,6 +21,10 @@ STALL_TIMEOUT_SECONDS: Final = 1800.0
 
 CHECK_INTERVAL_SECONDS: Final = 60.0
 """Time between checks."""
+
+HAS_STALLED: Final = has_rows(
+    "ingest.files", f"status IN ('splitting', 'split') AND last_turn < now() - interval '{STALL_TIMEOUT_SECONDS} s'"
+)
 
 log = structlog.get_logger(__name__)
 

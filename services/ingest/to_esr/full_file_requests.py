@@ -1,9 +1,11 @@
 """Requests a full file from ESR, timed to leave neither a gap nor an overlap."""
 
+from __future__ import annotations
+
 from collections.abc import Mapping, Sequence
 from datetime import datetime
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import structlog
 from sqlalchemy import Row, func, select, update
@@ -19,11 +21,13 @@ from shared.common.credentials import describe_credential
 from shared.common.transient_errors import get_error_code
 from shared.db import locks
 from shared.db.conditions import has_rows, one_of
-from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import BridgeError, DecisionError
 from shared.esr.contract import prove_file
 from shared.esr.profile import Profile
 from shared.esr.writer import REQUEST_NUMBER, write_file
+
+if TYPE_CHECKING:
+    from shared.db.unit_of_work import UnitOfWorkFactory
 
 log = structlog.get_logger(__name__)
 

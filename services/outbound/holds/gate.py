@@ -1,15 +1,19 @@
 """The gate that every change to an LMS or to ESR passes. Nothing else makes the type that the writers require."""
 
+from __future__ import annotations
+
 from abc import ABC, abstractmethod
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
-from typing import Generic, TypeVar
+from typing import TYPE_CHECKING, Generic, TypeVar
 
-from services.outbound.holds.trust_holds import TrustHolds
 from services.outbound.model.changes import ChangeT
 from services.outbound.model.completions import EsrChange
 from services.outbound.model.holds import HeldChange, HoldKind
 from services.outbound.rules.dependencies import find_esr_hold, list_dependencies
+
+if TYPE_CHECKING:
+    from services.outbound.holds.trust_holds import TrustHolds
 
 ChangeT_co = TypeVar("ChangeT_co", covariant=True)
 

@@ -20,7 +20,7 @@ from services.outbound.store.to_lms import site_store
 from services.outbound.store.to_lms.site_store import LmsConnectionState
 from shared.config.shared_sites import identify_site
 from shared.db.conditions import ALWAYS, NEVER, any_of
-from shared.db.engine import count_free_connections
+from shared.db.engine import autocommit, count_free_connections
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.platform.service.loops import SHUTDOWN_GRACE_SECONDS
 
@@ -165,7 +165,7 @@ class SyncScheduler:
         await asyncio.gather(*tasks, return_exceptions=True)
         for trust in self.trusts.values():
             await trust.close_session()
-        async with self._work.engine.begin() as connection:
+        async with autocommit(self._work.engine) as connection:
             await site_store.renew_leases(connection, list(self.trusts), self._holder_id, 0)
 
     async def _start_tasks(self, *, exclude: Collection[str]) -> None:
@@ -254,12 +254,12 @@ class SyncScheduler:
         async with self._locks.hold(vpd) as acquired:
             if not acquired:
                 return 0
-            async with self._work.engine.begin() as connection:
+            async with autocommit(self._work.engine) as connection:
                 state = await site_store.acquire_lease(connection, vpd, self._holder_id, self._claim_seconds)
             if state is None:
                 return 0
             done = await sync.run(state, self._holder_id, due=due, may_check=may_check)
-            async with self._work.engine.begin() as connection:
+            async with autocommit(self._work.engine) as connection:
                 await site_store.save_state(connection, sync.trust, state, self._work.clock.now())
             self._states[vpd] = state
             return done

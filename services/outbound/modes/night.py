@@ -1,9 +1,12 @@
 """Brings one trust's LMS to its desired state, or sets the backoff after a failure."""
 
-from collections.abc import Awaitable, Callable, Sequence
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from datetime import date
+from functools import cached_property
 from time import monotonic
-from typing import Final, Self
+from typing import TYPE_CHECKING, Final, NamedTuple, Self
 
 import structlog
 
@@ -12,36 +15,45 @@ from services.outbound.lms.credentials import hash_credentials, read_credentials
 from services.outbound.lms.directory import Directory
 from services.outbound.lms.drivers import LmsDrivers, describe_plugins
 from services.outbound.model.mergers import NO_MERGER, MergerPartners
-from services.outbound.modes.plan import Planner
-from services.outbound.modes.reconciliation import Reconciler
-from services.outbound.modes.reversal import Reverter
 from services.outbound.store import desired_store
-from services.outbound.store.to_lms import retry_store, site_store
+from services.outbound.store.to_lms import pending, retry_store, site_store
 from services.outbound.store.to_lms.site_store import LmsConnectionState
 from services.outbound.sync.accounts import AccountSync
 from services.outbound.sync.assignments import AssignmentRemover
 from services.outbound.sync.context import SyncContext
 from services.outbound.sync.deferred_results import DeferredResultHandler
 from services.outbound.sync.driver_change import apply_driver_change
-from services.outbound.sync.jobs import JobSync
 from services.outbound.sync.login_messages import LoginMessageSender
 from services.outbound.sync.lost_accounts import LostAccountFinder
 from services.outbound.sync.resets import manage_resets
-from services.outbound.sync.training import TrainingSync
 from shared.common.transient_errors import get_error_code, is_database_error, is_transient, safe_log_message
 from shared.config import TrustConfig
+from shared.db.conditions import ALWAYS, check_conditions
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import ConfigurationError, LmsBusyError, LmsMisconfiguredError, TransientError
 from shared.lms.writer_port import Channel, Finding, SiteProblem
+
+if TYPE_CHECKING:
+    from services.outbound.modes.plan import Planner
+    from services.outbound.modes.reconciliation import Reconciler
+    from services.outbound.modes.reversal import Reverter
+    from services.outbound.sync.training import TrainingSync
 
 RESULTS_POLL_INTERVAL_SECONDS: Final = 60.0
 """Time between polls of an LMS that reports results later."""
 
 IDLE_INTERVAL_SECONDS: Final = 3600.0
-"""Time between checks of a trust with no pending work. Each check makes about a dozen queries."""
+"""Time between checks of a trust with no pending work."""
 
 
 log = structlog.get_logger(__name__)
+
+
+class SyncPart(NamedTuple):
+    """A part of a sync pass, with an SQL condition that holds whenever it may have work."""
+
+    run: Callable[[], Awaitable[int]]
+    when: str = ALWAYS
 
 
 class LmsSession:
@@ -51,16 +63,16 @@ class LmsSession:
         self.context = context
         self.site = context.site
         self.credentials = credentials
-        self.training = TrainingSync(context)
         self.assignments = AssignmentRemover(context)
-        self.checker = Reconciler(context)
-        self.planner = Planner(context)
         self.deferred_results = DeferredResultHandler(context.work, context.trust.vpd, self.site.channels)
-        self.parts = [Reverter(context).run, context.keep_accounts_open]
-        if self.site.jobs is not None and context.trust.syncs_jobs:
-            self.parts.append(JobSync(context).run)
         self.accounts = AccountSync(context)
-        self.parts += [self.accounts.run, LoginMessageSender(context).run]
+        self.parts = [SyncPart(self._revert, pending.HAS_REVERSALS), SyncPart(context.keep_accounts_open)]
+        if self.site.jobs is not None and context.trust.syncs_jobs:
+            from services.outbound.sync.jobs import JobSync  # noqa: PLC0415
+
+            self.parts.append(SyncPart(JobSync(context).run))
+        self.parts.append(SyncPart(self.accounts.run, pending.HAS_ACCOUNTS))
+        self.parts.append(SyncPart(LoginMessageSender(context).run, pending.HAS_LOGIN_MESSAGES))
         self.policy_applied = False
         """Whether the trust's current account policy has been applied."""
         self.checked = False
@@ -69,6 +81,36 @@ class LmsSession:
         """When to check for work although none is due. Zero, meaning at once, until a check finds none."""
         self.health_due_at = 0.0
         """When to ask the plugin about the site's health again."""
+
+    @cached_property
+    def training(self) -> TrainingSync:
+        """Writes training. This part and the following ones are loaded when they first have work."""
+        from services.outbound.sync.training import TrainingSync  # noqa: PLC0415
+
+        return TrainingSync(self.context)
+
+    @cached_property
+    def checker(self) -> Reconciler:
+        """Carries out reconciliations."""
+        from services.outbound.modes.reconciliation import Reconciler  # noqa: PLC0415
+
+        return Reconciler(self.context)
+
+    @cached_property
+    def planner(self) -> Planner:
+        """Makes go-live plans."""
+        from services.outbound.modes.plan import Planner  # noqa: PLC0415
+
+        return Planner(self.context)
+
+    @cached_property
+    def _reverter(self) -> Reverter:
+        from services.outbound.modes.reversal import Reverter  # noqa: PLC0415
+
+        return Reverter(self.context)
+
+    async def _revert(self) -> int:
+        return await self._reverter.run()
 
 
 class TrustSync:
@@ -197,8 +239,7 @@ class TrustSync:
         today = self._work.clock.today()
         if state.checked_on != today:
             done += await LostAccountFinder(session.context).check_for_missing()
-            async with self._work.engine.begin() as connection:
-                await retry_store.retry_sample(connection, self.trust.vpd, session.site)
+            await retry_store.retry_sample(self._work, self.trust.vpd, session.site)
             state.checked_on = today
             session.idle_until = 0.0
             session.health_due_at = 0.0
@@ -223,21 +264,22 @@ class TrustSync:
 
         With ``check``, a requested plan or reconciliation follows if there was nothing to do.
         """
+        conditions = [*(part.when for part in session.parts), pending.HAS_TRAINING, pending.HAS_HELD_CHANGES]
+        async with self._work.reading() as connection:
+            holds = await check_conditions(connection, conditions, self._work.clock.now(), self.trust.vpd)
         done = 0
         busy: LmsBusyError | None = None
         for part in session.parts:
+            if not (done or holds[part.when]):  # what an earlier part did may have given it work
+                continue
             try:
-                done += await part()
+                done += await part.run()
             except LmsBusyError as error:
                 if error.retry_after_seconds is not None:  # this applies to the whole site
                     raise
                 busy = error
-        if not done and session.site.learning is not None:
-            done = await session.training.run()
         if not done:
-            done = await _manage_plugin_holds(session)
-        if not done:
-            await session.context.holds.drop_unneeded()
+            done = await _finish_pass(session, holds)
         if check and not done:
             done = await session.planner.run_next()
         if busy is not None and not done:
@@ -266,6 +308,18 @@ class TrustSync:
             raise LmsMisconfiguredError(state.findings[0].sentence, state.findings[0].code)
         await apply_driver_change(self._work.engine, self.trust)
         session.checked = True
+
+
+async def _finish_pass(session: LmsSession, holds: Mapping[str, bool]) -> int:
+    """Take the first step that has work, of those that wait until accounts are up to date."""
+    done = await session.accounts.check_addresses()
+    if not done and session.site.learning is not None and holds[pending.HAS_TRAINING]:
+        done = await session.training.run()
+    if not done:
+        done = await _manage_plugin_holds(session)
+    if not done and holds[pending.HAS_HELD_CHANGES]:
+        await session.context.holds.drop_unneeded()
+    return done
 
 
 async def _manage_plugin_holds(session: LmsSession) -> int:

@@ -29,6 +29,7 @@ from shared.common.transient_errors import get_error_code
 from shared.config import TrustConfig
 from shared.config.trust_profiles import load_profiles
 from shared.contracts.plan import PlanState
+from shared.db.engine import autocommit
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.lms.writer_port import Candidate, SupportsWithdrawal
 
@@ -50,7 +51,7 @@ class Planner(SyncWorker):
 
         Matching and listing are separate steps, so that the training of newly linked accounts can arrive in between.
         """
-        async with self._work.engine.begin() as connection:
+        async with autocommit(self._work.engine) as connection:
             plan = await plan_store.get_open(connection, self._vpd)
             if plan is None:
                 return 0

@@ -25,6 +25,7 @@ from services.outbound.sync.reader import search_lost_accounts
 from services.outbound.sync.repairs import Repairer
 from services.outbound.sync.second_accounts import SecondAccountFinder
 from shared.common.transient_errors import get_error_code
+from shared.db.engine import autocommit
 from shared.db.unit_of_work import UnitOfWork
 from shared.events import LmsChecked
 from shared.events.terms import NO_CAUSE
@@ -72,10 +73,12 @@ class Reconciler(SyncWorker):
 
     _reads_jobs = False
     """Whether this round compares jobs. Those of an import may not have arrived yet."""
+    _has_differences = False
+    """Whether any difference was stored before this round, or has been found in it."""
 
     async def run_next(self, *, is_dry_run: bool) -> int:
         """Take the next step of the oldest open run of this kind. Return 1, or 0 if there is none."""
-        async with self._work.engine.begin() as connection:
+        async with autocommit(self._work.engine) as connection:
             run = await run_store.get_open(connection, self._vpd, is_dry_run=is_dry_run)
             if run is None:
                 return 0
@@ -105,15 +108,16 @@ class Reconciler(SyncWorker):
         async with self._work.unit() as uow:
             connection = uow.connection
             await entry_store.prune_acceptances(connection, self._vpd, self._work.clock.today())
-            states, codes = await difference_store.count(connection, self._vpd, run.number)
-            result = msgspec.structs.replace(result, states=states, codes=codes)
+            if self._has_differences:
+                states, codes = await difference_store.count(connection, self._vpd, run.number)
+                result = msgspec.structs.replace(result, states=states, codes=codes)
             finished_at = None if started else self._work.clock.now()
             await run_store.save_result(connection, self._vpd, run.number, result, finished_at)
             if finished_at:
                 await self._publish_check(uow, run, result)
         if not started:
             await self._context.holds.drop_unneeded()
-            log.info("reconciliation finished", vpd=self._vpd, count=states.get("repaired", 0))
+            log.info("reconciliation finished", vpd=self._vpd, count=result.states.get("repaired", 0))
 
     async def _publish_check(self, uow: UnitOfWork, run: Run, result: RunResult) -> None:
         if result.accounts is None or result.training is None:
@@ -138,11 +142,12 @@ class Reconciler(SyncWorker):
         if run.rounds >= MAX_REPAIR_ROUNDS:
             return 0
         checks = self._list_checks(result)
-        async with self._work.engine.begin() as connection:
+        async with autocommit(self._work.engine) as connection:
             first_checks = checks - await difference_store.list_checks(connection, self._vpd)
-            if not await difference_store.has_any(connection, self._vpd):
+            if not (self._has_differences and await difference_store.has_any(connection, self._vpd)):
                 await difference_store.add_checks(connection, self._vpd, first_checks)
                 return 0
+        async with self._work.engine.begin() as connection:
             await difference_store.approve_follow_ups(connection, self._vpd, run.number)
             proposed = [
                 item.drift.describe("held" if item.state == "held" or item.drift.check in first_checks else "new")
@@ -196,6 +201,8 @@ class Reconciler(SyncWorker):
         learning: object = self._site.learning
         has_own = isinstance(learning, SupportsTrainingListing) and learning.lists_lms_completions
         accounts = training = 0
+        async with self._work.reading() as connection:
+            self._has_differences = await difference_store.has_any(connection, self._vpd)
         async for rows in people_store.iter_accounts(self._work, self._trust, PAGE_SIZE):
             people = [row.person_id for row in rows]
             async with self._work.reading() as connection:
@@ -204,12 +211,9 @@ class Reconciler(SyncWorker):
                 _observe(row, records[row.person_id], read, has_own=has_own) for row in rows if row.person_id in records
             ]
             drifts = await self._compare_page(page)
-            async with self._work.engine.begin() as connection:
-                previous = await difference_store.lock_with_rejections(connection, self._vpd, people)
-                if read.accounts_reason:
-                    drifts += _list_open_renamings(previous.values())
-                current = track(previous, drifts, self._work.clock.now(), active_run)
-                await difference_store.replace_all(connection, self._vpd, previous, current)
+            if drifts or self._has_differences:
+                self._has_differences = True
+                await self._save_differences(people, drifts, read, active_run)
             accounts += sum(row.seen is not None for row in rows)
             training += sum(_count_training(subject.records, has_own=has_own) for subject in page if subject.row.seen)
         result = read
@@ -218,6 +222,16 @@ class Reconciler(SyncWorker):
         if not read.training_reason:
             result = msgspec.structs.replace(result, training=training)
         return msgspec.structs.replace(result, limit=self._trust.reconciliation.get_daily_limit(result.records))
+
+    async def _save_differences(
+        self, people: Sequence[str], drifts: list[Drift], read: RunResult, active_run: int
+    ) -> None:
+        async with self._work.engine.begin() as connection:
+            previous = await difference_store.lock_with_rejections(connection, self._vpd, people)
+            if read.accounts_reason:
+                drifts += _list_open_renamings(previous.values())
+            current = track(previous, drifts, self._work.clock.now(), active_run)
+            await difference_store.replace_all(connection, self._vpd, previous, current)
 
     async def _compare_page(self, page: Sequence[_Subject]) -> list[Drift]:
         await self._search_for_lost([subject for subject in page if subject.is_lost])

@@ -28,6 +28,7 @@ from shared import events
 from shared.config import TrustConfig
 from shared.config.accounts import AccountPolicy
 from shared.db.bulk import build_bulk_insert, build_unnest, execute_bulk, execute_in_key_order, to_json
+from shared.db.engine import autocommit
 from shared.events import Person, PersonEvent
 from shared.lms.writer_port import Account
 
@@ -202,17 +203,19 @@ async def apply_policy_changes(engine: AsyncEngine, trust: TrustConfig, now: dat
     start. The trust's links are reviewed too if the matching rules have changed.
     """
     values = {"fingerprint": _fingerprint(trust), "link_rules": RULES_VERSION}
-    async with engine.begin() as connection:
+    async with autocommit(engine) as connection:
         stored = (await connection.execute(select(POLICIES).where(POLICIES.c.vpd == trust.vpd))).first()
-        has_changed = stored is None or stored.fingerprint != values["fingerprint"]
-        has_new_rules = stored is None or stored.link_rules < RULES_VERSION
+    has_changed = stored is None or stored.fingerprint != values["fingerprint"]
+    has_new_rules = stored is None or stored.link_rules < RULES_VERSION
+    if not (has_changed or has_new_rules):
+        return False
+    async with engine.begin() as connection:
         if has_changed:
             await _requeue_all(connection, trust)
         if has_new_rules:
             await _review_links(connection, trust, now)
-        if has_changed or has_new_rules:
-            row = insert(POLICIES).values(vpd=trust.vpd, **values)
-            await connection.execute(row.on_conflict_do_update(index_elements=["vpd"], set_=values))
+        row = insert(POLICIES).values(vpd=trust.vpd, **values)
+        await connection.execute(row.on_conflict_do_update(index_elements=["vpd"], set_=values))
     return has_changed
 
 

@@ -20,6 +20,7 @@ from services.outbound.sync.execute import admit_and_execute, execute
 from services.outbound.sync.linking import AccountLinker
 from services.outbound.sync.reader import AccountReader
 from services.outbound.sync.takeover import AccountTakeover, TakeoverOutcome
+from shared.db.engine import autocommit
 
 Decisions = dict[str, AccountDecision]
 
@@ -47,7 +48,7 @@ class AccountSync(SyncWorker):
             return linked
         rows = await self._load(AccountSelection.PENDING)
         if not rows:
-            return await self._check_addresses()
+            return 0
         kept_open = await self._context.keep_accounts_open()  # leavers may have arrived during this pass
         if kept_open:
             return kept_open
@@ -98,11 +99,11 @@ class AccountSync(SyncWorker):
             async with self._work.engine.begin() as connection:
                 await account_store.apply(connection, self._vpd, Transition.START_SUSPENSION, closing, day=day)
 
-    async def _check_addresses(self) -> int:
+    async def check_addresses(self) -> int:
         """Queue those whose address is newly shared or their own. It reads everyone, so it follows the last batch."""
         if self._are_addresses_checked:
             return 0
-        async with self._work.engine.begin() as connection:
+        async with autocommit(self._work.engine) as connection:
             requeued = await account_store.requeue_changed_addresses(connection, self._vpd)
         self._are_addresses_checked = True
         self._are_suspensions_judged = False

@@ -15,6 +15,7 @@ from services.outbound.store.to_lms import delivery_store
 from services.outbound.sync.context import SyncWorker
 from services.outbound.sync.execute import execute_known
 from shared.config import TrustConfig
+from shared.db.engine import autocommit
 from shared.lms.assignment_port import SupportsAssignmentRemoval
 from shared.lms.registry import get_driver
 
@@ -26,7 +27,7 @@ log = structlog.get_logger(__name__)
 
 async def apply_earlier_default(engine: AsyncEngine, trust: TrustConfig) -> TrustConfig:
     """Return the settings for a trust's drivers: one that assigned people before 0.4 goes on until it chooses."""
-    async with engine.begin() as connection:
+    async with autocommit(engine) as connection:
         has_assigned = await assignment_store.settle_assigned_before(connection, trust)
     if not (has_assigned and trust.lms.is_assigning_unset):
         return trust
@@ -77,7 +78,7 @@ class AssignmentRemover(SyncWorker):
             await self._context.holds.apply_limits(HoldKind.ASSIGNMENT_REMOVALS, removals)
         else:
             self._found_none_on = today
-        async with self._work.engine.begin() as connection:
+        async with autocommit(self._work.engine) as connection:
             await assignment_store.record_listing(connection, self._vpd, today)
 
     async def _remove_approved(self) -> int:

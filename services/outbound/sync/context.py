@@ -1,10 +1,12 @@
 """One trust's LMS, as every step of a sync pass needs it."""
 
+from __future__ import annotations
+
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
+from typing import TYPE_CHECKING
 
-from services.outbound.holds.trust_holds import TrustHolds
 from services.outbound.lms.directory import Directory
 from services.outbound.lms.drivers import LmsDrivers
 from services.outbound.model.accounts import AccountRow
@@ -15,6 +17,9 @@ from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.lms.linking_port import ExistingJob, SupportsJobAdoption, SupportsLinks, SupportsLoginMessages
 from shared.lms.writer_port import AccountSearchCriteria, Candidate, ListingUnsupportedError
+
+if TYPE_CHECKING:
+    from services.outbound.holds.trust_holds import TrustHolds
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,6 +35,8 @@ class SyncContext:
     @property
     def holds(self) -> TrustHolds:
         """The trust's holds."""
+        from services.outbound.holds.trust_holds import TrustHolds  # noqa: PLC0415
+
         return TrustHolds(self.work, self.trust)
 
     async def keep_accounts_open(self) -> int:

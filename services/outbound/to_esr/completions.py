@@ -12,7 +12,6 @@ from typing import Final
 
 import structlog
 
-from services.outbound.holds.trust_holds import TrustHolds
 from services.outbound.model.completions import BUILT_IN_INTERFACE
 from services.outbound.model.esr_interface import describe_interface
 from services.outbound.model.holds import HoldKind
@@ -21,12 +20,12 @@ from services.outbound.store.holds import surge_store
 from services.outbound.store.locks import WRITE_LOCK, trust_lock
 from services.outbound.store.to_esr import completion_store
 from services.outbound.store.to_esr.completion_store import WITHHELD_CODE
-from services.outbound.to_esr.delivery import CompletionFileDelivery
-from services.outbound.to_esr.file_builder import CompletionFileBuilder
+from services.outbound.to_esr.delivery import HAS_PENDING_FILES, CompletionFileDelivery
 from services.outbound.to_esr.sequence_guard import SequenceGuard
 from shared.common.transient_errors import get_error_code, is_database_error, is_transient
 from shared.config import TrustConfig
 from shared.db.conditions import ALWAYS, NEVER, any_of, check_condition, has_rows
+from shared.db.engine import autocommit
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
 from shared.esr.profile import Profile
@@ -77,6 +76,17 @@ class CompletionFileService:
         """Return the SQL condition under which ``deliver`` has something to do."""
         return ALWAYS if self.numbers.unchecked else self._delivery.get_condition()
 
+    async def skip_empty_cut_off(self, vpd: str, day: int) -> bool:
+        """Mark a day's (yyyymmdd) cut-off as done if there is nothing to write or deliver. Return whether so."""
+        condition = any_of(_build_work_condition(vpd, self._policy_hashes[vpd]), HAS_PENDING_FILES)
+        async with self._work.reading() as connection:
+            if await check_condition(connection, condition, self._work.clock.now()):
+                return False
+        await self.numbers.check_trust(vpd)
+        async with autocommit(self._work.engine) as connection:
+            await counter_store.set_counter(connection, vpd, "cut_off", day, only_up=True)
+        return True
+
     async def rerun_cut_off(self, vpd: str, day: int) -> int:
         """Rerun a day's (yyyymmdd) cut-off, writing only what it missed.
 
@@ -94,6 +104,8 @@ class CompletionFileService:
         With ``once_on``, do nothing if that day's (yyyymmdd) cut-off is done, which it is once its last file is
         written. Completions wait if the profile has no completion file, as with Generic Outbound.
         """
+        from services.outbound.to_esr.file_builder import CompletionFileBuilder  # noqa: PLC0415
+
         kind = self._profiles[vpd].completion_kind
         if kind is None:
             return 0
@@ -156,6 +168,8 @@ class CompletionFileService:
         return True
 
     async def _apply_limits(self, trust: TrustConfig) -> None:
+        from services.outbound.holds.trust_holds import TrustHolds  # noqa: PLC0415
+
         holds = TrustHolds(self._work, trust)
         await holds.apply_limits(HoldKind.ESR_WITHDRAWALS)
         await holds.apply_limits(HoldKind.ESR_COMPLETIONS)

@@ -20,6 +20,7 @@ from shared import events
 from shared.common.atomic_files import write_atomically
 from shared.config import TrustConfig
 from shared.db.conditions import ALWAYS, has_rows
+from shared.db.engine import autocommit
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import StorageUnavailableError, TransportConflictError
 from shared.esr.profile import Profile
@@ -31,6 +32,8 @@ PUBLISH_BATCH_SIZE: Final = 2_000
 """Records published in one transaction."""
 
 _CURSOR_SEPARATOR: Final = "\x1f"
+
+HAS_PENDING_FILES: Final = has_rows("outbound.outfiles", "NOT announced")
 
 log = structlog.get_logger(__name__)
 
@@ -53,7 +56,7 @@ class CompletionFileDelivery:
         """Return the SQL condition under which ``run`` has something to deliver or to purge."""
         today = self._work.clock.now().toordinal()
         is_purged = all(self._purged_on.get(vpd) == today for vpd in self._trusts)
-        return has_rows("outbound.outfiles", "NOT announced") if is_purged else ALWAYS
+        return HAS_PENDING_FILES if is_purged else ALWAYS
 
     async def run(self, only: str = "") -> int:
         """Deliver the pending files of one trust or all. Return the number of steps taken."""
@@ -139,7 +142,7 @@ class CompletionFileDelivery:
         now = self._work.clock.now()
         if self._purged_on.get(trust.vpd) == now.toordinal():
             return
-        async with self._work.engine.begin() as connection:
+        async with autocommit(self._work.engine) as connection:
             await outfile_store.purge_content(connection, trust.vpd, now - timedelta(days=trust.archive_days))
         self._purged_on[trust.vpd] = now.toordinal()
 

@@ -1,11 +1,13 @@
 """Keeps the numbering of files and references ahead of what ESR has received."""
 
+from __future__ import annotations
+
 import asyncio
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime
 from pathlib import Path
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import structlog
 from sqlalchemy.ext.asyncio import AsyncConnection
@@ -15,11 +17,13 @@ from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.store.locks import WRITE_LOCK, trust_lock
 from services.outbound.store.to_esr import outfile_store
 from shared.config import TrustConfig
-from shared.contracts.outbound import FileNumbering
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError, FileRefusedError, StorageUnavailableError
 from shared.esr.profile import Profile
 from shared.network.transport.sent_files import SentFileMarker, build_sent_marker, find_last_sent_file, record_sent_file
+
+if TYPE_CHECKING:
+    from shared.contracts.outbound import FileNumbering
 
 REFERENCES_SKIPPED_PER_FILE: Final = 1_000_000
 """More than a file can hold (``completions.rows_per_file``), so more than any lost file used."""
@@ -48,12 +52,23 @@ class SequenceGuard:
     async def check_at_startup(self) -> None:
         """Compare the folders with the database once after startup, so that a restore is reported at once."""
         for vpd in sorted(self.unchecked):
-            async with trust_lock(self._work.engine, WRITE_LOCK, vpd) as acquired:
-                if acquired:  # otherwise a file is being written, and its writer has already checked
-                    with suppress(StorageUnavailableError):  # the trust's next file reports it, and others go on
-                        async with self._work.engine.begin() as connection:
-                            await self.catch_up(connection, vpd)
+            with suppress(StorageUnavailableError):  # the trust's next file reports it, and others go on
+                await self.check_trust(vpd)
             self.unchecked.discard(vpd)
+
+    async def check_trust(self, vpd: str) -> None:
+        """Compare a trust's folder with the database. Raises StorageUnavailableError."""
+        if await self._find_last_sent(vpd) is None:
+            return
+        async with trust_lock(self._work.engine, WRITE_LOCK, vpd) as acquired:
+            if acquired:  # otherwise a file is being written, and its writer has already checked
+                async with self._work.engine.begin() as connection:
+                    await self.catch_up(connection, vpd)
+
+    async def _find_last_sent(self, vpd: str) -> SentFileMarker | None:
+        return await asyncio.to_thread(
+            find_last_sent_file, self._files / vpd, self._profiles[vpd], self._kinds[vpd].code
+        )
 
     async def catch_up(self, connection: AsyncConnection, vpd: str) -> None:
         """Continue after the last file sent, if the database lacks it. The caller must hold the trust's lock.
@@ -62,9 +77,7 @@ class SequenceGuard:
         """
         # Read the folder first: a file is committed before it appears there, so the database then has any replica's
         # newest.
-        sent_file = await asyncio.to_thread(
-            find_last_sent_file, self._files / vpd, self._profiles[vpd], self._kinds[vpd].code
-        )
+        sent_file = await self._find_last_sent(vpd)
         if sent_file is None or not await _advance_past(connection, vpd, sent_file, self._work.clock.now()):
             return
         log.warning("database is behind the files sent, skipping used numbers", vpd=vpd, file=sent_file.name)
@@ -76,6 +89,8 @@ class SequenceGuard:
 
         Raises DecisionError if the name is not a numbered file, or its number is already used.
         """
+        from shared.contracts.outbound import FileNumbering  # noqa: PLC0415
+
         sent_file, kind = self._parse_sent_file(vpd, name, until)
         now = self._work.clock.now()
         async with trust_lock(self._work.engine, WRITE_LOCK, vpd) as acquired, self._work.engine.begin() as connection:

@@ -3,9 +3,11 @@
 One transaction therefore hides a person from every service, and one lets them back in.
 """
 
+from __future__ import annotations
+
 from collections.abc import Collection, Iterable
 from datetime import date, timedelta
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from sqlalchemy import delete, exists, func, select, text, update
 from sqlalchemy.dialects.postgresql import insert
@@ -14,9 +16,11 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from shared.db.conditions import has_rows, one_of
 from shared.db.releases import SERVICES
 from shared.platform.erasure import history
-from shared.platform.erasure.rules import Tombstone
 from shared.settings.schema import ERASED_PEOPLE
 from shared.settings.schema import ERASURE_TASKS as TASKS
+
+if TYPE_CHECKING:
+    from shared.platform.erasure.rules import Tombstone
 
 FIRST_SERVICE: Final = "people"
 """The others wait for it, because it cancels the erasure of someone who has been rehired since the request."""
@@ -65,6 +69,8 @@ async def has_erasures(connection: AsyncConnection, vpds: Collection[str]) -> bo
 
 async def find(connection: AsyncConnection, keys: Iterable[PersonKey]) -> dict[PersonKey, Tombstone]:
     """Return the tombstones of those of these people who are erased. Case is ignored, as in non-staff references."""
+    from shared.platform.erasure.rules import Tombstone  # noqa: PLC0415
+
     distinct = list(set(keys))
     if not distinct:
         return {}

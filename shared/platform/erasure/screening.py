@@ -27,7 +27,10 @@ _CONTESTED = (
     "the ID is an erased person's, and this may be someone else, who would get their LMS account and training. Give "
     "someone else an ID of their own. If it is the same person, run 'esrbridge people readmit' and replay the record"
 )
-_FILE_COMPLETED = events.NAMES[events.FileCompleted]
+_NAMING_NOBODY = {
+    events.NAMES[event]
+    for event in (events.FileCompleted, events.SourcesApplied, events.LmsChecked, events.AssignmentsRead)
+}
 
 log = structlog.get_logger(__name__)
 
@@ -123,7 +126,7 @@ class MessageScreen:
         return on_events
 
     async def _screen(self, messages: Sequence[Message]) -> Sequence[Message | RecordError | None]:
-        if all(message.type == _FILE_COMPLETED for message in messages):  # which names nobody
+        if all(message.type in _NAMING_NOBODY for message in messages):
             return messages
         vpds = {message.vpd for message in messages}
         async with self._work.reading() as connection:

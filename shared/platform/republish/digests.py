@@ -103,14 +103,16 @@ SHARES: Final = (
 )
 
 
-async def load_digests(connection: AsyncConnection, service: str, vpd: str) -> Digests:
-    """Return a service's side of every share, from one snapshot."""
+async def load_digests(connection: AsyncConnection, service: str, vpd: str, unless: str) -> Digests | None:
+    """Return a service's side of every share, from one snapshot, or None if the SQL condition ``unless`` holds."""
     sides = {
         share.name: rows for share in SHARES for rows in (share.expected, share.found_in) if rows.service == service
     }
     distinct = list(dict.fromkeys(sides.values()))
-    query = text(f"SELECT {', '.join(map(_select_digests, distinct))}")
-    values = (await connection.execute(query, {"vpd": vpd})).one()
+    query = text(f"SELECT {', '.join(map(_select_digests, distinct))} WHERE NOT {unless}")
+    values = (await connection.execute(query, {"vpd": vpd})).first()
+    if values is None:
+        return None
     return {name: values[distinct.index(rows)] or b"" for name, rows in sides.items()}
 
 

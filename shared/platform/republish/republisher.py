@@ -11,12 +11,12 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final, Protocol
 
 import structlog
-from sqlalchemy import MetaData, Row, delete, select, text, update
+from sqlalchemy import MetaData, Row, delete, select, update
 from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from shared.config import TrustConfig
-from shared.db.conditions import ALWAYS, NEVER, any_of, check_condition, has_rows
+from shared.db.conditions import ALWAYS, NEVER, any_of, check_condition, has_rows, has_trust_rows
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.messaging.broker import Broker
 from shared.messaging.consumer import BUSY_MESSAGES
@@ -65,7 +65,7 @@ class StateRepublisher:
         self._is_pending = any_of(has_rows(self._table.fullname), is_marked)
         # A queue's depth counts a bundle of events as one message, but its row stays in the outbox until it is handled.
         has_unpublished = has_rows(f"{work.service}.outbox", "vpd = :vpd AND published_at IS NULL")
-        self._is_publishing = text(f"SELECT {any_of(has_rows(self._table.fullname, 'vpd = :vpd'), has_unpublished)}")
+        self._is_publishing = any_of(has_trust_rows(self._table.fullname), has_unpublished)
 
     def get_condition(self) -> str:
         """Return the SQL condition under which ``run`` has something to do."""
@@ -88,9 +88,7 @@ class StateRepublisher:
         if sum([await self._broker.depth(queue) for queue in queues]) > BUSY_MESSAGES:
             return None
         async with self._work.reading() as connection:
-            if await connection.scalar(self._is_publishing, {"vpd": vpd}):
-                return None
-            return await load_digests(connection, self._work.service, vpd)
+            return await load_digests(connection, self._work.service, vpd, unless=self._is_publishing)
 
     async def run(self) -> int:
         """Check the broker's marker, then republish one page; return 1 if there was one."""

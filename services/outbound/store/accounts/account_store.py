@@ -15,6 +15,7 @@ from services.outbound.store.schema import USES_ADDRESS
 from shared.codes import AccountCode
 from shared.config import TrustConfig
 from shared.db.bulk import to_json
+from shared.db.engine import autocommit
 
 
 class Transition(Enum):
@@ -181,7 +182,7 @@ async def restore_erased_suspensions(
 
 async def remember_lms_ids(engine: AsyncEngine, vpd: str) -> None:
     """Copy the LMS's own keys to the written accounts, so that an account is recognised if its idnumber changes."""
-    async with engine.begin() as connection:
+    async with autocommit(engine) as connection:
         await connection.execute(_REMEMBER_LMS_IDS, {"vpd": vpd})
 
 

@@ -5,10 +5,12 @@ happens to the person later. Its column ``handover`` holds what it needs to get 
 gets ``inherited``, so that it never has to read the old trust's rows again.
 """
 
+from __future__ import annotations
+
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
 from datetime import date
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 from sqlalchemy import text
@@ -20,9 +22,11 @@ from services.outbound.model.matches import StoredMatch
 from services.outbound.model.mergers import FormerOwner, PendingHandover, Transfer
 from shared.config import TrustConfig
 from shared.db.bulk import build_unnest, execute_bulk, to_columns
-from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.events import Person
 from shared.lms.writer_port import JobAssignment
+
+if TYPE_CHECKING:
+    from shared.db.unit_of_work import UnitOfWorkFactory
 
 
 async def load_former_owners(

@@ -4,10 +4,12 @@ Nothing is pending until its source file is fully accounted for. An operation wi
 outcome can be looked up.
 """
 
+from __future__ import annotations
+
 from collections.abc import AsyncIterator, Collection, Mapping, Sequence
 from datetime import datetime
 from enum import StrEnum
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 from sqlalchemy import Row, TextClause, text
@@ -37,8 +39,10 @@ from services.outbound.store.conditions import (
 from services.outbound.store.schema import REFUSED_LEARNING, UNWANTED_IN_LMS
 from shared.config import TrustConfig
 from shared.db.conditions import any_of, has_rows
-from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.lms.writer_port import Account
+
+if TYPE_CHECKING:
+    from shared.db.unit_of_work import UnitOfWorkFactory
 
 HAS_PENDING: Final = any_of(
     has_rows("outbound.accounts", "dirty"),

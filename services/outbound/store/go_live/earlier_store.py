@@ -3,9 +3,11 @@
 A record is stored before its write is sent, so a crash can leave one too many but never one too few.
 """
 
+from __future__ import annotations
+
 from collections import defaultdict
 from collections.abc import Collection, Sequence
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 from sqlalchemy import select, text
@@ -13,9 +15,11 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.changes import EarlierValue, ReplacedBy
 from services.outbound.store.schema import EARLIER_VALUES
-from shared.contracts.reconciliation import OverwriteQuery
 from shared.db.bulk import build_bulk_insert, execute_bulk, to_json
 from shared.db.conditions import one_of
+
+if TYPE_CHECKING:
+    from shared.contracts.reconciliation import OverwriteQuery
 
 
 async def record(connection: AsyncConnection, vpd: str, cause: ReplacedBy, values: Sequence[EarlierValue]) -> None:

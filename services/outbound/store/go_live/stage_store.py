@@ -1,8 +1,10 @@
 """Queries for the approved stages: whom they cover, their progress and rollback, and what a plan cannot know yet."""
 
+from __future__ import annotations
+
 from collections.abc import Collection, Sequence
 from datetime import date, datetime
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 from sqlalchemy import Row, select, text
@@ -22,11 +24,13 @@ from services.outbound.store.conditions import (
 from services.outbound.store.schema import COMPLETION_CASES, REFUSED_LEARNING, STAGES
 from services.outbound.store.to_esr.completion_store import MAY_BE_SENT
 from shared.config import TrustConfig
-from shared.contracts.plan import Organisation
 from shared.contracts.post_gaps import describe_missing
 from shared.errors import DecisionError
 from shared.lms.files.plausible import FIRST_PLAUSIBLE_DAY
 from shared.lms.writer_port import ObservedTraining
+
+if TYPE_CHECKING:
+    from shared.contracts.plan import Organisation
 
 
 async def load_stages(connection: AsyncConnection, vpd: str) -> dict[Stage, StoredStage]:
@@ -48,6 +52,8 @@ async def save_stage(
 
 async def list_organisations(connection: AsyncConnection, vpd: str) -> list[Organisation]:
     """Return the organisations that ESR has described or that someone works in, by name."""
+    from shared.contracts.plan import Organisation  # noqa: PLC0415
+
     return [Organisation(**row) for row in (await connection.execute(_ORGANISATIONS, {"vpd": vpd})).mappings()]
 
 

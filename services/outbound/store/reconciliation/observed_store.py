@@ -15,6 +15,7 @@ from services.outbound.model.keys import make_idnumber
 from services.outbound.store.schema import OBSERVED_ACCOUNTS, OBSERVED_TRAINING
 from shared.db.bulk import to_json
 from shared.db.conditions import one_of
+from shared.db.engine import autocommit
 from shared.lms.writer_port import Candidate, ObservedTraining
 
 ListingPart = Literal["accounts", "training"]
@@ -30,16 +31,15 @@ async def store_listing(
     """Replace the observed state of all people, or of ``people``. If reading fails, it is left as it was."""
 
     async def run(statement: TextClause, **params: object) -> None:
-        async with engine.begin() as connection:
+        async with autocommit(engine) as connection:
             await connection.execute(statement, {"vpd": vpd, **params})
 
-    await run(_CLEAR_PAGES)  # left by a process that died
     try:
         number = 0
         async for page in pages:
             number += 1
             await run(_STAGE, number=number, items=to_json(page))
-        await run(_MERGE[part], prefix=make_idnumber(vpd, ""), people=people)
+        await run(_MERGE[part], prefix=make_idnumber(vpd, ""), people=people, pages=number)
     except BaseException:
         await run(_CLEAR_PAGES)
         raise
@@ -47,10 +47,10 @@ async def store_listing(
 
 def _build_merge(table: str, column: str, aggregate: str) -> TextClause:
     return text(f"""
-WITH pages AS (DELETE FROM outbound.observed_pages WHERE vpd = :vpd RETURNING items), listed AS MATERIALIZED (
+WITH pages AS (DELETE FROM outbound.observed_pages WHERE vpd = :vpd RETURNING number, items), listed AS MATERIALIZED (
     SELECT substr(item->>'idnumber', length(CAST(:prefix AS text)) + 1) AS person_id, {aggregate} AS value
     FROM pages p, jsonb_array_elements(p.items) AS item
-    WHERE starts_with(item->>'idnumber', :prefix) AND NOT EXISTS (
+    WHERE p.number <= :pages AND starts_with(item->>'idnumber', :prefix) AND NOT EXISTS (
         SELECT FROM settings.erased_people e WHERE e.vpd = :vpd
         AND e.person_id = substr(item->>'idnumber', length(CAST(:prefix AS text)) + 1)) GROUP BY 1
 ), changed AS MATERIALIZED (
@@ -99,7 +99,9 @@ _MERGE: Final = {
 
 _STAGE: Final = text(
     "INSERT INTO outbound.observed_pages (vpd, number, items) "
-    "VALUES (:vpd, :number, CAST(CAST(:items AS text) AS jsonb))"
+    "VALUES (:vpd, :number, CAST(CAST(:items AS text) AS jsonb)) "
+    "ON CONFLICT (vpd, number) DO UPDATE SET items = excluded.items"
 )
+"""A process that died may have left pages. Those that are not overwritten are deleted unread by the merge."""
 
 _CLEAR_PAGES: Final = text("DELETE FROM outbound.observed_pages WHERE vpd = :vpd")

@@ -17,13 +17,7 @@ MAX_FAILURES: Final = 10
 
 async def request(connection: AsyncConnection, vpd: str, now: datetime, *, is_dry_run: bool = False) -> int:
     """Request a run and return its number. An identical request that has not started yet is reused."""
-    await site_store.ensure_site(connection, vpd)
-    same = update(RECONCILIATIONS).filter_by(vpd=vpd, is_dry_run=is_dry_run, state="requested", failures=0)
-    number = await connection.scalar(same.values(requested_at=now).returning(_C.number))
-    if number:
-        return int(number)
-    row = RECONCILIATIONS.insert().values(vpd=vpd, is_dry_run=is_dry_run, state="requested", requested_at=now)
-    return int((await connection.execute(row.returning(_C.number))).scalar_one())
+    return int(await connection.scalar(_REQUEST, {"vpd": vpd, "now": now, "is_dry_run": is_dry_run}))
 
 
 async def was_requested_since(connection: AsyncConnection, vpd: str, since: datetime) -> bool:
@@ -94,6 +88,17 @@ async def _find(
 
 _C: Final = RECONCILIATIONS.c
 
+
+_REQUEST: Final = text(f"""
+WITH site AS ({site_store.ENSURE_SITE}), reused AS (
+    UPDATE outbound.reconciliations SET requested_at = :now
+    WHERE vpd = :vpd AND is_dry_run = :is_dry_run AND state = 'requested' AND failures = 0 RETURNING number
+), added AS (
+    INSERT INTO outbound.reconciliations (vpd, is_dry_run, state, requested_at)
+    SELECT :vpd, :is_dry_run, 'requested', :now WHERE NOT EXISTS (SELECT FROM reused) RETURNING number
+)
+SELECT number FROM reused UNION ALL SELECT number FROM added
+""")
 
 _START: Final = text("""
 UPDATE outbound.reconciliations SET failures = failures + 1,

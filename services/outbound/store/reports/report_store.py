@@ -1,5 +1,7 @@
 """What operators read about accounts: counts, and everything that needs attention."""
 
+from __future__ import annotations
+
 from collections.abc import Collection, Sequence
 from datetime import date, datetime
 from typing import TYPE_CHECKING, Final
@@ -22,16 +24,15 @@ from services.outbound.store.schema import (
 from services.outbound.store.to_lms import site_store
 from shared.common.clock import LONDON
 from shared.config import TrustConfig
-from shared.contracts.base import PersonLabel
-from shared.contracts.erasure import AWAITS_SUSPENSION
 from shared.contracts.issues import GRACE_PERIOD, Issue, IssueKind, merge_issues
 from shared.db.conditions import any_of, has_rows
 from shared.errors import LmsBusyError
 from shared.platform.erasure.findings import Findings
-from shared.platform.subject_access import DataSubject
 
 if TYPE_CHECKING:  # a quiet night does not load this contract
+    from shared.contracts.base import PersonLabel
     from shared.contracts.starters import AccountStatus
+    from shared.platform.subject_access import DataSubject
 
 
 async def count_by_state(connection: AsyncConnection, vpd: str) -> dict[str, dict[str, int]]:
@@ -54,7 +55,7 @@ async def count_pending_decisions(connection: AsyncConnection, vpd: str) -> dict
 
 async def load_starter_statuses(
     connection: AsyncConnection, vpd: str, first: date, last: date
-) -> "dict[str, AccountStatus]":
+) -> dict[str, AccountStatus]:
     """Return the status of the accounts of applicants, and of those hired in a period, by person ID."""
     params = {"vpd": vpd, "first": first.isoformat(), "last": last.isoformat()}
     return {row.person_id: row.status for row in await connection.execute(_STATUSES, params)}
@@ -64,6 +65,8 @@ async def load_labels(
     connection: AsyncConnection, vpd: str, person_ids: Collection[str], *, reveal: bool
 ) -> dict[str, PersonLabel]:
     """Return a label for every person ID. It has a name only with ``reveal``, and is empty for an unknown person."""
+    from shared.contracts.base import PersonLabel  # noqa: PLC0415
+
     labels = dict.fromkeys(person_ids, PersonLabel(name="", ward=""))
     for row in await connection.execute(_LABELS, {"vpd": vpd, "people": list(labels)}):
         labels[row.person_id] = PersonLabel(name=row.name if reveal else "", ward=row.ward)
@@ -94,6 +97,8 @@ async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig]
 
 async def inspect_erasure(connection: AsyncConnection, subject: DataSubject) -> Findings:
     """Find what would be left undone. After an erasure, nothing would suspend the account or send the completions."""
+    from shared.contracts.erasure import AWAITS_SUSPENSION  # noqa: PLC0415
+
     findings = Findings()
     params = {"vpd": subject.vpd, "people": subject.person_ids}
     for row in await connection.execute(_ERASURE_ACCOUNTS, params):

@@ -17,6 +17,7 @@ from services.outbound.store.accounts.account_store import RETRY_ACCOUNTS, RETRY
 from services.outbound.store.accounts.people_store import HAS_REFUSALS
 from services.outbound.store.conditions import build_retry
 from services.outbound.store.schema import REFUSED_LEARNING
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.lms.writer_port import SupportsDeferredResults
 
 SyncPart = Literal["accounts", "jobs", "learning"]
@@ -25,18 +26,20 @@ DAILY_SAMPLE_SIZE: Final = 100
 """Refusals retried per code each day. A trust may have thousands that nobody intends to fix."""
 
 
-async def retry_sample(connection: AsyncConnection, vpd: str, site: LmsDrivers) -> None:
+async def retry_sample(work: UnitOfWorkFactory, vpd: str, site: LmsDrivers) -> None:
     """Retry a sample of the refusals for each code.
 
     Drivers with deferred results are skipped, because a retry would look successful every day until the import ran.
     They wait for an operator's retry.
     """
-    if not await connection.scalar(HAS_REFUSALS, {"vpd": vpd}):
-        return
+    async with work.reading() as connection:
+        if not await connection.scalar(HAS_REFUSALS, {"vpd": vpd}):
+            return
     drivers: dict[SyncPart, object] = {"accounts": site.accounts, "jobs": site.jobs, "learning": site.learning}
-    for part, driver in drivers.items():
-        if not isinstance(driver, SupportsDeferredResults):
-            await _requeue(connection, vpd, part, some=DAILY_SAMPLE_SIZE)
+    async with work.engine.begin() as connection:
+        for part, driver in drivers.items():
+            if not isinstance(driver, SupportsDeferredResults):
+                await _requeue(connection, vpd, part, some=DAILY_SAMPLE_SIZE)
 
 
 async def retry_all(connection: AsyncConnection, vpd: str) -> None:

@@ -21,6 +21,7 @@ from services.outbound.store.schema import OPEN_PLAN, OPEN_RUN, SITE_MEMORY, SIT
 from shared.config import TrustConfig
 from shared.db.bulk import build_bulk_insert, execute_bulk, to_json
 from shared.db.conditions import any_of, has_rows
+from shared.db.engine import autocommit
 from shared.lms.driver_state import StateEntries
 from shared.lms.writer_port import Account, Finding, SiteProblem
 
@@ -125,7 +126,7 @@ async def get_error(connection: AsyncConnection, vpd: str) -> str:
 
 async def ensure_site(connection: AsyncConnection, vpd: str) -> None:
     """Give a site its row before a plan or a run is requested, because the open ones are loaded with its state."""
-    await connection.execute(_ENSURE_SITE, {"vpd": vpd})
+    await connection.execute(text(ENSURE_SITE), {"vpd": vpd})
 
 
 async def end_backoff(connection: AsyncConnection, vpd: str) -> None:
@@ -174,7 +175,7 @@ class DriverStateStorage:
 
     async def load(self) -> StateEntries:
         """Return all entries."""
-        async with self._engine.connect() as connection:
+        async with autocommit(self._engine) as connection:
             return {row.key: row.said for row in await connection.execute(_LOAD_MEMORY, self._scope)}
 
     async def save(self, changed: StateEntries) -> None:
@@ -223,7 +224,7 @@ WHERE t.vpd = ANY(CAST(:with_runs AS text[])) OR (SELECT true FROM outbound.acco
     WHERE a.vpd = t.vpd AND a.dirty AND a.seen IS NULL AND a.matched = '' ORDER BY a.file_no LIMIT 1)
 """)
 
-_ENSURE_SITE: Final = text(
+ENSURE_SITE: Final = (
     "INSERT INTO outbound.sites (vpd, calls_until) VALUES (:vpd, clock_timestamp()) ON CONFLICT DO NOTHING"
 )
 _RENEW: Final = text("""
