@@ -1,9 +1,6 @@
 """Entry point of the ``esrbridge`` CLI, which is documented in ``docs/cli.md``."""
 
-import atexit
-import gc
 import importlib
-import os
 from collections.abc import Callable, Iterator, Mapping
 from copy import copy
 from functools import cache
@@ -13,12 +10,11 @@ import typer
 from typer.core import TyperCommand, TyperGroup
 from typer.main import get_command, get_group
 
+from esrbridge.startup import speed_up_imports
 from shared.common.upgrade import RELEASE
 
 if TYPE_CHECKING:
     from shared.contracts.command import Command
-
-ALLOCATIONS_BEFORE_FIRST_COLLECTION: Final = 500_000
 
 MENU: Final = {
     "Set up a trust": {
@@ -251,18 +247,7 @@ def main(
 
 def run() -> None:
     """Run the command line as this process's program."""
-    # Otherwise a quarter of a short command's time goes on looking for garbage among the modules that it imports.
-    usual_thresholds = gc.get_threshold()
-
-    def freeze_imports(*_: object) -> None:
-        gc.callbacks.remove(freeze_imports)
-        gc.freeze()
-        gc.set_threshold(*usual_thresholds)
-
-    gc.set_threshold(ALLOCATIONS_BEFORE_FIRST_COLLECTION)
-    gc.callbacks.append(freeze_imports)
-    atexit.register(gc.freeze)
-    os.environ.setdefault("PYDANTIC_DISABLE_PLUGINS", "1")  # the search reads every installed package's metadata
+    speed_up_imports()
     app()
 
 
