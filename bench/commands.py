@@ -5,6 +5,7 @@ Each release has its own trust on the simulated Totara. They take turns, so that
 
 import argparse
 import ctypes
+import json
 import os
 import subprocess
 import sys
@@ -22,19 +23,12 @@ from shared.common.clock import LONDON, FixedClock
 from tests.acceptance.simulated_totara import open_simulated_site
 from tests.acceptance.trust import FIRE, Trust
 
-BASELINE_RELEASE: Final = "e028b645"
+BASELINE_RELEASE: Final = "7635822a"
 PEOPLE: Final = 20
 PR_SET_CHILD_SUBREAPER: Final = 36
 
-_COUNTING_PROGRAM: Final = """
-import atexit, runpy, sys
-from sqlalchemy import Engine, event
-statements = []
-event.listen(Engine, "before_cursor_execute", lambda *_: statements.append(None))
-atexit.register(lambda: print(len(statements), file=sys.stderr))
-runpy.run_module("esrbridge.cli", run_name="__main__")
-"""
-"""Counts what the product sends, so not BEGIN, COMMIT or the driver's own set-up of a session."""
+COUNTING_PROGRAM: Final = REPO_ROOT / "bench" / "round_trips.py"
+CPU_SECONDS: Final = "processor seconds"
 
 
 class Side:
@@ -50,8 +44,8 @@ class Side:
             self._start_night()
             self._run("once", counts=False)
 
-    def measure_round(self, number: int, *, counts: bool) -> Iterator[tuple[str, float]]:
-        """Yield each command's statements if ``counts``, or else its CPU seconds. Counting would add to those."""
+    def measure_round(self, number: int, *, counts: bool) -> Iterator[tuple[str, dict[str, float]]]:
+        """Yield each command's round trips if ``counts``, or else its CPU seconds. Counting would add to those."""
         self._trust.esr.add(self._people[number % PEOPLE], FIRE, self._trust.ago(400 - number))
         self._start_night()
         yield "`once`, a night of one change", self._run("once", counts=counts)
@@ -64,17 +58,18 @@ class Side:
         clock.set(datetime.combine(clock.today() + timedelta(days=1), time(6), LONDON))
         self._trust.run_esr()
 
-    def _run(self, command: str, *, counts: bool) -> float:
-        program = [self._programs / "python", "-c", _COUNTING_PROGRAM] if counts else [self._programs / "esrbridge"]
+    def _run(self, command: str, *, counts: bool) -> dict[str, float]:
+        # -P, or the benchmarks beside that program could hide a module of the release.
+        program = [self._programs / "python", "-P", COUNTING_PROGRAM] if counts else [self._programs / "esrbridge"]
         now = f"{self._trust.clock.today()}T06:00"
         before = _read_busy_seconds()
-        # Not in this tree, or `python -c` would import its code instead of the release's.
         result = subprocess.run(
             [*program, command, ".", "--now", now], cwd=self._trust.folder, capture_output=True, text=True, check=False
         )
         if result.returncode:
             raise SystemExit(f"`{command}` exited with {result.returncode}:\n{result.stdout}{result.stderr}")
-        return float(result.stderr.split()[-1]) if counts else _read_busy_seconds() - before
+        busy_seconds = _read_busy_seconds() - before
+        return json.loads(result.stderr.splitlines()[-1]) if counts else {CPU_SECONDS: busy_seconds}
 
 
 def _read_busy_seconds() -> float:
@@ -95,7 +90,7 @@ def main() -> None:
     # PostgreSQL detaches from the command that starts it. As its new parent, this process is told its CPU time.
     if ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0):
         raise SystemExit("this benchmark needs Linux")
-    samples: dict[tuple[str, bool], dict[str, list[float]]] = defaultdict(lambda: defaultdict(list))
+    samples: dict[tuple[str, str], dict[str, list[float]]] = defaultdict(lambda: defaultdict(list))
     with ExitStack() as stack:
         sides = {
             name: Side(tree, Path(stack.enter_context(TemporaryDirectory())), stack) for name, tree in trees.items()
@@ -103,14 +98,15 @@ def main() -> None:
         for number in range(options.rounds + 1):
             counts = number == options.rounds
             for name, side in reversed(sides.items()) if number % 2 else sides.items():
-                for command, value in side.measure_round(number, counts=counts):
-                    samples[command, counts][name].append(value)
+                for command, values in side.measure_round(number, counts=counts):
+                    for measure, value in values.items():
+                        samples[command, measure][name].append(value)
             print(".", end="", file=sys.stderr, flush=True)
     print(f"\n| Command | Measure | {options.release} | now | Ratio |\n|---|---|---:|---:|---:|")
-    for (command, counts), by_side in samples.items():
+    for (command, measure), by_side in samples.items():
         old, new = (median(by_side[name]) for name in trees)
-        measure, digits = ("SQL statements", 0) if counts else ("CPU seconds", 2)
-        print(f"| {command} | {measure} | {old:.{digits}f} | {new:.{digits}f} | {new / old:.2f} |")
+        if old:
+            print(f"| {command} | {measure} | {old:.3g} | {new:.3g} | {new / old:.2f} |")
 
 
 if __name__ == "__main__":

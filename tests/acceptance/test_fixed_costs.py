@@ -3,14 +3,27 @@
 from contextlib import contextmanager
 
 import pytest
-from sqlalchemy import Engine, event
 
-from esrbridge.embedded import Bridge
+from bench.round_trips import LMS_CALLS, ROUND_TRIPS, STATEMENTS, count_round_trips
+from esrbridge.embedded import Bridge, open_bridge
+from esrbridge.folder import CONFIG
+from shared.config import load_config
 from tests.acceptance.trust import FIRE, account, open_trust
 from tests.support.cli import run_cli_process
 from tests.support.skipped_tasks import run_until_idle
 
-UNNEEDED_PACKAGES = {"alembic", "apprise", "asyncssh", "fastapi", "jinja2", "ldap3", "sandbox", "uvicorn"}
+UNNEEDED_PACKAGES = {
+    "alembic",
+    "apprise",
+    "asyncssh",
+    "fastapi",
+    "jinja2",
+    "ldap3",
+    "sandbox",
+    "sqlalchemy.orm",
+    "pygments",
+    "uvicorn",
+}
 
 
 @pytest.fixture(scope="module")
@@ -23,32 +36,36 @@ def settled(tmp_path_factory):
 
 
 @contextmanager
-def limit_statements(limit):
-    statements = []
-
-    def record(_connection, _cursor, statement, *_):
-        statements.append(statement)
-
-    event.listen(Engine, "before_cursor_execute", record)
-    try:
+def limit_round_trips(*, statements, round_trips, lms_calls):
+    """These are budgets. Do not raise one for a feature that the trust does not use: give its task a ``when``."""
+    with count_round_trips() as counts:
         yield
-    finally:
-        event.remove(Engine, "before_cursor_execute", record)
-    assert 0 < len(statements) <= limit
+    assert 0 < counts[STATEMENTS] <= statements
+    assert counts[STATEMENTS] < counts[ROUND_TRIPS] <= round_trips
+    assert counts[LMS_CALLS] <= lms_calls
 
 
 def test_commands_do_not_query_features_that_are_not_in_use(settled, monkeypatch):
     trust, person = settled
     monkeypatch.setattr(Bridge, "until_idle", run_until_idle)
     trust.esr.add(person, FIRE, trust.ago(30))
-    with limit_statements(360):
+    with limit_round_trips(statements=275, round_trips=590, lms_calls=13):
         trust.run_nights()
     assert trust.lms.certified_on(account(person), "FIRE") == trust.ago(30)
     trust.run("once", "--json")  # reads back what that night wrote
-    with limit_statements(90):
+    with limit_round_trips(statements=72, round_trips=185, lms_calls=7):
         trust.run("once", "--json")
-    with limit_statements(25):
+    with limit_round_trips(statements=21, round_trips=45, lms_calls=0):
         trust.run("status", "--json")
+
+
+async def test_tasks_with_nothing_to_do_send_no_statement_of_their_own(settled):
+    trust, _ = settled
+    async with open_bridge(load_config(trust.folder / CONFIG), trust.folder, trust.clock) as bridge:
+        await run_until_idle(bridge)
+        with count_round_trips() as counts:
+            await run_until_idle(bridge)
+    assert (counts[STATEMENTS], counts[LMS_CALLS]) == (len(["the conditions", "again at the end", "the marks"]), 0)
 
 
 @pytest.mark.parametrize("command", ["once", "status"])
