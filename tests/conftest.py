@@ -20,9 +20,11 @@ pytest_plugins = [
     "tests.support.contracts",
     "tests.support.databases",
     "tests.support.embedded",
+    "tests.support.kept_sessions",
     "tests.support.scheduling",
     "tests.support.shortcuts",
     "tests.support.skipped_tasks",
+    "tests.support.sweeps",
     "tests.support.tiers",
 ]
 # Otherwise a failed assertion in a helper module does not show its values.

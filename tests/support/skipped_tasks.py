@@ -1,7 +1,7 @@
 """Makes every in-process run a test of its tasks' ``when`` conditions.
 
 A condition that is too narrow would leave work undone without any error. So once a bridge is idle, the tasks that it
-would skip are run anyway, and must find nothing to do.
+would skip are run anyway, and must find nothing to do. That is a sweep: the tasks take turns from night to night.
 """
 
 import re
@@ -12,7 +12,10 @@ from sqlalchemy import Engine, event
 
 from esrbridge.embedded import Bridge
 from shared.db.conditions import check_conditions
+from shared.db.engine import autocommit
+from tests.support.sweeps import choose_part
 
+PARTS = 5
 _WRITE = re.compile(r"\s*(INSERT|DELETE|UPDATE(?! outbound.sites SET kept_until))")  # renewing a lease is not work
 _WRITES = ContextVar("writes", default=None)
 run_until_idle = Bridge.until_idle
@@ -34,7 +37,8 @@ async def _run_and_check(bridge, on_progress=None, *, at_once=True):
         for part in bridge.components.values()
         for task in (*part.jobs, *part.when_idle)
     ]
-    async with bridge.database.connect() as connection:
+    tasks = choose_part(tasks, PARTS, f"{bridge.clock.today()} {bridge._count_handled()}")
+    async with autocommit(bridge.database) as connection:
         holds = await check_conditions(connection, [condition for *_, condition in tasks], bridge.clock.now())
     token = _WRITES.set(writes := [])
     try:

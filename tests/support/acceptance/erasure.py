@@ -5,6 +5,7 @@ import asyncio
 import asyncpg
 from sqlalchemy.engine import make_url
 
+from tests.support.kept_sessions import close_parked_sessions
 from tests.support.personal_data import connect_to_folder, search_tables
 
 ERASE = ("--yes", "--why", "request 17", "--json")
@@ -28,5 +29,6 @@ def copy_database(trust, source="", target=""):
         await connection.execute(f"CREATE DATABASE {target or url.database} TEMPLATE {source or url.database}")
         await connection.close()
 
+    close_parked_sessions()
     with connect_to_folder(trust.folder) as url:
         asyncio.run(copy(make_url(url)))
