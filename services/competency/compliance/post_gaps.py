@@ -10,6 +10,7 @@ from shared.config.compliance import ComplianceRule
 from shared.contracts.post_gaps import FACT_LABELS, GROUPING_FACTS, PostGaps
 
 _FACTS_BY_TRAIT_KIND: Final = {kinds[0]: fact for fact, kinds in TRAIT_KINDS.items() if fact in FACT_LABELS}
+_POST_PREFIXES: Final = tuple(f"{kind}:" for kind in _FACTS_BY_TRAIT_KIND)
 
 
 def find_missing_facts(individuals: Sequence[Individual]) -> set[str]:
@@ -55,7 +56,10 @@ def find_post_gaps(
 
 
 def _lacks_post(traits: Collection[str]) -> bool:
-    return EVERYONE in traits and not any(trait.partition(":")[0] in _FACTS_BY_TRAIT_KIND for trait in traits)
+    for trait in traits:
+        if trait.startswith(_POST_PREFIXES):
+            return False
+    return EVERYONE in traits
 
 
 def _list_required_facts(requirements: Requirements) -> list[set[str]]:

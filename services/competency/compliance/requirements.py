@@ -269,7 +269,9 @@ class Requirements:
         combined = 0
         for trait in traits:
             mask = self._expanded_masks.get(trait)
-            if mask is None:
+            if mask is None and trait.startswith("person:"):  # everyone has their own, and it implies no other
+                mask = self._masks.get(trait, 0)
+            elif mask is None:
                 mask = 0
                 for implied in self.expander.expand(trait):
                     mask |= self._masks.get(implied, 0)

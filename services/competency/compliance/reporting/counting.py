@@ -8,8 +8,10 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import date
 from functools import cache
-from itertools import chain, compress
-from typing import Final, NamedTuple
+from itertools import chain
+from typing import Final
+
+import msgspec
 
 from services.competency.compliance.reporting.expiries import ExpiryTable
 from services.competency.compliance.reporting.figures import (
@@ -28,24 +30,24 @@ _NOT_REQUIRED: Final = 0
 _EXEMPT: Final = 1
 _CODES: Final = {status: code for code, status in enumerate(STATUSES, start=2)}
 """A higher code is worse."""
-_UNCOUNTED: Final = bytes((_NOT_REQUIRED, _EXEMPT))
+_STATUS_CODES: Final = tuple(_CODES.values())
 
 
-class _GroupKey(NamedTuple):
+class _GroupKey(msgspec.Struct, frozen=True, gc=False):
     organisation_id: str
     organisation_ids: tuple[str, ...]
     staff_group: str
     exclusion: Exclusion | None
 
 
-class _Span(NamedTuple):
+class _Span(msgspec.Struct, frozen=True):
     """A group's part of each column."""
 
     start: int
     end: int
     exclusion: Exclusion | None
-    absences: bytes
-    """A flag for each person; empty if nobody is absent."""
+    absent: list[int]
+    """The indexes of absent people, from ``start``."""
 
 
 class _StatusColumns:
@@ -61,21 +63,30 @@ class _StatusColumns:
     def count(self, span: _Span, *, is_total: bool = False) -> Counts | None:
         """Return a group's counts; None if these requirements concern nobody in it, unless they are the total."""
         worst = self._worst[span.start : span.end]
-        if not is_total and not any(worst):
+        not_required = worst.count(_NOT_REQUIRED)
+        if not is_total and not_required == len(worst):
             return None
-        people = len(worst.translate(None, _UNCOUNTED))
+        exempt = worst.count(_EXEMPT)
+        people = len(worst) - not_required - exempt
         others = len(worst) - people if is_total else 0
         if span.exclusion == "absent":
             return Counts(left_out_absent=people, without_requirements=others)
         if span.exclusion == "starter":
             return Counts(left_out_starters=people, without_requirements=others)
-        count = self._by_person[span.start * self._width : span.end * self._width].count
-        lacking = worst.count(_CODES["expired"]) + worst.count(_CODES["never"])
-        absent = sum(code > _EXEMPT for code in compress(worst, span.absences)) if span.absences else 0
-        compliant, due_30, due_60, due_90, expired, never = map(count, _CODES.values())
+        absent = 0
+        for index in span.absent:
+            absent += worst[index] > _EXEMPT
+        if self._width == 1:
+            compliant, due_30, due_60, due_90, expired, never = map(worst.count, _STATUS_CODES)
+            lacking = expired + never
+        else:
+            codes = self._by_person[span.start * self._width : span.end * self._width]
+            compliant, due_30, due_60, due_90, expired, never = map(codes.count, _STATUS_CODES)
+            lacking = worst.count(_CODES["expired"]) + worst.count(_CODES["never"])
+            exempt = codes.count(_EXEMPT)
         return Counts(
             compliant, due_30, due_60, due_90, expired, never, people, lacking, absent,
-            without_requirements=others, exempt=count(_EXEMPT),
+            without_requirements=others, exempt=exempt,
         )  # fmt: skip
 
 
@@ -94,8 +105,8 @@ def count_members(members: Sequence[Member], expiries: ExpiryTable, requirements
     end = 0
     for key, group in grouped.items():
         start, end = end, end + len(group)
-        absences = bytes(member.individual.is_absent for member in group)
-        span = _Span(start, end, key.exclusion, absences if any(absences) else b"")
+        absent = [index for index, member in enumerate(group) if member.individual.is_absent]
+        span = _Span(start, end, key.exclusion, absent)
         counts = total.count(span, is_total=True) or Counts()
         by_subject, by_level = _count_each(subjects, span), _count_each(levels, span)
         groups.append(Group(key.organisation_id, key.organisation_ids, key.staff_group, counts, by_subject, by_level))
@@ -107,12 +118,15 @@ def count_members(members: Sequence[Member], expiries: ExpiryTable, requirements
 
 def _fill_columns(members: Sequence[Member], expiries: ExpiryTable, day: date) -> dict[Requirement, bytes]:
     columns: dict[Requirement, bytearray] = defaultdict(lambda: bytearray(len(members)))
-    needed_by: dict[Requirement, list[int]] = defaultdict(list)
+    by_needs: dict[tuple[Requirement, ...], list[int]] = defaultdict(list)
     for index, member in enumerate(members):
-        for need in member.needs:
-            needed_by[need].append(index)
+        by_needs[member.needs].append(index)
         for need in member.exempt:
             columns[need][index] = _EXEMPT
+    needed_by: dict[Requirement, list[int]] = defaultdict(list)
+    for needs, indexes in by_needs.items():
+        for need in needs:
+            needed_by[need] += indexes
     find_code = cache(lambda until: _CODES[status_on(day, until)])
     rows = expiries.find_rows(member.individual for member in members)
     for need, indexes in needed_by.items():

@@ -1,32 +1,38 @@
 """Evaluates a requirement for many people at once."""
 
 from array import array
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from datetime import date
 from functools import cache
 from itertools import repeat
+from typing import Final
 
 from services.competency.compliance.requirements import Requirement
 from services.competency.compliance.staff import Individual
+from services.competency.compliance.status import NEVER_EXPIRES
+from services.competency.compliance.subjects import Parts
+
+_NOT_HELD: Final = 0
+"""Stands in for an ordinal, and is lower than any."""
 
 
 class ExpiryTable:
     """The latest expiry of the training that people have achieved by one day.
 
-    A large trust has 200,000 requirements but few distinct dates, so each combination of dates is evaluated once.
+    A large trust has 200,000 requirements, so each is evaluated for a whole column of people at a time.
     """
 
     def __init__(
         self, individuals: Sequence[Individual], held: Iterable[tuple[str, Sequence[str], Sequence[int]]]
     ) -> None:
         """``held`` has, for each competence, the person ID and the expiry's ``date.toordinal`` of every holding."""
-        # A column has an ordinal for each person, or 0, and a spare last place for people who are not in the table.
+        # A column has an ordinal for each person, and a spare last place for people who are not in the table.
         # Arrays are faster to fill and read than a dictionary of dates for each competence.
         self._places = {key: place for place, person in enumerate(individuals) for key in person.person_ids}
         self._columns: dict[str, array[int]] = {}
-        self._evaluators: dict[Requirement, Callable[..., date | None]] = {}
+        self._to_date = cache(_to_date)
         for competence, person_ids, ordinals in held:
-            column = self._columns[competence] = array("i", [0]) * (len(individuals) + 1)
+            column = self._columns[competence] = array("i", [_NOT_HELD]) * (len(individuals) + 1)
             for place, until in zip(map(self._places.get, person_ids, repeat(-1)), ordinals, strict=True):
                 if column[place] < until:  # noqa: PLR1730 - max() is slower
                     column[place] = until
@@ -42,15 +48,34 @@ class ExpiryTable:
 
     def evaluate(self, need: Requirement, places: Sequence[int]) -> list[date | None]:
         """Return a requirement's ``valid_until`` for the people at these indexes."""
-        competences = [competence for competence in need.competence_ids if competence in self._columns]
-        if not competences:
-            return [None] * len(places)
+        by_option = [self._evaluate_option(parts, places) for parts in need.options]
+        return list(map(self._to_date, _find_latest(by_option, len(places))))
 
-        def evaluate(*ordinals: int) -> date | None:
-            held = zip(competences, ordinals, strict=True)
-            return need.valid_until({key: date.fromordinal(until) for key, until in held if until})
+    def _evaluate_option(self, parts: Parts, places: Sequence[int]) -> Iterable[int]:
+        """Training in several parts lasts until the first part expires."""
+        by_part = [self._evaluate_part(part, places) for part in parts]
+        if len(by_part) == 1:
+            return by_part[0]
+        return map(min, zip(repeat(NEVER_EXPIRES.toordinal(), len(places)), *by_part, strict=True))
 
-        if need not in self._evaluators:
-            self._evaluators[need] = cache(evaluate)
-        columns = (self._columns[key] for key in competences)
-        return list(map(self._evaluators[need], *([column[place] for place in places] for column in columns)))
+    def _evaluate_part(self, competences: Iterable[str], places: Sequence[int]) -> Iterable[int]:
+        by_competence = []
+        for competence in self._columns.keys() & competences:
+            column = self._columns[competence]
+            by_competence.append([column[place] for place in places])
+        return _find_latest(by_competence, len(places))
+
+
+def _find_latest(columns: Sequence[Iterable[int]], length: int) -> Iterable[int]:
+    """Return each person's highest ordinal in these columns."""
+    if not columns:
+        return repeat(_NOT_HELD, length)
+    latest = columns[0]
+    for column in columns[1:]:
+        # max() takes three times as long.
+        latest = [ours if ours > theirs else theirs for ours, theirs in zip(latest, column, strict=True)]  # noqa: FURB136
+    return latest
+
+
+def _to_date(ordinal: int) -> date | None:
+    return None if ordinal == _NOT_HELD else date.fromordinal(ordinal)

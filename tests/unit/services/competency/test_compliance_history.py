@@ -1,4 +1,4 @@
-"""The trend's single pass equals an evaluation of every day."""
+"""The fast ways to evaluate requirements, for many days or many people, equal the plain one."""
 
 from datetime import date, timedelta
 
@@ -6,6 +6,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from services.competency.compliance.holdings import Holding, latest_expiries
+from services.competency.compliance.reporting.expiries import ExpiryTable
 from services.competency.compliance.reporting.history import count_days
 from services.competency.compliance.reporting.scope import Member
 from services.competency.compliance.requirements import Requirement
@@ -41,3 +42,15 @@ def test_counts_equal_a_daily_evaluation(holdings: list[Holding], hired: date | 
         for day in DAYS
     ]
     assert count_days([member], {"1": holdings}, ComplianceSettings(starter_grace_days=grace_days), DAYS) == expected
+
+
+@given(st.lists(st.dictionaries(st.sampled_from("abcde"), DATES | st.just(date.max)), max_size=4))
+def test_a_table_equals_an_evaluation_of_each_person(expiries: list[dict[str, date]]) -> None:
+    by_person = {str(number): own for number, own in enumerate(expiries)}
+    people = [Individual(key, key, (), person_ids=(key,)) for key in by_person]
+    held = []
+    for competence in set().union(*expiries):
+        holders = [key for key, own in by_person.items() if competence in own]
+        held.append((competence, holders, [by_person[key][competence].toordinal() for key in holders]))
+    expected = [[item.valid_until(own) for own in expiries] for item in NEEDS]
+    assert ExpiryTable(people, held).list_valid_until(NEEDS, people) == expected
