@@ -1,8 +1,10 @@
 """Loads what compliance is worked out from (requirements, people and training), and counts a day's figures."""
 
 import asyncio
+from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from datetime import date
+from functools import cache, partial
 from itertools import repeat
 from typing import Final, NamedTuple
 
@@ -124,7 +126,18 @@ async def load_holdings(
     """Return the training of all records of each person, by ``Individual.human``. ``humans`` is as above."""
     params = await _build_filter_params(connection, vpd, humans)
     rows = await connection.execute(_HOLDINGS[humans is not None], params)
-    return {human: list(map(Holding, *columns)) for human, *columns in rows.all()}
+    holdings: dict[str, list[Holding]] = defaultdict(list)
+    for competence_id, owners, achieved, expires in rows.all():
+        # Many people have the same training on the same day, and share one object.
+        make_holding = cache(partial(_make_holding, competence_id))
+        for human, holding in zip(owners.split(_SEPARATOR), map(make_holding, achieved, expires), strict=True):
+            holdings[human].append(holding)
+    return dict(holdings)
+
+
+def _make_holding(competence_id: str, achieved_ordinal: int, expiry_ordinal: int | None) -> Holding:
+    expires_on = None if expiry_ordinal is None else date.fromordinal(expiry_ordinal)
+    return Holding(competence_id, date.fromordinal(achieved_ordinal), expires_on)
 
 
 async def load_expiries(
@@ -187,8 +200,9 @@ _STAFF: Final = {
 
 _HOLDINGS: Final = {
     is_filtered: text(f"""
-SELECT s.human, array_agg(h.competence_id), array_agg(h.achieved_on), array_agg(h.expires_on)
-FROM competency.staff s JOIN competency.holdings h USING (vpd, person_id) WHERE {condition} GROUP BY s.human
+SELECT h.competence_id, string_agg(s.human, '{_SEPARATOR}'),
+    array_agg(h.achieved_on - DATE '{date.min}' + 1), array_agg(h.expires_on - DATE '{date.min}' + 1)
+FROM competency.staff s JOIN competency.holdings h USING (vpd, person_id) WHERE {condition} GROUP BY h.competence_id
 """)  # noqa: S608 - constants
     for is_filtered, condition in _FILTERS.items()
 }
