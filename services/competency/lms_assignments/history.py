@@ -4,6 +4,7 @@ A change that the LMS dates counts from that date. Any other counts from the day
 nothing that happened after a day can change it.
 """
 
+from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import date
 
@@ -29,16 +30,17 @@ class LmsAssignment(msgspec.Struct, frozen=True, gc=False):
     is_bridge_made: bool = False
     is_dismissed: bool = False
     is_suspended: bool = False
+    is_certified: bool = False
+    """The LMS's own verdict. Like the next, it is a field because a comparison reads it half a million times."""
+    is_requirement: bool = True
+    """Whether the trust requires it. The LMS's own figure also counts the others."""
 
-    @property
-    def is_certified(self) -> bool:
-        """The LMS's own verdict."""
-        return self.status == "certified"
 
-    @property
-    def is_requirement(self) -> bool:
-        """Whether the trust requires it. The LMS's own figure also counts the others."""
-        return not (self.is_bridge_made or self.is_dismissed)
+class LmsAccount(msgspec.Struct, frozen=True, gc=False):
+    """An account whose assignments are decoded on request, because a whole trust's take over 100 MiB."""
+
+    person_id: str
+    list_assignments: Callable[[], list[LmsAssignment]]
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,6 +96,8 @@ def list_assignments(account: AssignmentsChanged) -> list[LmsAssignment]:
             assignment.is_bridge_made,
             assignment.is_dismissed,
             account.is_suspended,
+            assignment.status == "certified",
+            not (assignment.is_bridge_made or assignment.is_dismissed),
         )
         for assignment in account.assignments
     ]

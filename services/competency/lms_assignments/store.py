@@ -8,7 +8,13 @@ import msgspec
 from sqlalchemy import delete, func, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.competency.lms_assignments.history import LmsAssignment, UnreadPeriod, list_assignments, list_at_end
+from services.competency.lms_assignments.history import (
+    LmsAccount,
+    LmsAssignment,
+    UnreadPeriod,
+    list_assignments,
+    list_at_end,
+)
 from services.competency.schema import LMS_ASSIGNMENT_READS as READS
 from services.competency.schema import LMS_ASSIGNMENTS
 from shared.common.clock import LONDON
@@ -24,26 +30,52 @@ _DECODER: Final = msgspec.json.Decoder(AssignmentsChanged)
 _READ_DAY: Final = func.date(func.timezone(LONDON.key, READS.c.read_at))
 
 
+class _Version(msgspec.Struct, frozen=True, gc=False):
+    """A stored version of an account."""
+
+    person_id: str
+    content: str
+
+    def decode(self) -> AssignmentsChanged:
+        return _DECODER.decode(self.content)
+
+    def list_assignments(self) -> list[LmsAssignment]:
+        return list_assignments(self.decode())
+
+
 async def load_assignments(
     connection: AsyncConnection, vpd: str, day: date, person_ids: Sequence[str] | None = None
 ) -> list[LmsAssignment]:
     """Return the assignments at the end of a day. The answer is final once a later day's read has arrived."""
+    assignments: list[LmsAssignment] = []
+    for account in await load_accounts(connection, vpd, day, person_ids):
+        assignments += account.list_assignments()
+    return assignments
+
+
+async def load_accounts(
+    connection: AsyncConnection, vpd: str, day: date, person_ids: Sequence[str] | None = None
+) -> list[LmsAccount]:
+    """Return the accounts of ``load_assignments``, in order of ID."""
     reads = select(
         func.max(READS.c.number).filter(day >= _READ_DAY),
         func.max(_READ_DAY).filter(day >= _READ_DAY),
         func.min(READS.c.number).filter(day < _READ_DAY),
     ).where(READS.c.vpd == vpd, READS.c.has_arrived)
     last_number, last_day, next_number = (await connection.execute(reads)).one()
-    before = await _load_accounts(connection, vpd, 0, last_number or 0, person_ids)
-    changed = await _load_accounts(connection, vpd, last_number or 0, next_number or 0, person_ids)
+    before = await _load_versions(connection, vpd, 0, last_number or 0, person_ids)
+    changed = await _load_versions(connection, vpd, last_number or 0, next_number or 0, person_ids)
     period = UnreadPeriod(last_day or date.min, day)
-    assignments: list[LmsAssignment] = []
+    accounts = []
     for user_id in sorted(before.keys() | changed.keys()):
+        old = before.get(user_id)
         if user_id in changed:
-            assignments += list_at_end(period, before.get(user_id), changed[user_id])
-        else:
-            assignments += list_assignments(before[user_id])
-    return assignments
+            assignments = list_at_end(period, old.decode() if old else None, changed[user_id].decode())
+            if assignments:
+                accounts.append(LmsAccount(assignments[0].person_id, assignments.copy))
+        elif old:
+            accounts.append(LmsAccount(old.person_id, old.list_assignments))
+    return accounts
 
 
 async def load_read_at(connection: AsyncConnection, vpd: str) -> datetime | None:
@@ -83,20 +115,21 @@ async def prune_history(connection: AsyncConnection, vpd: str, today: date) -> N
         await connection.execute(delete(READS).where(READS.c.vpd == vpd, READS.c.number < number))
 
 
-async def _load_accounts(
+async def _load_versions(
     connection: AsyncConnection, vpd: str, after: int, up_to: int, person_ids: Sequence[str] | None
-) -> dict[int, AssignmentsChanged]:
+) -> dict[int, _Version]:
     """Return the last version of each account that changed in a range of reads."""
     if up_to <= after:
         return {}
-    accounts: dict[int, AssignmentsChanged] = {}
+    versions: dict[int, _Version] = {}
     params = {"vpd": vpd, "after": after, "up_to": up_to, "people": person_ids}
-    for content in await connection.scalars(_LAST_VERSIONS, params):
-        account = _DECODER.decode(content)
+    rows = await connection.execute(_LAST_VERSIONS, params)
+    for user_id, person_id, content in rows.all():
+        version = _Version(person_id, content)
         # An account that has changed hands also has an empty version for its earlier person.
-        if account.assignments or account.user_id not in accounts:
-            accounts[account.user_id] = account
-    return accounts
+        if user_id not in versions or version.decode().assignments:
+            versions[user_id] = version
+    return versions
 
 
 _VERSION_COLUMNS: Final = ("vpd", "user_id", "person_id", "number", "content")
@@ -105,14 +138,15 @@ _UPSERT_VERSIONS: Final = build_bulk_insert(LMS_ASSIGNMENTS, _VERSION_COLUMNS, o
 _UPSERT_READS: Final = build_bulk_insert(READS, _READ_COLUMNS, on_conflict="update")
 
 _LAST_VERSIONS: Final = text("""
-SELECT (SELECT CAST(a.content AS text) FROM competency.lms_assignments a
+SELECT user_id, person_id, (SELECT CAST(a.content AS text) FROM competency.lms_assignments a
     WHERE (a.vpd, a.user_id, a.person_id, a.number) = (:vpd, newest.user_id, newest.person_id, newest.number))
 FROM (SELECT user_id, person_id, max(number) AS number FROM competency.lms_assignments
     WHERE vpd = :vpd AND number > :after AND number <= :up_to
         AND (CAST(:people AS text[]) IS NULL OR person_id = ANY(CAST(:people AS text[])))
-    GROUP BY user_id, person_id) newest
+    GROUP BY user_id, person_id ORDER BY max(number) DESC) newest
 ORDER BY newest.number DESC
 """)
+"""The inner order keeps the contents out of the sort, which would write them all to disk."""
 
 # The sum is higher than the checksum while an erasure has reached ingest but not this service.
 _MARK_ARRIVED: Final = text("""
