@@ -150,6 +150,11 @@ async def test_the_steps_add_up_exactly(database, passwords, seed, source):
             assert scope or (lms["valid"], lms["required"]) == (statuses.count("certified"), len(statuses))
             assert (bridge["valid"], bridge["required"]) == await api.count(**scope)
             assert len(report["steps"]) > 8
+            statistics = await api.get("compliance", **scope)
+            assert (report["rules"], report["notes"][:-1]) == (statistics["rules"], statistics["notes"])
+            page = await api.get("compliance/differences", offset=40, limit=30, **scope)
+            assert page == report | {"rows": report["rows"][40:70]}
+            assert await api.get("compliance/differences", limit=0, **scope) == report | {"rows": []}
             for part in ("valid", "required"):
                 assert lms[part] + total_of(report["steps"], part) == bridge[part]
                 for step in report["steps"]:
