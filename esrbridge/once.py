@@ -74,14 +74,14 @@ async def _record_and_notify(bridge: Bridge, issues: list[Issue]) -> bool:
 
 
 async def with_bridge(
-    folder: Path, clock: Clock, work: Callable[[Bridge], Awaitable[dict[str, Any]]]
+    folder: Path, clock: Clock, work: Callable[[Bridge], Awaitable[dict[str, Any]]], *, counts_events: bool = True
 ) -> dict[str, Any]:
-    """Open a folder's embedded bridge and call ``work`` with it.
+    """Open a folder's embedded bridge and call ``work`` with it. Only a run's report needs ``counts_events``.
 
     Raises ConfigurationError.
     """
     config = load_config(folder / CONFIG)
     verify_secrets(config)
     with lock_folder(folder), log_file(folder):
-        async with open_bridge(config, folder, clock, site=embedded_site) as bridge:
+        async with open_bridge(config, folder, clock, site=embedded_site, counts_events=counts_events) as bridge:
             return await work(bridge)

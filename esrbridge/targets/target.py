@@ -88,5 +88,6 @@ class Target:
             return {"result": await work(FolderSession(bridge, self._trust, self.who))}
 
         with use_credential(FOLDER):
-            result: Result = (await with_bridge(Path(self._address), clock_at(self._now), run))["result"]
+            outcome = await with_bridge(Path(self._address), clock_at(self._now), run, counts_events=False)
+        result: Result = outcome["result"]
         return result
