@@ -1,7 +1,7 @@
 """The link between a person and an account, or the question about it."""
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Final, Literal
 
 from shared.events import Person
@@ -81,6 +81,11 @@ class StoredMatch:
     def is_decided(self) -> bool:
         """Whether a rule has linked an account or an operator has decided, so that the person is not matched again."""
         return self.state in ("chosen", "linked", "returning") or (self.state, self.reason) == ("new", "decided")
+
+    @property
+    def outline(self) -> "StoredMatch":
+        """The match without its candidates and evidence, which take most of its memory."""
+        return replace(self, candidates=(), evidence={})
 
     def rules_out(self, lms_ids: Collection[str]) -> bool:
         """Whether an operator has said that these accounts are someone else's."""

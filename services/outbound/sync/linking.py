@@ -38,6 +38,9 @@ from shared.lms.writer_port import Candidate
 _MATCHED_BY_STATE = {"asked": "asked", "returning": "asked", "chosen": "", "linked": "linked", "new": "new"}
 """The value of ``accounts.matched`` for each state of a match. A chosen link stays queued until it is confirmed."""
 
+_RULE_REASONS = ("all-agree", DOUBTFUL_LINK)
+_REVIEW_PAGE_SIZE = 1_000
+
 log = structlog.get_logger(__name__)
 
 
@@ -84,26 +87,48 @@ class AccountLinker(SyncWorker):
 
         A rule's link that no longer holds is taken back. Returns the accounts that were read.
         """
-        vpd = self._vpd
         async with self._work.engine.begin() as connection:
-            await account_store.requeue_undecided(connection, vpd)
-        async with self._work.engine.begin() as connection:
-            links = {link.person_id: link for link in await people_store.list_unwritten_links(connection, vpd)}
-            rows = list((await people_store.lock_unwritten(connection, vpd, list(links))).values())
-        by_rule = {key for key, link in links.items() if link.reason in ("all-agree", DOUBTFUL_LINK)}
-        survey = SiteSurvey(self._context, by_rule)
-        changes = {}
-        for row, match in zip(rows, await survey.match(rows, links, is_forced=True), strict=True):
-            link = links[row.person_id]
-            if row.person_id in by_rule and match.lms_id != link.lms_id:
-                changes[row.person_id] = replace(link, state="returning", reason="evidence-changed")
-            elif (account := survey.accounts.get(link.lms_id)) and account != link.candidate(link.lms_id):
-                changes[row.person_id] = _with_account(row, link, account, survey)
-        await self._save_unless_changed([row for row in rows if row.person_id in changes], links, changes)
+            await account_store.requeue_undecided(connection, self._vpd)
+        survey = await self._review_unwritten_links()
         self._survey = survey
         while await self.run():
             pass
         return survey.accounts.values()
+
+    async def _review_unwritten_links(self) -> SiteSurvey:
+        """Check the links against a new survey, and return it. Before go-live, nearly everyone has such a link."""
+        async with self._work.engine.begin() as connection:
+            outlines = await people_store.load_unwritten_links(connection, self._vpd)
+            rows = list((await people_store.lock_unwritten(connection, self._vpd, list(outlines))).values())
+        survey = SiteSurvey(self._context, [key for key, link in outlines.items() if link.reason in _RULE_REASONS])
+        matches = await survey.match(rows, outlines, is_forced=True)
+        for first in range(0, len(rows), _REVIEW_PAGE_SIZE):
+            page = slice(first, first + _REVIEW_PAGE_SIZE)
+            await self._update_links(rows[page], matches[page], outlines, survey)
+        return survey
+
+    async def _update_links(
+        self,
+        rows: Sequence[AccountRow],
+        matches: Sequence[Match],
+        outlines: Mapping[str, StoredMatch],
+        survey: SiteSurvey,
+    ) -> None:
+        """Take back the links that no longer hold, and store the accounts of the others as they are now."""
+        async with self._work.reading() as connection:
+            links = await match_store.load_matches(connection, self._vpd, [row.person_id for row in rows])
+        changes = {}
+        for row, match in zip(rows, matches, strict=True):
+            link = links.get(row.person_id)
+            if link is None or link.outline != outlines[row.person_id]:
+                continue  # it was changed during the survey
+            account = survey.accounts.get(link.lms_id)
+            if link.reason in _RULE_REASONS and match.lms_id != link.lms_id:
+                changes[row.person_id] = replace(link, state="returning", reason="evidence-changed")
+            elif account and account != link.candidate(link.lms_id):
+                changes[row.person_id] = _with_account(row, link, account, survey)
+        if changes:
+            await self._save_unless_changed([row for row in rows if row.person_id in changes], links, changes)
 
     async def refer_conflicts(self, refused: Sequence[AccountOutcome]) -> set[str]:
         """Refer user name and e-mail conflicts to an operator, and return the people dealt with.

@@ -108,13 +108,13 @@ class SiteSurvey(SyncWorker):
         vpd = self._vpd
         add_usernames = AccountReader(self._context).add_usernames
         batch = await add_usernames(batch)
+        in_batch = {row.person_id: row for row in batch}
         is_listed = await self.read_accounts(batch)
         async with self._work.reading() as connection:
             stored = await match_store.load_claims(connection, vpd) | dict(batch_matches)
             holders = {match.lms_id: make_idnumber(vpd, match.person_id) for match in stored.values() if match.lms_id}
             has_rivals = any(key in holders or self.is_claimable(item) for key, item in self.accounts.items())
-            everyone = await people_store.load_everyone(connection, vpd) if has_rivals else {}
-        in_batch = {row.person_id: row for row in batch}
+            everyone = await people_store.load_everyone(connection, vpd, in_batch) if has_rivals else {}
         waiting = [row for key, row in everyone.items() if is_listed and not row.matched and key not in in_batch]
         for first in range(0, len(waiting), self._trust.lms.rows):
             page = await add_usernames(waiting[first : first + self._trust.lms.rows])

@@ -46,6 +46,11 @@ async def list_asked(connection: AsyncConnection, vpd: str, reason: str) -> list
     return list(await connection.scalars(query.where(MATCHES.c.reason == reason)))
 
 
+async def load_outlines(connection: AsyncConnection, vpd: str, people: Sequence[str]) -> dict[str, StoredMatch]:
+    """Return the ``StoredMatch.outline`` of each of these people."""
+    return {match.person_id: match for match in await _load(connection, _OUTLINES, vpd=vpd, people=people)}
+
+
 async def load_claims(connection: AsyncConnection, vpd: str) -> dict[str, StoredMatch]:
     """Return the matches that hold or exclude an account, without their candidates."""
     return {match.person_id: match for match in await _load(connection, _CLAIMS, vpd=vpd)}
@@ -124,11 +129,12 @@ _BY_PERSON: Final = text(f"{_SELECT} AND person_id = ANY(CAST(:people AS text[])
 _BY_STATE: Final = text(f"{_SELECT} AND state = :state ORDER BY changed_at, person_id LIMIT :rows")
 _QUESTIONS: Final = text(f"{_SELECT} AND {IS_QUESTION} ORDER BY changed_at, person_id LIMIT :rows")
 
-_CLAIMS: Final = text(
+_SELECT_OUTLINE: Final = (
     "SELECT person_id, revision, state, reason, CAST('[]' AS jsonb) AS candidates, lms_id, idnumber_before, excluded, "
-    "next_lms_id, CAST('{}' AS jsonb) AS evidence FROM outbound.matches "
-    "WHERE vpd = :vpd AND (lms_id <> '' OR excluded <> '{}')"
+    "next_lms_id, CAST('{}' AS jsonb) AS evidence FROM outbound.matches WHERE vpd = :vpd"
 )
+_OUTLINES: Final = text(f"{_SELECT_OUTLINE} AND person_id = ANY(CAST(:people AS text[]))")
+_CLAIMS: Final = text(f"{_SELECT_OUTLINE} AND (lms_id <> '' OR excluded <> '{{}}')")
 
 _OWNERS: Final = text(
     "SELECT lms_id, person_id FROM outbound.matches "

@@ -169,18 +169,29 @@ async def load_last_accepted(connection: AsyncConnection, vpd: str, idnumber: st
     return msgspec.convert(accepted, Account) if accepted else None
 
 
-async def load_everyone(connection: AsyncConnection, vpd: str) -> dict[str, AccountRow]:
-    """Return all of a trust's people by ID, without their accounts."""
-    return {row.person_id: _to_account_row(row) for row in await connection.execute(_EVERYONE, {"vpd": vpd})}
+async def load_everyone(
+    connection: AsyncConnection, vpd: str, loaded: Mapping[str, AccountRow] | None = None
+) -> dict[str, AccountRow]:
+    """Return all of a trust's people by ID, without their accounts. Rows in ``loaded`` are used instead of copies."""
+    loaded = loaded or {}
+    rows = await connection.execute(_EVERYONE, {"vpd": vpd, "loaded": list(loaded)})
+    strings: dict[str, str] = {}
+    return {row.person_id: loaded.get(row.person_id) or _to_account_row(row, strings) for row in rows}
 
 
 async def lock_unwritten(connection: AsyncConnection, vpd: str, people: Sequence[str]) -> dict[str, AccountRow]:
     """Lock and return those of these people whose account has not been written to."""
     rows = await connection.execute(_LOCK_UNWRITTEN, {"vpd": vpd, "people": list(people)})
-    return {row.person_id: _to_account_row(row) for row in rows}
+    strings: dict[str, str] = {}
+    return {row.person_id: _to_account_row(row, strings) for row in rows}
 
 
-def _to_account_row(row: Row[Any]) -> AccountRow:
+def _to_account_row(row: Row[Any], strings: dict[str, str]) -> AccountRow:
+    """Most of a person's values, such as the ward, are also their colleagues'. ``strings`` has one object for each."""
+    for record in (row.person, *row.person.get("jobs", ())):
+        for name, value in record.items():
+            if isinstance(value, str):
+                record[name] = strings.setdefault(value, value)
     return msgspec.convert(row._asdict() | {"seen": None}, AccountRow)
 
 
@@ -195,10 +206,10 @@ async def lock_rule_links(connection: AsyncConnection, vpd: str) -> list[str]:
     return list(await connection.scalars(_LOCK_LINKED, {"vpd": vpd}))
 
 
-async def list_unwritten_links(connection: AsyncConnection, vpd: str) -> list[StoredMatch]:
-    """Return the links to accounts that the bridge has not written to, by person ID."""
+async def load_unwritten_links(connection: AsyncConnection, vpd: str) -> dict[str, StoredMatch]:
+    """Return the outlines of the links to accounts that the bridge has not written to, by person ID."""
     people = list(await connection.scalars(_UNWRITTEN_LINKS, {"vpd": vpd}))
-    return [match for _, match in sorted((await match_store.load_matches(connection, vpd, people)).items())]
+    return await match_store.load_outlines(connection, vpd, people)
 
 
 async def find_owning_trust(
@@ -296,7 +307,11 @@ _TRUSTS: Final = text(TRUSTS_WITH_WORK)
 
 _SELECT: Final = "SELECT a.person_id, a.revision, a.person, a.matched, a.directory_name, a.closes_on"
 
-_EVERYONE: Final = text(f"{_SELECT} FROM outbound.accounts a WHERE a.vpd = :vpd ORDER BY a.person_id")
+_EVERYONE: Final = text("""
+SELECT person_id, revision, matched, directory_name, closes_on,
+    CASE WHEN person_id <> ALL(CAST(:loaded AS text[])) THEN person END AS person
+FROM outbound.accounts WHERE vpd = :vpd ORDER BY person_id
+""")
 
 _LOCK_UNWRITTEN: Final = text(
     f"{_SELECT} FROM outbound.accounts a WHERE a.vpd = :vpd AND a.person_id = ANY(CAST(:people AS text[])) "

@@ -14,6 +14,7 @@ from services.outbound.store.reports import report_store
 from services.outbound.store.reports.report_store import WAITING_ACCOUNTS
 from services.outbound.sync.context import SyncContext
 from services.outbound.sync.linking import AccountLinker
+from services.outbound.sync.survey import SiteSurvey
 from shared import events
 from shared.contracts.issues import IssueKind
 from shared.errors import DecisionError
@@ -192,13 +193,35 @@ async def test_refresh_takes_back_a_link_that_no_longer_holds(bench):
         await linker.refresh()
         await linker.refresh()
         async with outbound.work.engine.connect() as connection:
-            (link,) = await people_store.list_unwritten_links(connection, VPD)
+            (link,) = (await people_store.load_unwritten_links(connection, VPD)).values()
         assert (link.lms_id, len(outbound.events_of(events.PersonLinked))) == ("1", 1)
         add_existing_account(outbound.lms, "old-18")
         await linker.refresh()
         await outbound.reconcile()
         assert await list_reasons(outbound) == {"9000001": "several-candidates"}
         assert idnumbers(outbound) == {"old-17", "old-18"}
+
+
+async def test_refresh_leaves_a_link_that_changes_during_its_survey(bench, monkeypatch):
+    async with bench() as outbound:
+        linker = AccountLinker(SyncContext(outbound.work, outbound.trust, outbound.site))
+        add_existing_account(outbound.lms)
+        await outbound.send_people(make_person())
+        await linker.refresh()
+        add_existing_account(outbound.lms, "old-18")
+        match = SiteSurvey.match
+
+        async def exclude_the_rival_meanwhile(*arguments, **options):
+            matches = await match(*arguments, **options)
+            async with outbound.work.engine.begin() as connection:
+                await connection.execute(text("UPDATE outbound.matches SET excluded = '{2}'"))
+            return matches
+
+        monkeypatch.setattr(SiteSurvey, "match", exclude_the_rival_meanwhile)
+        await linker.refresh()
+        async with outbound.work.engine.connect() as connection:
+            (link,) = (await people_store.load_unwritten_links(connection, VPD)).values()
+        assert (link.lms_id, link.excluded) == ("1", ("2",))
 
 
 async def test_mistyped_id_of_an_account_that_was_never_read_comes_back_as_a_question(bench):
