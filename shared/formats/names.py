@@ -31,6 +31,8 @@ _LONG_NAME_LETTERS: Final = 9
 _MIN_PART_LETTERS: Final = 3
 _MIN_DROPPED_LETTERS: Final = 3
 _CACHED_NAMES: Final = 32_768
+_CACHED_PAIRS: Final = 4_096
+"""Only pairs of common names recur, so a larger cache takes memory and saves little time."""
 
 
 def _index_short_forms() -> dict[str, frozenset[str]]:
@@ -64,7 +66,7 @@ def list_forms(first_name: str) -> frozenset[str]:
     return _FORMS_BY_NAME.get(first_name) or frozenset((first_name,))
 
 
-@lru_cache(maxsize=_CACHED_NAMES)
+@lru_cache(maxsize=_CACHED_PAIRS)
 def is_short_form(ours: str, theirs: str) -> bool:
     """Whether either normalised first name is the other, its initial or its short form. Paul is not one of Paula."""
     shorter, longer = (ours, theirs) if len(ours) < len(theirs) else (theirs, ours)
@@ -79,7 +81,7 @@ def is_typing_error(ours: str, theirs: str) -> bool:
     return length >= _MIN_TYPO_LETTERS and OSA.distance(ours, theirs, score_cutoff=slips) <= slips
 
 
-@lru_cache(maxsize=_CACHED_NAMES)
+@lru_cache(maxsize=_CACHED_PAIRS)
 def are_similar_first_names(ours: tuple[str, ...], theirs: tuple[str, ...]) -> bool:
     """Whether an account's first name may be a form of one of the person's given names."""
     if not ours or not theirs:

@@ -2,7 +2,7 @@
 
 import re
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Container, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import date, timedelta
 from typing import Final
@@ -59,7 +59,7 @@ def list_index_keys(details: Details) -> Iterator[IndexKey]:
 
 
 def describe_accounts(
-    accounts: Sequence[Candidate], settings: LinkSettings, known_numbers: frozenset[str], former: FormerPeople
+    accounts: Sequence[Candidate], settings: LinkSettings, known_numbers: Container[str], former: FormerPeople
 ) -> list[Details]:
     """Return the accounts' normalised details. ``known_numbers`` are the employee numbers of the trust's people.
 
@@ -124,12 +124,16 @@ def compare(
 
 def _describe_account(account: Candidate, settings: LinkSettings, numbers: set[str]) -> Details:
     born = parse_datetime(account.fields.get(settings.birth_date_field or "", ""), birth=True)
+    all_numbers = frozenset(numbers)
+    employee_numbers = frozenset(filter(_has_esr_length, numbers))
+    if employee_numbers == all_numbers:
+        employee_numbers = all_numbers  # one set takes more memory than the account's names
     return Details(
         first_name=split_name(account.first_name),
         middle_names=split_name(account.middle_names or ""),
         last_name=split_name(account.last_name),
-        numbers=frozenset(numbers),
-        employee_numbers=frozenset(filter(_has_esr_length, numbers)),
+        numbers=all_numbers,
+        employee_numbers=employee_numbers,
         ni_number=parse_ni_number(account.fields.get(settings.ni_number_field or "", "")),
         birth_date=born.date() if born and born.date() not in _PLACEHOLDER_DATES else None,
         emails=parse_emails(account.email, account.username),

@@ -194,21 +194,21 @@ def review_link(
 def _list_claims(
     claimants: Sequence[Claimant], accounts: Sequence[Candidate], settings: LinkSettings, former: FormerPeople
 ) -> list[_Claim]:
-    people = [describe_person(claimant.person, claimant.directory_name) for claimant in claimants]
-    known_numbers = frozenset(number for details in people for number in details.numbers)
+    # People are described afresh for each pass, because a large trust's details take much memory and little time.
+    known_numbers: set[str] = set()
+    full_names = []
+    for details in map(_describe_claimant, claimants):
+        known_numbers |= details.numbers
+        full_names.append(details.full_name)
+    rare_names = _find_rare_names(full_names)
     described = describe_accounts(accounts, settings, known_numbers, former)
-    index: dict[IndexKey, list[int]] = defaultdict(list)
-    for position, details in enumerate(described):
-        for key in list_index_keys(details):
-            index[key].append(position)
-    for key, count in Counter(key for details in people for key in index.keys() & list_index_keys(details)).items():
-        del index[key][max(_MAX_CANDIDATES, _MAX_PAIRS_PER_KEY // count) :]
-    rare_names = _find_rare_names(people)
+    index = _index_accounts(described, claimants)
     created_by = find_creation_limits(accounts)
     claims = []
-    for claimant, ours in zip(claimants, people, strict=True):
+    for claimant in claimants:
         if claimant.person.same_as:
             continue  # the primary record has the account
+        ours = _describe_claimant(claimant)
         for position in {position for key in list_index_keys(ours) for position in index.get(key, ())}:
             account = accounts[position]
             theirs = described[position]
@@ -222,6 +222,25 @@ def _list_claims(
                 owner = former.get(account.idnumber)
                 claims += [claim] if owner is None else _list_merger_claims(claim, claimant.person, owner)
     return claims
+
+
+def _describe_claimant(claimant: Claimant) -> Details:
+    return describe_person(claimant.person, claimant.directory_name)
+
+
+def _index_accounts(accounts: Sequence[Details], claimants: Sequence[Claimant]) -> dict[IndexKey, list[int]]:
+    """Return the accounts' positions by key, without those that would make too many pairs."""
+    index: dict[IndexKey, list[int]] = defaultdict(list)
+    for position, details in enumerate(accounts):
+        for key in list_index_keys(details):
+            index[key].append(position)
+    crowded = {key for key, positions in index.items() if len(positions) > _MAX_CANDIDATES}
+    people: Counter[IndexKey] = Counter()
+    for details in map(_describe_claimant, claimants):
+        people.update(crowded.intersection(list_index_keys(details)))
+    for key, count in people.items():
+        del index[key][max(_MAX_CANDIDATES, _MAX_PAIRS_PER_KEY // count) :]
+    return index
 
 
 def _list_merger_claims(claim: _Claim, person: Person, owner: Person) -> list[_Claim]:
@@ -265,10 +284,11 @@ def _list_last_resorts(
     return claims
 
 
-def _find_rare_names(people: Sequence[Details]) -> set[tuple[str, str]]:
-    names = Counter(details.full_name for details in people)
-    first_names = Counter(details.full_name[0] for details in people)
-    last_names = Counter(details.full_name[1] for details in people)
+def _find_rare_names(people: Sequence[tuple[str, str]]) -> set[tuple[str, str]]:
+    """``people`` has each person's ``Details.full_name``."""
+    names = Counter(people)
+    first_names = Counter(first for first, _ in people)
+    last_names = Counter(last for _, last in people)
     return {
         (first, last)
         for (first, last), count in names.items()
