@@ -57,9 +57,9 @@ def write_xlsx(sheets: Sequence[Sheet], *, date_format: str = "dd/mm/yyyy") -> b
         page_style = workbook.add_format({"text_wrap": True, "valign": "top"})
         for sheet in sheets:
             worksheet = workbook.add_worksheet(sheet.title[:_MAX_TITLE_CHARACTERS])
+            longest = _measure_columns(sheet)
             for column, heading in enumerate(sheet.headings):
-                longest = max((len(str(row[column])) for row in sheet.rows), default=0)
-                width = min(max(longest + 2, _MIN_COLUMN_CHARACTERS), _MAX_COLUMN_CHARACTERS)
+                width = min(max(longest[column] + 2, _MIN_COLUMN_CHARACTERS), _MAX_COLUMN_CHARACTERS)
                 worksheet.set_column(column, column, width, page_style if sheet.is_page else None)
                 worksheet.write_string(0, column, heading, heading_style)
                 if heading in sheet.choices:
@@ -78,6 +78,15 @@ def write_xlsx(sheets: Sequence[Sheet], *, date_format: str = "dd/mm/yyyy") -> b
                         worksheet.write_string(line, column, str(value))
             _set_up_view(worksheet, sheet)
     return output.getvalue()
+
+
+def _measure_columns(sheet: Sheet) -> list[int]:
+    """Return the length of each column's longest value, in one pass, because the rows may be read from a file."""
+    longest = [0] * len(sheet.headings)
+    for row in sheet.rows:
+        for column, length in enumerate(longest):
+            longest[column] = max(length, len(str(row[column])))
+    return longest
 
 
 def _set_up_view(worksheet: Any, sheet: Sheet) -> None:  # noqa: ANN401 - XlsxWriter has no types
