@@ -24,6 +24,7 @@ from bench.national.servers.deployment import TOKEN
 from bench.national.servers.monitoring import monitor_processes
 from bench.plan import NEW_ONE_IN, PEOPLE, create_site, invent_names
 from bench.reconcile import VPD
+from bench.release import prepare_release
 from sandbox.totara.http import create_app
 from sandbox.totara.site import SandboxTotara
 from shared.common.clock import LONDON
@@ -104,9 +105,9 @@ def prepare_side(folder: Path, side: str, url: str, client_id: str) -> list[str]
     return ["readiness", side, "--staff=staff.csv", "--competences=competences.csv", *connection]
 
 
-def measure(folder: Path, arguments: Sequence[str]) -> Run:
+def measure(folder: Path, arguments: Sequence[str], python: str = sys.executable) -> Run:
     """Run a command to its end."""
-    command = [sys.executable, "-m", "esrbridge.cli", *arguments]
+    command = [python, "-m", "esrbridge.cli", *arguments]
     environment = os.environ | {"ESRBRIDGE_NOW": files.NOW}
     started, before = time.perf_counter(), os.times()
     with (
@@ -126,29 +127,52 @@ def read_counts(run: Run) -> list[str]:
     return [re.findall(rf"([\d,]+)  (?:{label})", run.output)[0] for label in labels]
 
 
-def main() -> None:
-    """Print each side's figures. The exit code is 1 if a goal is missed."""
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--people", type=int, default=PEOPLE)
-    parser.add_argument("--only", nargs="+", choices=SIDES, default=SIDES)
-    options = parser.parse_args()
-    names = invent_names(options.people)
+def measure_sides(people: int, sides: Sequence[str], python: str = sys.executable) -> dict[str, Run]:
+    """Invent a trust and its site, and run each side on them."""
+    names = invent_names(people)
     runs = {}
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         folder.chmod(0o755)  # PostgreSQL may run as another user
         (folder / "secret").write_text(TOKEN)
         site = create_site(folder / "totara.sqlite", names)
-        write_spreadsheets(folder, files.write_full(folder / "plan", VPD, options.people, names=names).path, site)
+        write_spreadsheets(folder, files.write_full(folder / "plan", VPD, people, names=names).path, site)
         with serve_app(create_app(site)) as url:
-            for side in sorted(options.only, key=lambda side: side == "plan"):  # it leaves its links in the site
-                runs[side] = measure(folder, prepare_side(folder, side, url, site.settings.client_id))
+            for side in sorted(sides, key=lambda side: side == "plan"):  # it leaves its links in the site
+                runs[side] = measure(folder, prepare_side(folder, side, url, site.settings.client_id), python)
+    return runs
+
+
+def compare_plans(run: Run, release: str, people: int) -> None:
+    """Make the same plan with a release, and print this tree's figures as shares of its."""
+    python = prepare_release(release) / ".venv" / "bin" / "python"
+    old = measure_sides(people, ["plan"], str(python))["plan"]
+    if read_counts(old) != read_counts(run):
+        raise SystemExit(f"the plans disagree: {read_counts(old)} and {read_counts(run)}")
+    print(f"plan of {release}: {old.seconds:.0f} s ({old.cpu_seconds:.0f} s of processor), {old.peak_mib:.0f} MiB")
+    cpu_share = run.cpu_seconds / old.cpu_seconds
+    memory_share = run.peak_mib / old.peak_mib
+    print(f"now: {cpu_share:.2f} of its processor time, and {memory_share:.2f} of its memory")
+
+
+def main() -> None:
+    """Print each side's figures. The exit code is 1 if a goal is missed."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--people", type=int, default=PEOPLE)
+    parser.add_argument("--only", nargs="+", choices=SIDES, default=SIDES)
+    parser.add_argument("--release", help="also make the plan with this commit or tag")
+    options = parser.parse_args()
+    if options.release and "plan" not in options.only:
+        parser.error("--release needs the side plan")
+    runs = measure_sides(options.people, options.only)
+    if options.release:
+        compare_plans(runs["plan"], options.release, options.people)
     is_met = True
     for side, run in runs.items():
         ratio = run.seconds / runs["plan"].seconds if "plan" in runs else None
         share = f", {ratio:.2f} of the plan" if ratio else ""
         print(f"{side}: {run.seconds:.0f} s ({run.cpu_seconds:.0f} s of processor), {run.peak_mib:.0f} MiB{share}")
-        is_met &= side == "plan" or ((ratio or 0) <= MAX_RATIO and run.peak_mib <= MAX_MIB)
+        is_met &= (ratio or 0) <= MAX_RATIO and run.peak_mib <= MAX_MIB
     counts = {side: tuple(read_counts(run)) for side, run in runs.items()}
     if len(set(counts.values())) > 1:
         raise SystemExit(f"the sides disagree: {counts}")
