@@ -13,9 +13,13 @@ from typing import Any, Final
 
 ALLOCATIONS_BEFORE_FIRST_COLLECTION: Final = 500_000
 
-OWN_PACKAGES: Final = ("esrbridge.", "services.", "shared.")
-
-UNUSED_MODULES: Final = ("sqlalchemy.ext.asyncio.scoping", "sqlalchemy.ext.asyncio.session", "rich.traceback")
+UNUSED_MODULES: Final = (
+    "sqlalchemy.ext.asyncio.scoping",
+    "sqlalchemy.ext.asyncio.session",
+    "rich.pretty",
+    "rich.scope",
+    "rich.traceback",
+)
 """Libraries import names from these that we do not use. The first two load the whole ORM."""
 
 Method = Callable[..., Any]
@@ -45,7 +49,7 @@ def _postpone_garbage_collection() -> None:
 
 
 def defer_dataclass_methods() -> None:
-    """Compile each generated method of our dataclasses when it is first used, instead of on import.
+    """Compile each generated method of a dataclass when it is first used, instead of on import.
 
     A command imports thousands and calls few. This replaces a private function of Python 3.11 and 3.12. Later versions
     compile a class's methods together, and are left alone.
@@ -54,10 +58,8 @@ def defer_dataclass_methods() -> None:
     if create is None:
         return
 
-    def create_later(name: str, *arguments: object, **options: Any) -> object:  # noqa: ANN401 - passed through
-        compile_method = partial(create, name, *arguments, **options)
-        module = (options.get("globals") or {}).get("__name__", "")
-        return _DeferredMethod(name, compile_method) if module.startswith(OWN_PACKAGES) else compile_method()
+    def create_later(name: str, *arguments: object, **options: object) -> "_DeferredMethod":
+        return _DeferredMethod(name, partial(create, name, *arguments, **options))
 
     vars(dataclasses)["_create_fn"] = create_later
 

@@ -20,7 +20,6 @@ from services.console.erasure.requests import ErasureRequests
 from services.console.erasure.retention import Retention, retention_step
 from services.console.handlers import ConsoleHandlers
 from services.console.issues import acknowledgements
-from services.console.limits import DeadLetterLimits
 from services.console.runs import lost_replays
 from services.console.runs.planning import BulkPlanner
 from services.console.runs.running import BulkRunner
@@ -42,6 +41,7 @@ if TYPE_CHECKING:
     from fastapi import APIRouter
     from starlette.types import ASGIApp
 
+    from services.console.limits import DeadLetterLimits
     from services.console.notifications.notifier import Notifier
     from shared.platform.service.authentication import Guard
     from shared.settings.service_faults import ServiceFault
@@ -51,7 +51,8 @@ NAME = "console"
 
 def build(context: Context) -> Component:
     """Build the service, with one consumer for the dead letters of each queue."""
-    schemas, limits = RecordValidator(context.config), DeadLetterLimits()
+    schemas = RecordValidator(context.config)
+    limits = None if context.embedded else _read_limits()  # a service must refuse invalid ones at its start
     client = create_peer_client(context)
     check_issues = attention.create_issue_check(context.faults, partial(attention.list_unserved_issues, context))
     audit = AuditStore(context.work)
@@ -145,6 +146,12 @@ def build(context: Context) -> Component:
         pages=pages,
         find_faults=partial(_find_faults, context),
     )
+
+
+def _read_limits() -> DeadLetterLimits:
+    from services.console.limits import DeadLetterLimits
+
+    return DeadLetterLimits()
 
 
 def _build_comparison_task(context: Context, client: ServiceClient) -> BackgroundTask:

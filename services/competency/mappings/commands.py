@@ -49,11 +49,9 @@ class MappingCommands(VersionCommands[MappingSet]):
     versions = MAPPINGS
 
     def __init__(self, work: UnitOfWorkFactory, deriver: DecisionDeriver, facts: FactStore) -> None:
-        from services.competency.mappings.preview import MappingPreviewer  # noqa: PLC0415
-
         super().__init__(work)
         self._deriver = deriver
-        self._preview = MappingPreviewer(work, facts)
+        self._facts = facts
         self.with_refused_edit: set[str] = set()
         """The trusts whose ``bridge.yaml`` failed the checks. A new name in ESR or the LMS may let it pass."""
 
@@ -112,6 +110,7 @@ class MappingCommands(VersionCommands[MappingSet]):
 
     async def preview(self, vpd: str, limit: int) -> Preview:
         """Return the people that applying the draft would affect, and how. Raises DecisionError if there is none."""
+        from services.competency.mappings.preview import MappingPreviewer  # noqa: PLC0415
         from shared.contracts.mappings import Preview  # noqa: PLC0415
 
         async with self._work.unit() as uow:
@@ -119,7 +118,8 @@ class MappingCommands(VersionCommands[MappingSet]):
             status = await self.versions.get_active(uow.connection, vpd)
             now = await self._deriver.load_mappings(uow, vpd, status.version)
             draft = await self._require_draft(uow, vpd)
-        looked_at, totals, changes = await self._preview.compare(vpd, now, mappings_from_json(draft.content), limit)
+        previewer = MappingPreviewer(self._work, self._facts)
+        looked_at, totals, changes = await previewer.compare(vpd, now, mappings_from_json(draft.content), limit)
         return Preview(
             version=draft.version,
             in_place_of=status.version,

@@ -1,16 +1,21 @@
 """Monitors the age of open dead letters and raises an alarm, so that none goes unnoticed for days."""
 
+from __future__ import annotations
+
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Final
+from functools import cached_property
+from typing import TYPE_CHECKING, Final
 
 import structlog
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.console.limits import DeadLetterLimits
 from shared.db.unit_of_work import UnitOfWorkFactory
+
+if TYPE_CHECKING:
+    from services.console.limits import DeadLetterLimits
 
 log = structlog.get_logger(__name__)
 
@@ -39,8 +44,15 @@ class AgeMonitor:
     def __init__(self, work: UnitOfWorkFactory, vpds: Sequence[str], limits: DeadLetterLimits | None = None) -> None:
         self._work = work
         self._vpds = vpds
-        self._limits = limits or DeadLetterLimits()
+        self._given_limits = limits
         self._alarmed: set[str] = set()
+
+    @cached_property
+    def _limits(self) -> DeadLetterLimits:
+        """The process's settings, which a quiet night does not load."""
+        from services.console.limits import DeadLetterLimits  # noqa: PLC0415
+
+        return self._given_limits or DeadLetterLimits()
 
     async def run(self) -> int:
         """Update every trust's gauges, and log each alarm once when it starts. Returns 0: no work remains."""

@@ -7,6 +7,7 @@ cursor, so a restart does not lose the request.
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
 import msgspec
@@ -27,7 +28,6 @@ from services.console.domain import (
     check_stop,
     needs_approval,
 )
-from services.console.limits import DeadLetterLimits
 from services.console.runs.collecting import CHUNK_SIZE, NO_SEARCH, PlanCollector
 from services.console.runs.operations import (
     build_update,
@@ -41,6 +41,7 @@ from services.console.schema import ITEMS, OPERATIONS
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 
 if TYPE_CHECKING:
+    from services.console.limits import DeadLetterLimits
     from shared.contracts.dead_letter_runs import RunDetail
 
 
@@ -63,7 +64,14 @@ class BulkPlanner:
         self._work = work
         self.schemas = schemas or RecordValidator()
         self._collector = PlanCollector(work.clock, self.schemas)
-        self.limits = limits or DeadLetterLimits()
+        self._given_limits = limits
+
+    @cached_property
+    def limits(self) -> DeadLetterLimits:
+        """The process's settings, which a quiet night does not load."""
+        from services.console.limits import DeadLetterLimits  # noqa: PLC0415
+
+        return self._given_limits or DeadLetterLimits()
 
     async def plan(
         self,

@@ -58,7 +58,6 @@ class BulkRunner:
     def __init__(self, work: UnitOfWorkFactory, planner: BulkPlanner) -> None:
         self._work = work
         self._planner = planner
-        self._limits = planner.limits
         self.is_active = False
         """Whether any operation was collecting or running at the last poll."""
 
@@ -108,7 +107,9 @@ class BulkRunner:
             return (0 if progress.waiting else await self._next_stage(uow, row, progress)), 0.0
         if row.next_at and row.next_at > now:
             return 0, (row.next_at - now).total_seconds()
-        capacity = min(row.stage_end - row.place, row.per_second, self._limits.in_flight - progress.waiting, CHUNK_SIZE)
+        capacity = min(
+            row.stage_end - row.place, row.per_second, self._planner.limits.in_flight - progress.waiting, CHUNK_SIZE
+        )
         if capacity <= 0:
             return 0, 0.0
         sent_count = await self._send(uow, row, capacity, now)
@@ -119,7 +120,7 @@ class BulkRunner:
 
     async def _count_results(self, uow: UnitOfWork, row: store.AnyRow, now: datetime) -> RunCounts:
         """Count the sent records. One without a source line counts as successful if it has not failed after a while."""
-        since = now - timedelta(seconds=self._limits.quiet_seconds)
+        since = now - timedelta(seconds=self._planner.limits.quiet_seconds)
         params = {"vpd": row.vpd, "operation": row.id, "since": since}
         by_state = {count.state: count for count in await uow.connection.execute(_TALLY, params)}
         if by_state["sent"].at_rest:
