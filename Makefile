@@ -9,6 +9,8 @@ unexport PYTHONDONTWRITEBYTECODE
 # One more worker than cores, up to 4: tests spend much of their time waiting for servers.
 WORKERS ?= $(shell cores=$$(getconf _NPROCESSORS_ONLN); echo $$((cores < 4 ? cores + 1 : 4)))
 TIERS ?= test test-system
+# Chooses the part of each sweep that the system tests run. `all` runs them whole.
+SWEEP ?= $(shell git rev-parse --short=8 HEAD 2>/dev/null || echo all)
 PYTHON := $(RUN)/python
 PYTEST = deploy/local/with-rabbitmq $(PYTHON) -m pytest -n $(WORKERS)
 BENCHMARK := deploy/local/with-rabbitmq $(RUN)/python -m
@@ -42,11 +44,11 @@ test: .venv/.ready ## run the unit tests, and a few journeys on RabbitMQ, Postgr
 
 test-system: .venv/.ready ## run the system tests: services, plugins, stories, kills, restores, upgrades, SFTP, LDAP, every page
 	@deploy/local/need-system-tools
-	@$(PYTEST) -m system $(ARGS) $(ON_FAILURE)
+	@ESRBRIDGE_TEST_SWEEP=$(SWEEP) $(PYTEST) -m system $(ARGS) $(ON_FAILURE)
 
-test-release: .venv/.ready ## run the long tests, which CI leaves out: a broker cluster, large files, more kills
+test-release: .venv/.ready ## run what CI leaves out: the system tests with whole sweeps, a broker cluster, large files
 	@deploy/local/need-system-tools
-	@$(PYTEST) -m release $(ARGS) $(ON_FAILURE)
+	@$(PYTEST) -m "system or release" $(ARGS) $(ON_FAILURE)
 
 test-rabbitmq-installed: .venv/.ready ## run the broker conformance suite on the system's RabbitMQ, which may be version 3
 	@deploy/local/need-rabbitmq
@@ -55,7 +57,7 @@ test-rabbitmq-installed: .venv/.ready ## run the broker conformance suite on the
 # ARGS may select tests of one tier only; pytest's exit code 5 means that a tier had none. A failed test still gives a report.
 coverage: .venv/.ready ## measure line and branch coverage of `make test` and `make test-system`; TIERS=test for the first only
 	@$(RUN)/coverage erase
-	@$(MAKE) --no-print-directory --keep-going $(TIERS) PYTHON="$(RUN)/coverage run" ON_FAILURE='|| [ $$$$? = 5 ]'; \
+	@$(MAKE) --no-print-directory --keep-going $(TIERS) SWEEP=all PYTHON="$(RUN)/coverage run" ON_FAILURE='|| [ $$$$? = 5 ]'; \
 		status=$$?; $(MAKE) --no-print-directory .coverage-report && exit $$status
 
 .coverage-report:

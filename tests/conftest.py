@@ -67,6 +67,14 @@ def _logs_as_before() -> Iterator[None]:
     structlog.configure(**before)
 
 
+@pytest.fixture(autouse=True, scope="module")
+def _survivors_frozen() -> Iterator[None]:
+    """Caches grow from file to file, and every full garbage collection would scan them again."""
+    yield
+    gc.collect()
+    gc.freeze()
+
+
 def pytest_configure() -> None:
     """Keep temporary files in memory if there is room: PostgreSQL and RabbitMQ create and sync thousands of them."""
     if MEMORY_DISK.is_dir() and shutil.disk_usage(MEMORY_DISK).free > MIN_MEMORY_DISK_BYTES:

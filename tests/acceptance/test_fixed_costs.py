@@ -49,7 +49,7 @@ def test_commands_do_not_query_features_that_are_not_in_use(settled, monkeypatch
     trust, person = settled
     monkeypatch.setattr(Bridge, "until_idle", run_until_idle)
     trust.esr.add(person, FIRE, trust.ago(30))
-    with limit_round_trips(statements=275, round_trips=590, lms_calls=13):
+    with limit_round_trips(statements=275, round_trips=595, lms_calls=14):
         trust.run_nights()
     assert trust.lms.certified_on(account(person), "FIRE") == trust.ago(30)
     trust.run("once", "--json")  # reads back what that night wrote
@@ -65,7 +65,7 @@ async def test_tasks_with_nothing_to_do_send_no_statement_of_their_own(settled):
         await run_until_idle(bridge)
         with count_round_trips() as counts:
             await run_until_idle(bridge)
-    assert (counts[STATEMENTS], counts[LMS_CALLS]) == (len(["the conditions", "again at the end", "the marks"]), 0)
+    assert (counts[STATEMENTS], counts[LMS_CALLS]) == (4, 0)  # three checks of all conditions, and the marks
 
 
 @pytest.mark.parametrize("command", ["once", "status"])

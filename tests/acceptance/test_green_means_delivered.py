@@ -28,6 +28,7 @@ from tests.acceptance.trust import FIRE, RESUSCITATION, SAFEGUARDING, VPD, accou
 from tests.integration.network.transport.servers import make_key, openssh
 from tests.support.cli import run_cli
 from tests.support.serving import UNTHROTTLED
+from tests.support.sweeps import choose_part
 
 
 class BusyTrust:
@@ -168,7 +169,7 @@ CAUSES = {
 def test_a_fault_delivers_everything_or_needs_attention(busy, list_faults):
     faults = dict(list_faults(busy))
     assert faults.keys() & CAUSES.keys()
-    for name, fault in faults.items():
+    for name, fault in choose_part(faults.items(), 5, list_faults.__name__):
         busy.work_a_day()
         issues = busy.run_night(fault)
         assert issues or not busy.list_undelivered(), name
@@ -239,7 +240,8 @@ def lose_commits(queue, *, until_resync=True):
 
 
 def test_lost_events_are_found_and_repaired_by_the_next_morning(busy):
-    for queue in (queue.name for queue in QUEUES if queue.name.endswith(".events")):
+    queues = [queue.name for queue in QUEUES if queue.name.endswith(".events")]
+    for queue in choose_part(queues, 3, "lost events"):
         busy.work_a_day()
         assert (busy.run_night(partial(lose_commits, queue)), busy.list_undelivered()) == ([], []), queue
     assert busy.run_night() == []

@@ -13,6 +13,7 @@ from playwright.sync_api import Error as PlaywrightError
 from services.console.web.access.rights import Caller
 from shared.config.console import RoleName
 from tests.browser.conftest import RunningConsole
+from tests.support.sweeps import choose_part
 from tests.support.waiting import TIMEOUT_SECONDS
 
 OUTPUT: Final = Path(__file__).parent / ".output"
@@ -57,9 +58,11 @@ class PageChecker:
 
     def check(self, name: str) -> None:
         """Check the page in its current state, at desktop and phone size."""
+        with_axe = choose_part(("desk", "phone"), 2, name)
         for device, size in (("desk", DESKTOP), ("phone", PHONE)):
             self._resize(size)
-            assert (name, self.violations()) == (name, [])
+            if device in with_axe:
+                assert (name, self.violations()) == (name, [])
             scroll_width = self.page.evaluate("document.documentElement.scrollWidth")
             assert (name, device, scroll_width <= size["width"]) == (name, device, True)
         self._resize(DESKTOP)

@@ -22,6 +22,7 @@ def busy(console: RunningConsole) -> RunningConsole:
     return console
 
 
+@pytest.mark.sweep(4)
 @pytest.mark.parametrize(
     ("name", "path"),
     [
@@ -42,6 +43,7 @@ def test_completions_pages(browser: Browser, axe: str, busy: RunningConsole, nam
     check_page(browser, axe, busy, path, name, "operator")
 
 
+@pytest.mark.sweep(4)
 @pytest.mark.parametrize("page", ["", "/items", "/refused", "/unmatched", "/files"])
 def test_empty_completions_pages(browser: Browser, axe: str, console: RunningConsole, page: str) -> None:
     console.site.responses |= EMPTY

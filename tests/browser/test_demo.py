@@ -11,6 +11,7 @@ from playwright.sync_api import Browser, expect
 from tests.browser.demonstration import running_demo, sign_in_to_demo
 from tests.browser.page_checks import open_page
 from tests.support.board_pack import find_missing_numbers
+from tests.support.sweeps import is_in_part
 from tests.support.waiting import TIMEOUT_SECONDS, eventually_sync
 
 URL_VARIABLE_PART = re.compile(r"(?<=/)[^/?]*\d[^/?]*|(?<==)[^&]*")
@@ -52,7 +53,9 @@ def test_every_demo_link_works_and_no_page_has_errors(
             response = checker.page.goto(path)
             assert response is not None
             assert (path, response.status) == (path, 200)
-            assert (path, checker.violations(), checker.errors) == (path, [], [])
+            assert (path, checker.errors) == (path, [])
+            if is_in_part(route, 4):
+                assert (path, checker.violations()) == (path, [])
             links = checker.page.eval_on_selector_all(
                 "a[href]:not([download])", "all => all.map(one => one.getAttribute('href'))"
             )

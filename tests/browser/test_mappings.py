@@ -24,6 +24,7 @@ def mapped(console: RunningConsole) -> RunningConsole:
     return console
 
 
+@pytest.mark.sweep(4)
 @pytest.mark.parametrize(
     ("name", "path"),
     [

@@ -105,6 +105,7 @@ def test_error_pages(browser: Browser, axe: str, console: RunningConsole) -> Non
     check_page(browser, axe, console, "/trusts/991/files", "service-away", "viewer")
 
 
+@pytest.mark.sweep(4)
 @pytest.mark.parametrize(
     ("name", "path"),
     [
@@ -158,6 +159,7 @@ def test_a_list_of_trusts_and_the_switcher(browser: Browser, axe: str, console: 
         checker.check("tonight-switcher")
 
 
+@pytest.mark.sweep(4)
 @pytest.mark.parametrize(
     ("name", "said"), [("lms-good", {}), ("lms-away", RUNNING_NIGHT), ("lms-shut", LMS_MISCONFIGURED)]
 )

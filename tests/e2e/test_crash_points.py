@@ -85,6 +85,7 @@ def point_counts(tmp_path_factory: pytest.TempPathFactory) -> Counter[str]:
     return counter.passed
 
 
+@pytest.mark.sweep(3)
 @pytest.mark.parametrize("kind", KINDS)
 async def test_crash_before_commit_publish_or_ack_leaves_the_same_final_state(
     tmp_path: Path, kind: str, point_counts: Counter[str]

@@ -132,6 +132,7 @@ def test_searches_and_views_are_audited_without_names(url: str) -> None:
     assert "sentwell" not in (trail + link).casefold()
 
 
+@pytest.mark.sweep(3)
 @pytest.mark.parametrize("account", [name for name, roles in ACCOUNTS.items() if len(roles) == 1])
 def test_no_page_shows_a_link_that_the_role_cannot_follow(url: str, account: str) -> None:
     with sign_in(url, account) as client:

@@ -21,6 +21,8 @@ from tests.support.e2e.staff import FIRST, VPD, applicant, employee
 from tests.support.embedded import keep_database_running
 from tests.support.serving import serve_app
 
+pytestmark = pytest.mark.usefixtures("reused_database")
+
 LDAP = {
     "username": "directory",
     "auth": "ldap",

@@ -30,6 +30,7 @@ def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stack]:
         yield running
 
 
+@pytest.mark.sweep(4)
 @pytest.mark.parametrize(
     "victim", [pytest.param(name, marks=() if name in IN_CI else pytest.mark.release) for name in VICTIMS]
 )

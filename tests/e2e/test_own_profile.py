@@ -10,6 +10,8 @@ from tests.e2e import feed
 from tests.e2e.trusts import DAY, advance_clock, open_folder, open_lms, open_trust, write_settings
 from tests.support.profiles import EXAMPLE, MARKED_DELETIONS, NAMED_ACHIEVEMENTS, build_feed, build_person, vary_example
 
+pytestmark = pytest.mark.usefixtures("reused_database")
+
 FIRE = "NHS|CSTF|Fire Safety - 2 Years|"
 DEFINITION = f"CDA~6~{FIRE}~20200101~~2~Year"
 

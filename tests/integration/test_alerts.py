@@ -35,6 +35,7 @@ def test_prometheus_understands_every_rule_file() -> None:
     promtool("check", "rules", *MONITORING.glob("*.rules.yml"))
 
 
+@pytest.mark.sweep(3)
 @pytest.mark.parametrize("case", CASES["tests"], ids=lambda case: case["name"])
 def test_alerts_fire_for_lasting_issues_and_not_for_transient_ones(tmp_path: Path, case) -> None:
     for name in CASES["rule_files"]:

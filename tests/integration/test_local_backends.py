@@ -30,6 +30,8 @@ from shared.errors import BackendUnavailableError
 from tests.support.brokers import require_installed_rabbitmq
 from tests.support.waiting import TIMEOUT_SECONDS, is_listening
 
+pytestmark = pytest.mark.sweep(3)
+
 SET_HANG_UP = "import signal; signal.signal(signal.SIGHUP, signal.{})"
 
 # Scripts that start a backend, use it, print "ready" and wait to be killed.

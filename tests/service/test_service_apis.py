@@ -50,6 +50,7 @@ ROUTES = {
 # --- health -----------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.sweep(3)
 @each_service
 async def test_a_running_service_is_alive_and_ready_without_a_token(serve: Serve, service: str) -> None:
     async with serve(service) as running:
@@ -61,6 +62,7 @@ async def test_a_running_service_is_alive_and_ready_without_a_token(serve: Serve
     assert (ready.status_code, ready.json()) == (200, {"waiting": {}})
 
 
+@pytest.mark.sweep(3)
 @each_service
 async def test_database_outage_leaves_a_service_alive_and_unready_until_it_ends(
     serve: Serve, service: str, module_database: str
@@ -78,6 +80,7 @@ async def test_database_outage_leaves_a_service_alive_and_unready_until_it_ends(
         assert (await running.client.get("/health/serving")).status_code == 200
 
 
+@pytest.mark.sweep(3)
 @each_service
 async def test_broker_outage_leaves_a_service_serving_and_unready_until_it_ends(
     serve: Serve, service: str, rabbitmq_url: str
@@ -93,6 +96,7 @@ async def test_broker_outage_leaves_a_service_serving_and_unready_until_it_ends(
         await running.wait_for_status("/health/ready", 200)
 
 
+@pytest.mark.sweep(3)
 async def test_a_service_waits_for_backends_that_come_up_after_it(
     serve: Serve, module_database: str, rabbitmq_url: str
 ) -> None:
@@ -115,6 +119,7 @@ async def test_a_service_waits_for_backends_that_come_up_after_it(
 # --- metrics ----------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.sweep(3)
 @each_service
 async def test_metrics_name_the_service_and_every_loop_it_has(serve: Serve, service: str) -> None:
     async with serve(service) as running:
@@ -205,6 +210,7 @@ def routes(app: FastAPI, word: str = "a") -> list[tuple[str, str]]:
     return requests
 
 
+@pytest.mark.sweep(3)
 @each_service
 async def test_the_openapi_document_is_served_and_describes_every_route(serve: Serve, service: str) -> None:
     async with serve(service) as running:
@@ -253,6 +259,7 @@ async def test_every_v1_request_is_refused_without_a_configured_token(serve: Ser
         assert (await running.anonymous.get("/health/ready")).status_code == 200
 
 
+@pytest.mark.sweep(3)
 @each_service
 async def test_invalid_vpd_gives_422_and_unknown_path_404(serve: Serve, service: str) -> None:
     async with serve(service) as running:
@@ -264,6 +271,7 @@ async def test_invalid_vpd_gives_422_and_unknown_path_404(serve: Serve, service:
         assert (await running.client.get("/v2")).status_code == 404
 
 
+@pytest.mark.sweep(3)
 @each_service
 async def test_text_with_a_nul_gives_422(serve: Serve, service: str) -> None:
     async with serve(service) as running:
@@ -277,6 +285,7 @@ async def test_text_with_a_nul_gives_422(serve: Serve, service: str) -> None:
             assert response.status_code == 422
 
 
+@pytest.mark.sweep(3)
 @each_service
 async def test_api_returns_503_during_a_database_outage(serve: Serve, service: str, module_database: str) -> None:
     async with FaultyNetwork(module_database) as network, serve(service, database=network.url) as running:

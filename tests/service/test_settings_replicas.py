@@ -20,6 +20,8 @@ from shared.settings import syncing
 from tests.service.harness import RunningService, running
 from tests.support.waiting import eventually
 
+pytestmark = pytest.mark.fresh_sessions
+
 
 @pytest.fixture
 async def admin(database) -> AsyncIterator:

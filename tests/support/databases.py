@@ -17,7 +17,7 @@ from shared.db.migrate import migrate_at
 from shared.db.releases import SERVICES
 from tests.support.waiting import run_in_thread
 
-_DELETE_ALL_ROWS = """
+DELETE_ALL_ROWS = """
 SET session_replication_role = replica;  -- turns off foreign keys and the triggers that protect audit tables
 DO $$ DECLARE name regclass; BEGIN
     FOR name IN SELECT oid FROM pg_class WHERE relkind = 'r' AND relname <> 'alembic_version'
@@ -91,7 +91,7 @@ def shared_database(postgres_url, migrated_template):
 @pytest.fixture
 def module_database(shared_database):
     """The module's database with all rows deleted: cheaper than ``database``, for tests that change only rows."""
-    execute_sql(shared_database, _DELETE_ALL_ROWS)
+    execute_sql(shared_database, DELETE_ALL_ROWS)
     return shared_database
 
 

@@ -1,39 +1,32 @@
-"""Runs a part of each exhaustive sweep, chosen by the commit. ``make test-release`` runs the sweeps whole.
+"""Runs a part of each exhaustive sweep if ``ESRBRIDGE_TEST_SWEEP`` is set. ``make test-system`` sets it to the commit.
 
-``@pytest.mark.sweep(4)`` runs every fourth case of a parametrised test, or in ``pytestmark`` every fourth test of a file.
+``@pytest.mark.sweep(4)`` runs every fourth case of a parametrised test. In ``pytestmark``, it runs every fourth test
+of the file.
 """
 
 import os
-import subprocess
 import zlib
 from collections import defaultdict
-from functools import cache
-from pathlib import Path
 
 import pytest
 
 VARIABLE = "ESRBRIDGE_TEST_SWEEP"
 WHOLE = "all"
-
-
-@cache
-def get_choice():
-    """Return the text that chooses the parts, or ``WHOLE``."""
-    if os.environ.get(VARIABLE):
-        return os.environ[VARIABLE]
-    command = ["git", "rev-parse", "--short=8", "HEAD"]
-    try:
-        return subprocess.check_output(command, cwd=Path(__file__).parent, text=True, stderr=subprocess.DEVNULL).strip()
-    except (OSError, subprocess.CalledProcessError):
-        return WHOLE
+CHOICE = os.environ.get(VARIABLE) or WHOLE
 
 
 def choose_part(cases, parts, name):
     """Return one of ``parts`` equal parts of a sweep's cases, and at least one case. ``name`` identifies the sweep."""
-    if get_choice() == WHOLE or not cases:
-        return list(cases)
-    first = zlib.crc32(f"{get_choice()} {name}".encode()) % min(parts, len(cases))
-    return list(cases[first::parts])
+    cases = list(cases)
+    if CHOICE == WHOLE or not cases:
+        return cases
+    first = zlib.crc32(f"{CHOICE} {name}".encode()) % min(parts, len(cases))
+    return cases[first::parts]
+
+
+def is_in_part(name, parts):
+    """Return whether to run a case of a sweep whose cases are not known beforehand."""
+    return 0 in choose_part(range(parts), parts, name)
 
 
 def pytest_configure(config):
@@ -41,9 +34,7 @@ def pytest_configure(config):
 
 
 @pytest.hookimpl(trylast=True)  # after -m and -k have selected
-def pytest_collection_modifyitems(config, items):
-    if config.option.keyword or any("::" in argument for argument in config.args):  # someone has chosen cases
-        return
+def pytest_collection_modifyitems(items):
     sweeps = defaultdict(list)
     for item in items:
         for node, marker in item.iter_markers_with_node("sweep"):
@@ -56,6 +47,6 @@ def pytest_collection_modifyitems(config, items):
 
 
 def pytest_terminal_summary(terminalreporter):
-    if get_choice() != WHOLE:
-        repeat = f"{VARIABLE}={get_choice()} repeats this choice, and {VARIABLE}={WHOLE} runs them whole"
+    if CHOICE != WHOLE:
+        repeat = f"`make test-system SWEEP={CHOICE}` repeats this choice, and SWEEP={WHOLE} runs them whole"
         terminalreporter.line(f"Only a part of each sweep ran: {repeat}.", bold=True)

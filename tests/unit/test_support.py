@@ -10,6 +10,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from esrbridge.local.processes import free_ports
+from tests.support import sweeps
 from tests.support.tiers import JOURNEYS, TIERS, choose_tier
 from tests.support.waiting import eventually
 
@@ -182,3 +183,14 @@ def test_no_helper_is_imported_from_a_test_module():
             if helpers:
                 found.append(f"{path.relative_to(ROOT)} imports {helpers} from {module}")
     assert found == []
+
+
+def test_each_choice_runs_one_part_of_a_sweep_and_some_choice_runs_each_case(monkeypatch):
+    parts = set()
+    for commit in range(30):
+        monkeypatch.setattr(sweeps, "CHOICE", str(commit))
+        parts.add("".join(sweeps.choose_part("abcdefg", 3, "letters")))
+        assert sweeps.choose_part("a", 3, "one letter") == ["a"]
+    assert parts == {"adg", "be", "cf"}
+    monkeypatch.setattr(sweeps, "CHOICE", sweeps.WHOLE)
+    assert sweeps.choose_part("abc", 3, "letters") == ["a", "b", "c"]

@@ -22,6 +22,7 @@ def list_failures(trust):
     return {check["code"] for check in checks if check["status"] == "failed"}
 
 
+@pytest.mark.sweep(3)
 @pytest.mark.parametrize("fault", FAULTS)
 def test_broken_site_needs_attention_and_accounts_still_arrive(trust, fault):
     trust.lms.add_assessed_course("UNMAPPED")  # has no period either

@@ -8,6 +8,7 @@ from tests.acceptance.trust import FIRE, account, add_years
 ASSESSMENTS = ["quiz", "scorm", "h5p", "workbook", "practical", "practical in gradebook", "class"]
 
 
+@pytest.mark.sweep(3)
 @pytest.mark.parametrize("name", ASSESSMENTS)
 def test_assessment_renews_before_the_reset_and_after_it_but_unlocking_does_not(trust, name):
     add_course(trust, name, "page")

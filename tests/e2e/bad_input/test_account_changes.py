@@ -13,6 +13,8 @@ from tests.e2e.trusts import advance_clock, open_trust
 from tests.support.e2e.lms_sites import open_moodle, open_totara
 from tests.support.e2e.staff import FIRST, VPD, employee
 
+pytestmark = pytest.mark.usefixtures("reused_database")
+
 
 @contextmanager
 def open_hr_import(folder, **settings):

@@ -18,6 +18,8 @@ from tests.e2e.trusts import (
     open_trust,
 )
 
+pytestmark = pytest.mark.usefixtures("reused_database")
+
 
 def _changes(vpd: str) -> list[bytes]:
     return story.sample(vpd, story.FIRST_CHANGES).splitlines(keepends=True)
@@ -144,6 +146,7 @@ BAD_LMS_FILES = {
 BAD_FILES = BAD_ESR_FILES | BAD_LMS_FILES
 
 
+@pytest.mark.sweep(2)
 @pytest.mark.asyncio(loop_scope="module")
 @pytest.mark.parametrize(("code", "name", "content"), BAD_FILES.values(), ids=BAD_FILES)
 async def test_invalid_file_is_quarantined_and_none_of_it_is_applied(

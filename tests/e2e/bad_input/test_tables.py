@@ -18,6 +18,8 @@ from tests.e2e.trusts import (
     perform_file_action,
 )
 
+pytestmark = pytest.mark.usefixtures("reused_database")
+
 DAY = date(2026, 3, 3)
 COMPETENCE, CERTIFICATION = "NHS|CSTF|Fire Safety - 2 Years|", "FIRE"
 DEFINITION = ("CDA", {"competence_id": "3100001", "competence_name": COMPETENCE, "date_from": "2020-01-01"})

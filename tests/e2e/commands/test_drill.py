@@ -133,6 +133,7 @@ def test_the_model_solution_clears_every_kind_of_incident(drill_results: DrillRe
     assert missing == {kind: [] for kind in ALL_KINDS}
 
 
+@pytest.mark.sweep(3)
 @pytest.mark.parametrize(
     ("kind", "sentence"),
     [

@@ -13,6 +13,8 @@ from tests.service.harness import listening, running
 from tests.support.e2e.commands import run
 from tests.support.embedded import keep_database_running
 
+pytestmark = pytest.mark.usefixtures("reused_database")
+
 VPD = "999"
 ORGANISATIONS = {9_000_001: "10", 9_000_002: "11", 9_000_003: "20"}
 """Organisation 11 is beneath 10."""

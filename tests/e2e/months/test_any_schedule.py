@@ -22,6 +22,8 @@ from tests.e2e.months.trust import (
 )
 from tests.support.embedded import keep_database_running
 
+pytestmark = pytest.mark.sweep(3)
+
 FIRST, LAST = -3, 5
 WARDS = ("11", "21")
 LATER_SETTINGS = {

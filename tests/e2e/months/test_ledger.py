@@ -9,6 +9,8 @@ from shared.network.service_client import ServiceError
 from tests.e2e import feed
 from tests.e2e.months.trust import REASON, STRUCTURE, MonthTrust, day, morning, training
 
+pytestmark = pytest.mark.usefixtures("reused_database")
+
 
 @pytest.fixture
 def trust(tmp_path):

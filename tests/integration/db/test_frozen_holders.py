@@ -21,6 +21,8 @@ from tests.integration.db.pgbouncer import pgbouncer
 from tests.support.databases import execute_sql
 from tests.support.waiting import TIMEOUT_SECONDS, eventually
 
+pytestmark = pytest.mark.sweep(3)
+
 TAKEOVER_SECONDS = 6
 KINDS = (*LOCKS, *ROWS)
 

@@ -15,6 +15,8 @@ from tests.support.cli import run_cli
 from tests.support.databases import execute_sql, tune_for_tests
 from tests.support.manual import create_owned_database, read_commands, run_shell
 
+pytestmark = pytest.mark.sweep(3)
+
 ADD_ROW = "INSERT INTO console.staff_keys VALUES ('{vpd}', '')"
 LIST_ROWS = "SELECT vpd FROM console.staff_keys ORDER BY vpd"
 

@@ -40,6 +40,8 @@ from tests.integration.messaging.queues import (
 )
 from tests.support.waiting import retry_while
 
+pytestmark = pytest.mark.sweep(3)
+
 
 @pytest.fixture
 def queues() -> Topology:

@@ -19,6 +19,8 @@ from shared.messaging.topology import DEAD, Topology
 from tests.integration.messaging.queues import WAIT_SECONDS, drain, ids, topology
 from tests.support.waiting import retry_while
 
+pytestmark = pytest.mark.sweep(3)
+
 
 @pytest.fixture
 def queues() -> Topology:

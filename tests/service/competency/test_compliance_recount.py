@@ -34,6 +34,8 @@ from tests.service.competency.compliance_rig import (
 )
 from tests.service.query_plans import measure_queries
 
+pytestmark = pytest.mark.fresh_sessions
+
 KINDS = {FIRE: ("fire_safety", "1"), SAFE1: ("safeguarding_adults", "1"), SAFE2: ("safeguarding_adults", "2")}
 CERTIFIED = {"FIRE": FIRE, "SGA2": SAFE2, "LIFT": LIFTING}
 IDS = ["1", "2", "3", "4", "5", "N-6"]

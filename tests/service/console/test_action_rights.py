@@ -29,6 +29,8 @@ from tests.service.harness import listening
 from tests.support.cli import run_cli
 from tests.support.responses import OPERATIONS
 
+pytestmark = pytest.mark.usefixtures("reused_database")
+
 OFFERED = {
     name: operation
     for name, operation in OPERATIONS.items()

@@ -31,6 +31,8 @@ from tests.service.harness import RunningService, running
 from tests.support.ingest.completions import item
 from tests.support.waiting import TIMEOUT_SECONDS
 
+pytestmark = pytest.mark.fresh_sessions
+
 CONFIG = BridgeConfig.model_validate(
     {
         "trusts": [

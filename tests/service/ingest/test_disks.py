@@ -6,6 +6,7 @@ from pathlib import Path
 from tests.service.conftest import Serve
 from tests.support.disks import full_disk
 from tests.support.ingest.files import FULL, drop_file
+from tests.support.waiting import eventually_sync
 
 COMPLETION = {
     "reference": "r1", "person_id": "9000001", "certification_idnumber": "FIRE",
@@ -22,7 +23,7 @@ async def test_full_archive_is_reported_and_recovers_when_space_is_freed(serve: 
             assert payload["waiting"] == dict.fromkeys(("door", "door 991/esr"), "STORAGE_UNAVAILABLE")
             assert (await running.client.get("/health/ready")).status_code == 503
             assert (await running.client.get("/v1/trusts/991/files")).json() == []
-            assert [part.name for part in archive.rglob("*.part")] == []
+            eventually_sync(lambda: not any(archive.rglob("*.part")))  # the next attempt may be writing one
             refused = await running.client.post("/v1/trusts/991/completions", json={"completions": [COMPLETION]})
             assert (refused.status_code, refused.json()["detail"][:16]) == (503, "the disk is full")
             free_space()

@@ -21,6 +21,8 @@ from shared.common.clock import LONDON, FixedClock
 from shared.errors import BrokerRefusedError
 from tests.support.ingest.report_rig import CURRENT, HEADING, ReportRig, ingest
 
+pytestmark = pytest.mark.fresh_sessions
+
 __all__ = ["ingest"]
 
 FERN: Final = "999-1,FIRE,Certified,3 Mar 2026,3 Mar 2027"

@@ -10,6 +10,8 @@ from services.ingest.checking import roster
 from shared.db.engine import make_engine
 from tests.service.query_plans import disable_autovacuum, max_rows_read
 
+pytestmark = pytest.mark.fresh_sessions
+
 PEOPLE_COUNT = 3_000
 VPD = "999"
 
@@ -45,7 +47,7 @@ async def test_each_person_is_looked_up_once(ingest: AsyncConnection, gone: bool
         await ingest.execute(text(statement), params)
     absence = await roster.count_absent(ingest, VPD, "b")
     assert (absence.absent, absence.total) == (PEOPLE_COUNT * gone, PEOPLE_COUNT)
-    params = {"vpd": VPD, "sha256": "b", "other_kinds": []}
-    for statement in (roster._ABSENCE, roster._REMOVE):
+    params = {"vpd": VPD, "sha256": "b", "other_kinds": [], "file": "B", "number": 2}
+    for statement in (roster._ABSENCE, roster._MERGE):
         assert await max_rows_read(ingest, statement, params) <= PEOPLE_COUNT
     assert (await roster.count_absent(ingest, VPD, "b")).total == PEOPLE_COUNT * (not gone)

@@ -14,6 +14,8 @@ from services.outbound.store.accounts.people_store import _TRUSTS
 from shared.db.engine import make_engine
 from tests.service.query_plans import disable_autovacuum, max_rows_read
 
+pytestmark = pytest.mark.fresh_sessions
+
 DAY: Final = date(2026, 3, 3)
 NOW: Final = datetime(2026, 3, 3, 6, tzinfo=UTC)
 ROW_COUNT: Final = 5_000

@@ -13,6 +13,8 @@ from shared.config import TrustConfig
 from shared.db.engine import make_engine
 from tests.service.query_plans import disable_autovacuum, max_rows_read
 
+pytestmark = pytest.mark.fresh_sessions
+
 PEOPLE = 3_000
 DELIVERIES_PER_PERSON = 3
 ROWS = 100

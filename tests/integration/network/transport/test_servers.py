@@ -23,6 +23,8 @@ from tests.integration.faulty_network import FaultyNetwork
 from tests.integration.network.transport.servers import PASSWORD, SERVERS, CuttableProxy, Server, ftps, openssh
 from tests.support.disks import small_disk
 
+pytestmark = pytest.mark.sweep(3)
+
 EVERYTHING = create_name_filter("*")
 BIG = secrets.token_bytes(3_000_000)
 

@@ -5,6 +5,7 @@ from hashlib import md5
 from types import SimpleNamespace
 from typing import Final
 
+import pytest
 from sqlalchemy import text
 
 from services.console import store
@@ -12,6 +13,8 @@ from services.console.runs.running import BulkRunner
 from shared.accounting import Fate, LineFate
 from shared.db.engine import make_engine
 from tests.service.query_plans import RecordingConnection, disable_autovacuum, max_rows_read
+
+pytestmark = pytest.mark.fresh_sessions
 
 STORED_LETTERS: Final = 20_000
 OUTCOME_COUNT: Final = 300

@@ -36,6 +36,7 @@ def play(tmp_path, record_property):
     return play_history
 
 
+@pytest.mark.sweep(2)
 @pytest.mark.parametrize("seed", list_seeds())
 def test_random_history_keeps_the_promises(play, seed):
     play(draw_history(seed))
