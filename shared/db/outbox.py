@@ -108,7 +108,7 @@ class Outbox:
             if broker.durable
             else f"UPDATE {table} SET published_at = now() FROM {async_commit} WHERE {key_condition}"
         )
-        self._mark_unpublished = text(f"UPDATE {table} SET published_at = NULL WHERE {key_condition}")
+        self._mark_unpublished = text(f"UPDATE {table} SET published_at = NULL WHERE {key_condition} RETURNING vpd, id")
         self._await_receipts = text(
             f"UPDATE {table} SET written_at = now() + interval '{RECEIPT_WAIT_SECONDS} seconds' FROM {async_commit} "
             f"WHERE (vpd, id) IN (SELECT vpd, id FROM {table} WHERE {key_condition} FOR UPDATE SKIP LOCKED)"
@@ -250,8 +250,9 @@ class Outbox:
         keys = sorted(self._unconfirmed)
         if keys:
             async with self._autocommit.connect() as connection:
-                await connection.execute(self._mark_unpublished, to_columns(_KEY, keys))
-            self._unconfirmed.difference_update(keys)
+                reopened = await connection.execute(self._mark_unpublished, to_columns(_KEY, keys))
+            # The other rows may belong to a transaction that has not committed yet.
+            self._unconfirmed -= {(row.vpd, row.id) for row in reopened}
 
     async def _choose_events_to_bundle(self, connection: AsyncConnection, messages: Sequence[Message]) -> list[Message]:
         """Return all the events that can be bundled, or none."""

@@ -230,3 +230,13 @@ async def test_age_of_the_oldest_message_is_reported(engine: AsyncEngine, vpd: s
         await connection.execute(text("UPDATE people.outbox SET written_at = now() - interval '1 hour'"))
         await box.add(connection, [message(queues, vpd, 1)])
     assert 3600 <= (await box.measure_backlog())[1] < 3700
+
+
+async def test_unpublished_row_is_swept_although_an_earlier_sweep_could_not_see_it(engine, vpd, queues) -> None:
+    broker = MemoryBroker(queues)
+    await broker.start()
+    box = Outbox("people", engine, broker)
+    async with engine.begin() as connection:
+        await box.add(connection, [message(queues, vpd)])
+        await box.sweep(age=0)
+    assert await box.sweep(age=0) == 1
