@@ -75,9 +75,12 @@ class FrameEncoder:
         self._methods: dict[Key, bytes] = {}
         self._shared_cache: dict[Key, _SharedProperties] = {}
 
-    def encode(self, message: Message) -> bytes:
-        """Encode a message as a method frame, a properties frame and as many body frames as needed."""
-        method = self._method(message.exchange, message.routing_key, bundled=message.bundled)
+    def encode(self, message: Message, *, is_probe: bool = False) -> bytes:
+        """Encode a message as a method frame, a properties frame and as many body frames as needed.
+
+        The broker drops a bundled event that no queue takes, but returns it if ``is_probe``.
+        """
+        method = self._method(message.exchange, message.routing_key, bundled=message.bundled and not is_probe)
         body = message.body
         if not body:
             return method + self._properties(message)

@@ -6,6 +6,7 @@ more than the broker's own work. ``docs/adr/0012-whole-windows-in-one-write.md``
 
 import asyncio
 from collections.abc import Sequence
+from operator import attrgetter
 from typing import Final
 
 from aio_pika.exceptions import ChannelPreconditionFailed
@@ -30,6 +31,11 @@ MAX_WINDOW_BYTES: Final = 512 * 1024
 MAX_WINDOWS_IN_FLIGHT: Final = 4
 """Unconfirmed windows. More would only delay confirms, not raise throughput."""
 
+MIN_EVENTS_PER_PROBE: Final = 100
+"""With fewer bundled events of each kind, publishing them all is quicker than finding out whether anyone subscribes."""
+
+_get_kind: Final = attrgetter("type", "vpd", "stream", "file")
+"""What a subscriber can select events by: the routing key, or the headers that a file's events share."""
 
 _TOO_LARGE: Final = "message size"
 """Part of RabbitMQ's close reason for an oversized message. The reply code alone is ambiguous."""
@@ -60,7 +66,7 @@ class Publisher:
         raises BrokerRefusedError, UndeliverableError, or BrokerUnavailableError if the channel has closed.
         """
         windows: list[PublishWindow] = []
-        start = 0
+        start = await self._skip_unsubscribed(messages, deadline)
         while start < len(messages) and not any(window.failed for window in windows):
             window, payload = self._marshal(messages, start)
             async with asyncio.timeout(deadline):
@@ -72,6 +78,37 @@ class Publisher:
         if any(window.lost for window in windows):
             self._raise_if_too_large()
         _raise_for_failures(windows)
+
+    async def _skip_unsubscribed(self, messages: Sequence[Message], deadline: float) -> int:
+        """Return how many of the first messages need no more publishing.
+
+        Bundled events are published singly only for other subscribers, and usually there are none. So the first event
+        of each kind goes alone, and if the broker returns it, the others of that kind are left out. Once one has been
+        routed, everything after it is published, which keeps the order.
+        """
+        if not all(message.bundled for message in messages):
+            return 0
+        first_of_kind: dict[object, int] = {}
+        for index, message in enumerate(messages):
+            first_of_kind.setdefault(_get_kind(message), index)
+        if len(messages) < MIN_EVENTS_PER_PROBE * len(first_of_kind):
+            return 0
+        for index in first_of_kind.values():
+            if await self._publish_probe(messages[index], deadline):
+                return index + 1
+        return len(messages)
+
+    async def _publish_probe(self, event: Message, deadline: float) -> bool:
+        """Publish one bundled event, and return False if the broker had no queue for it."""
+        async with asyncio.timeout(deadline):
+            window = await self._write([event], self._frames.encode(event, is_probe=True))
+            await window.done.wait()
+        if window.unroutable:
+            return False
+        if window.lost:
+            self._raise_if_too_large()
+        _raise_for_failures([window])
+        return True
 
     def _marshal(self, messages: Sequence[Message], start: int) -> tuple[Sequence[Message], bytes]:
         """Return the messages from ``start`` that fit in one write, and their encoded frames."""

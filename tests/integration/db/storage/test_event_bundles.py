@@ -2,6 +2,9 @@
 
 import asyncio
 from contextlib import asynccontextmanager
+from fnmatch import fnmatch
+from itertools import product
+from unittest.mock import patch
 
 import aio_pika
 import pytest
@@ -10,10 +13,13 @@ from sqlalchemy import text
 
 from shared.db import outbox
 from shared.db.outbox import Outbox
+from shared.errors import BrokerRefusedError
 from shared.messaging import event_bundles
 from shared.messaging.consumer import Consumer
 from shared.messaging.event_bundles import BUNDLE_TYPE, MIN_EVENTS, UnpackedBatch, unpack_batch
+from shared.messaging.frames import FrameEncoder
 from shared.messaging.message import Message, trace_of
+from shared.messaging.rabbit_publisher import MIN_EVENTS_PER_PROBE
 from shared.messaging.rabbitmq import RabbitBroker
 from shared.messaging.topology import EVENTS
 from tests.integration.messaging.queues import drain, ids
@@ -93,6 +99,56 @@ async def test_our_queues_get_one_bundle_and_another_subscriber_gets_each_event(
     for queue in (OUTBOUND, COMPETENCY):
         assert unpack_batch(await drain(broker, queue, 1)).messages == HIRES
         assert await broker.depth(queue) == 0
+
+
+def list_mixed_events():
+    """Return enough hires and changes, of two trusts in turn, for the publisher to look for subscribers."""
+    kinds = list(product(("people.EmployeeHired", "people.EmployeeChanged"), ("991", "992"))) * MIN_EVENTS_PER_PROBE
+    return [
+        replace(HIRES[0], type=kind, vpd=vpd, message_id=f"id-{number:03}", bundled=True)
+        for number, (kind, vpd) in enumerate(kinds)
+    ]
+
+
+async def take_ids(queue):
+    received = []
+    while message := await queue.get(no_ack=True, fail=False):
+        received.append(message.message_id)
+    return received
+
+
+async def test_without_another_subscriber_only_one_event_of_each_kind_is_published(broker):
+    with patch.object(FrameEncoder, "encode", autospec=True, side_effect=FrameEncoder.encode) as encode:
+        await broker.publish(list_mixed_events())
+    assert encode.call_count == 4
+    assert await broker.depth(OUTBOUND) == 0
+
+
+@pytest.mark.parametrize("pattern", ["people.*", "people.EmployeeHired", "people.EmployeeChanged"])
+async def test_subscriber_that_joins_gets_all_its_later_events_once_and_in_order(broker, channel, pattern):
+    events = list_mixed_events()
+    await broker.publish(events)
+    theirs = await channel.declare_queue(exclusive=True)
+    await theirs.bind(EVENTS, pattern)
+    await broker.publish(events)
+    assert await take_ids(theirs) == [event.message_id for event in events if fnmatch(event.type, pattern)]
+
+
+async def test_subscriber_that_selects_a_trust_by_its_header_gets_all_its_events(broker, channel):
+    by_trust = await channel.declare_exchange("by-trust", "headers", auto_delete=True)
+    await by_trust.bind(EVENTS, "#")
+    theirs = await channel.declare_queue(exclusive=True)
+    await theirs.bind(by_trust, arguments={"vpd": "992"})
+    events = list_mixed_events()
+    await broker.publish(events)
+    assert await take_ids(theirs) == [event.message_id for event in events if event.vpd == "992"]
+
+
+async def test_subscriber_whose_queue_is_full_is_not_taken_for_absent(broker, channel):
+    theirs = await channel.declare_queue(exclusive=True, arguments={"x-max-length": 0, "x-overflow": "reject-publish"})
+    await theirs.bind(EVENTS, "people.EmployeeChanged")
+    with pytest.raises(BrokerRefusedError):
+        await broker.publish(list_mixed_events())
 
 
 async def test_only_the_faulty_event_is_dead_lettered_and_each_queue_answers_for_itself(broker, box, send, monkeypatch):
