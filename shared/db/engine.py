@@ -1,10 +1,9 @@
 """Connections to PostgreSQL."""
 
-from collections.abc import AsyncIterator, Iterable
+from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
-from dataclasses import dataclass
 from functools import partial
-from typing import Any, ClassVar, Final, cast
+from typing import Any, Final, cast
 
 import asyncpg
 import msgspec
@@ -15,6 +14,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine, create_async_en
 
 from shared.common.fencing import check_fences
 from shared.common.transient_errors import get_sqlstate
+from shared.db.array_types import KnownTypesConnection
 from shared.db.dialect import DRIVER_NAME
 from shared.db.heartbeats import SessionKeeper
 from shared.db.locks import enforce_fences
@@ -53,46 +53,6 @@ An administrator has no reader role of its own, and gets the default.
 """
 
 
-FIRST_USER_OID: Final = 16_384
-"""Types from this OID on were created in the database. Lower ones are the same on every server."""
-
-COMMON_ARRAYS: Final = frozenset({199, 1000, 1001, 1005, 1007, 1015, 1016, 1022, 1182, 1185, 3807})
-"""The OIDs of arrays of json, bool, bytea, int2, int4, varchar, int8, float8, date, timestamptz and jsonb.
-
-Asking for all of them costs as much as asking for one.
-"""
-
-
-@dataclass(frozen=True, slots=True)
-class _NoStatement:
-    """Stands in for the introspection statement. It has a name, so asyncpg assumes no unnamed one was replaced."""
-
-    name: str = "known"
-
-
-class TypeCachingConnection(asyncpg.Connection):
-    """An asyncpg connection that caches array type introspection for the whole process.
-
-    asyncpg queries the server for an array type's elements in every new session. That takes 10 to 20 ms, longer than
-    most of the work for which a session is opened.
-    """
-
-    type_cache: ClassVar[dict[frozenset[int], Any]] = {}
-
-    async def _introspect_types(
-        self,
-        typeoids: Iterable[int],
-        timeout: float | None,  # noqa: ASYNC109 - the driver's
-    ) -> tuple[Any, Any]:
-        oids = COMMON_ARRAYS.union(typeoids)
-        if oids in self.type_cache:
-            return self.type_cache[oids], _NoStatement()
-        types, statement = await super()._introspect_types(oids, timeout)  # type: ignore[no-untyped-call]
-        if max(oids) < FIRST_USER_OID:
-            self.type_cache[oids] = types
-        return types, statement
-
-
 def make_engine(
     url: str,
     *,
@@ -112,7 +72,7 @@ def make_engine(
     server. It has no TLS, and no PgBouncer that would refuse a session's settings in the start-up message.
     """
     address = parse_database_url(url)
-    sessions: set[TypeCachingConnection] = set()
+    sessions: set[KnownTypesConnection] = set()
     startup_settings = {"application_name": name, "timezone": "UTC", **address.options.get("server_settings", {})}
     options = dict(address.options)
     commands: list[str] = []
@@ -170,14 +130,14 @@ def count_free_connections(engine: AsyncEngine) -> int:
 
 
 async def _connect(
-    sessions: set[TypeCachingConnection],
+    sessions: set[KnownTypesConnection],
     set_up: str,
     **arguments: Any,  # noqa: ANN401 - passed to asyncpg
-) -> TypeCachingConnection:
+) -> KnownTypesConnection:
     """Open a session, and run the commands in ``set_up``."""
-    connect = partial(asyncpg.connect, **arguments, connection_class=TypeCachingConnection)
+    connect = partial(asyncpg.connect, **arguments, connection_class=KnownTypesConnection)
     try:
-        connection: TypeCachingConnection = await connect()
+        connection: KnownTypesConnection = await connect()
     except TimeoutError:
         # One attempt can hang while the server is well, and a one-shot command has no retry loop around it.
         connection = await connect()
@@ -192,7 +152,7 @@ async def _connect(
     return connection
 
 
-def _terminate_all(sessions: set[TypeCachingConnection]) -> None:
+def _terminate_all(sessions: set[KnownTypesConnection]) -> None:
     """Close the sessions that were in use when the engine was disposed of.
 
     A cancelled task returns its connection in the background, to a pool that nothing would ever close again.

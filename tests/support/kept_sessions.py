@@ -88,7 +88,7 @@ async def _take_parked(login):
     return parked.session
 
 
-class _KeptSession(engine.TypeCachingConnection):
+class _KeptSession(engine.KnownTypesConnection):
     async def prepare(self, query, **options):
         if query not in self.statements:
             self.statements[query] = await super().prepare(query, **options)

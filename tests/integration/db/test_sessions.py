@@ -6,28 +6,28 @@ from contextlib import AsyncExitStack
 import asyncpg
 from sqlalchemy import text
 
-from shared.db.engine import TypeCachingConnection, make_engine
+from bench.round_trips import ROUND_TRIPS, count_round_trips
+from shared.db.array_types import ARRAY_TYPES
+from shared.db.engine import autocommit, make_engine
 from shared.db.idle_connections import close_idle_connections
 from tests.support.waiting import eventually
 
 ARRAYS = "SELECT unnest(CAST(:numbers AS bigint[])), unnest(CAST(:days AS date[]))"
 
 
-async def test_array_types_are_introspected_once_per_process(module_database, monkeypatch):
-    monkeypatch.setattr(TypeCachingConnection, "type_cache", {})
-    for expected in (1, 0):
-        engine = make_engine(module_database, name="test", pool=1)
-        async with engine.connect() as connection:
-            before = len(TypeCachingConnection.type_cache)
+async def test_built_in_arrays_need_no_introspection(module_database):
+    engine = make_engine(module_database, name="test", pool=1)
+    async with autocommit(engine) as connection:
+        with count_round_trips() as counts:
             rows = await connection.execute(text(ARRAYS), {"numbers": [1, 2], "days": []})
-            assert [tuple(row) for row in rows] == [(1, None), (2, None)]
-            assert await connection.scalar(text("SELECT ARRAY[true]")) == [True]
-            assert len(TypeCachingConnection.type_cache) - before == expected
-        await engine.dispose()
+        catalogue = await connection.execute(text("SELECT typarray, oid, typname FROM pg_type"))
+    await engine.dispose()
+    assert rows.all() == [(1, None), (2, None)]
+    assert counts[ROUND_TRIPS] == 2
+    assert {array: (oid, name) for array, oid, name in catalogue if array in ARRAY_TYPES} == ARRAY_TYPES
 
 
-async def test_user_defined_type_is_introspected_in_each_session(module_database, monkeypatch):
-    monkeypatch.setattr(TypeCachingConnection, "type_cache", {})
+async def test_user_defined_type_is_introspected_in_each_session(module_database):
     for _ in range(2):
         engine = make_engine(module_database, name="test", pool=1)
         async with engine.begin() as connection:
@@ -35,7 +35,6 @@ async def test_user_defined_type_is_introspected_in_each_session(module_database
             assert await connection.scalar(text("SELECT CAST(ARRAY['fine'] AS mood[])")) == ["fine"]
             await connection.rollback()
         await engine.dispose()
-    assert not TypeCachingConnection.type_cache
 
 
 async def test_connection_that_is_returned_after_shutdown_is_closed(module_database):
