@@ -7,12 +7,12 @@ finishes a killed one.
 
 import asyncio
 from collections import Counter, defaultdict
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Iterable, Mapping, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
 from sqlalchemy.engine import make_url
 from sqlalchemy.ext.asyncio import AsyncEngine
@@ -47,8 +47,9 @@ from shared.common.transient_errors import get_error_code
 from shared.common.upgrade import RELEASE
 from shared.config import BridgeConfig
 from shared.config.trust_profiles import require_usable_profile
+from shared.db.conditions import any_of
 from shared.db.engine import TrustReader, autocommit, make_engine
-from shared.db.outbox import Outbox
+from shared.db.outbox import Outbox, delete_published
 from shared.db.releases import SERVICES
 from shared.db.rights.roles import DEFAULT_ROLES
 from shared.db.unit_of_work import UnitOfWorkFactory
@@ -120,15 +121,23 @@ class Bridge:
         watchers = [asyncio.create_task(self._report_progress(on_progress))] if on_progress else []
         try:
             parts = self.components.values()
-            outboxes = [_list_outbox_tasks(part.work.outbox) for part in parts]
-            stages = [[outbox.sweep, *part.jobs] for part, outbox in zip(parts, outboxes, strict=True)]
+            stages = [[_build_sweep_task(part.work.outbox), *part.jobs] for part in parts]
             jobs = [job for stage in stages for job in stage]
-            clean_ups = [outbox.delete_published for outbox in outboxes]
+            has_published = any_of(*(part.work.outbox.has_published for part in parts))
+            # Named from the start, so that the statement stays the same and is prepared once.
+            due_runs = [part.nights.has_due_runs for part in parts if part.nights]
             runner = TaskRunner(
                 self.database,
                 self.clock,
-                [*jobs, *clean_ups, *self.components["console"].when_idle],
-                [self._has_unapplied_files, leases.HAS_STARTED, site_store.HAS_OPEN_RUN, HAS_AWAITING],
+                [*jobs, *self.components["console"].when_idle],
+                [
+                    self._has_unapplied_files,
+                    leases.HAS_STARTED,
+                    site_store.HAS_OPEN_RUN,
+                    HAS_AWAITING,
+                    has_published,
+                    *due_runs,
+                ],
             )
             deadlines = [job for job in jobs if job.checks_deadlines]
             on_demand = self.components["outbound"].on_demand if at_once else ()
@@ -145,7 +154,9 @@ class Bridge:
                 or await runner.has_new_work()
             ):
                 pass
-            await runner.run(clean_ups)
+            if await runner.holds(has_published):
+                async with autocommit(self.database) as connection:
+                    await delete_published(connection, self.components)
             tasks = [task for part in parts for task in (*part.jobs, *part.when_idle)]
             waits = [code for task in tasks for code in task.waiting().values()]
             self.waiting_for = next(iter(waits), "")
@@ -208,7 +219,7 @@ class Bridge:
         """Recover a killed run's messages and clear every LMS's backoff. No other process uses this folder."""
         async with autocommit(self.components["outbound"].work.engine) as connection:
             await site_store.reset_all(connection)
-        tasks = [_list_outbox_tasks(part.work.outbox).reopen for part in self.components.values()]
+        tasks = [_build_reopen_task(part.work.outbox) for part in self.components.values()]
         await TaskRunner(self.database, self.clock).run([*tasks, *self.components["ingest"].on_demand])
 
     async def _run_pass(
@@ -325,22 +336,16 @@ async def open_bridge(
         await compact_after_erasure(database)
 
 
-class _OutboxTasks(NamedTuple):
-    reopen: BackgroundTask
-    sweep: BackgroundTask
-    delete_published: BackgroundTask
+def _build_sweep_task(outbox: Outbox) -> BackgroundTask:
+    return BackgroundTask("sweep", partial(outbox.sweep, age=0), when=outbox.get_sweep_condition)
 
 
-def _list_outbox_tasks(outbox: Outbox) -> _OutboxTasks:
-    async def run_once(step: Callable[[], Awaitable[None]]) -> int:
-        await step()
+def _build_reopen_task(outbox: Outbox) -> BackgroundTask:
+    async def reopen() -> int:
+        await outbox.reopen()
         return 0
 
-    return _OutboxTasks(
-        BackgroundTask("reopen", partial(run_once, outbox.reopen), when=outbox.has_published),
-        BackgroundTask("sweep", partial(outbox.sweep, age=0), when=outbox.get_sweep_condition),
-        BackgroundTask("delete-published", partial(run_once, outbox.delete_published), when=outbox.has_published),
-    )
+    return BackgroundTask("reopen", reopen, when=outbox.has_published)
 
 
 async def _create_engines(database: AsyncEngine, stack: AsyncExitStack) -> dict[str, AsyncEngine]:

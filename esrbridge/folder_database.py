@@ -13,6 +13,7 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 from esrbridge.folder import STATE
 from esrbridge.local.postgres import postgres
 from shared.config import BridgeConfig
+from shared.db.conditions import any_of, has_rows
 from shared.db.engine import autocommit, make_engine
 from shared.db.releases import MIGRATION_PACKAGES, SERVICES, get_head_revision
 from shared.db.rights.roles import DEFAULT_ROLES
@@ -26,6 +27,7 @@ _STATE: Final = text(
     f"SELECT concat_ws(' ', {_REVISIONS}), shobj_description(oid, 'pg_database') "  # noqa: S608 - made of constants
     "FROM pg_database WHERE datname = current_database()"
 )
+_HAS_OVERRIDES: Final = text("SELECT " + any_of(has_rows("settings.live_trusts"), has_rows("settings.pauses")))
 
 
 @asynccontextmanager
@@ -87,5 +89,7 @@ async def _set_comment(database: AsyncEngine, comment: str) -> None:
 async def apply_go_lives(database: AsyncEngine, config: BridgeConfig) -> BridgeConfig:
     """Return a folder's settings with the trusts live whose go-live was approved, and without the paused ones."""
     async with autocommit(database) as connection:
+        if not await connection.scalar(_HAS_OVERRIDES):
+            return config.apply_pauses({})
         config = await live_trusts.apply_to(connection, config)
         return config.apply_pauses(await pauses.load_all(connection))

@@ -1,7 +1,7 @@
 """One-shot mode: processes all pending work for a folder of trusts in a single process."""
 
 import asyncio
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Mapping
 from datetime import datetime
 from functools import partial
 from pathlib import Path
@@ -14,9 +14,9 @@ from esrbridge.folder import CONFIG, NOW, STATE, clock_at, log_file
 from esrbridge.folder_lock import lock_folder
 from esrbridge.lms import embedded_site
 from esrbridge.progress import progress_bars
-from esrbridge.reports.report import collect_report
+from esrbridge.reports.report import HAS_ISSUE_HISTORY, collect_report
 from esrbridge.wait_for_uploads import wait_for_writers
-from services.console.issues import acknowledgements, history
+from services.console.issues import acknowledgements
 from services.console.notifications.recipients import list_channels
 from shared.common.clock import Clock
 from shared.common.transient_errors import get_error_code
@@ -59,12 +59,15 @@ async def run_once(
     return await with_bridge(folder, clock_at(now), work)
 
 
-async def _record_and_notify(bridge: Bridge, issues: list[Issue]) -> bool:
+async def _record_and_notify(bridge: Bridge, issues: list[Issue], holds: Mapping[str, bool]) -> bool:
     """Do at the end of a run what a running console does every minute. Return whether notifications were tried."""
-    async with autocommit(bridge.components["console"].work.engine) as connection:
-        covered = await acknowledgements.reconcile_acknowledgements(connection, issues, complete=True)
-        unacknowledged = [issue for issue in issues if issue.cause not in covered]
-        await history.record_night_issues(connection, unacknowledged, bridge.clock.now())
+    if issues or holds[acknowledgements.HAS_ACKNOWLEDGEMENTS] or holds[HAS_ISSUE_HISTORY]:
+        from services.console.issues import history  # noqa: PLC0415 - imports the API's models
+
+        async with autocommit(bridge.components["console"].work.engine) as connection:
+            covered = await acknowledgements.reconcile_acknowledgements(connection, issues, complete=True)
+            unacknowledged = [issue for issue in issues if issue.cause not in covered]
+            await history.record_night_issues(connection, unacknowledged, bridge.clock.now())
     if not list_channels(bridge.config):
         return False
     from esrbridge.notifications import create_notifier  # noqa: PLC0415 - imports FastAPI

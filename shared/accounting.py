@@ -116,6 +116,10 @@ class Block:
         """Return a block in which every line is pending."""
         return cls(index, bytearray(2 * BLOCK))
 
+    def __contains__(self, fate: Fate) -> bool:
+        """Return whether any line has this outcome."""
+        return fate in self.cells[::2]
+
     def get(self, line: int) -> LineFate:
         """Return the stored outcome and revision of ``line``."""
         cell = 2 * (line - 1 - self.index * BLOCK)

@@ -23,6 +23,7 @@ from services.confirmations import stats
 from services.console import store as console
 from services.console.attention import list_paused_issues
 from services.console.issues import acknowledgements
+from services.console.schema import NIGHT_ISSUES
 from services.ingest import store as ingest
 from services.ingest.arrival import calendar_monitor
 from services.ingest.checking import roster
@@ -35,7 +36,7 @@ from services.people import store as people
 from shared.common.clock import LONDON, Clock
 from shared.config import BridgeConfig, TrustConfig
 from shared.contracts.issues import Issue, IssueKind, has_current_issues
-from shared.db.conditions import check_conditions
+from shared.db.conditions import check_conditions, has_rows
 from shared.platform.progress.model import Direction, WorkState
 
 
@@ -56,6 +57,11 @@ class ReportSource(Protocol):
     def waiting_for(self) -> str: ...  # noqa: D102
 
 
+OnIssues = Callable[[list[Issue], Mapping[str, bool]], Awaitable[bool]]
+"""Is given the issues and the answers to the report's conditions. Returns whether the issues may have changed since."""
+
+HAS_ISSUE_HISTORY: Final = has_rows(NIGHT_ISSUES.fullname)
+
 _CONDITIONS: Final = (
     *CHECKS.values(),
     roster.HAS_ABSENT,
@@ -69,17 +75,16 @@ _CONDITIONS: Final = (
     stats.HAS_UNSETTLED,
     console.HAS_OPEN_LETTERS,
     acknowledgements.HAS_ACKNOWLEDGEMENTS,
+    HAS_ISSUE_HISTORY,
     *HAS_DUE_RUNS.values(),
 )
 """Most parts of a report are empty on most days. One statement checks these conditions, and saves their queries."""
 
 
-async def collect_report(
-    bridge: ReportSource, vpd: str = "", on_issues: Callable[[list[Issue]], Awaitable[bool]] | None = None
-) -> dict[str, Any]:
+async def collect_report(bridge: ReportSource, vpd: str = "", on_issues: OnIssues | None = None) -> dict[str, Any]:
     """Build the report for one trust or all trusts. The schema is documented in ``docs/cli.md``.
 
-    ``on_issues`` is given the issues first, and returns whether they may have changed since. Raises ConfigurationError.
+    Raises ConfigurationError.
     """
     selected, now = select_trusts(bridge.config, vpd), bridge.clock.now()
     served = [trust for trust in selected if bridge.config.trust(trust.vpd)]
@@ -91,7 +96,7 @@ async def collect_report(
         stuck = [issue for vpd, steps in late.items() for issue in find_stuck_steps(vpd, steps, last_run)]
         stuck += list_paused_issues(bridge.config)
         issues = await list_issues(connection, served, now, holds, work) + stuck
-        if on_issues and await on_issues(issues):
+        if on_issues and await on_issues(issues, holds):
             issues = await list_issues(connection, served, now, holds, work) + stuck
         stored = await acknowledgements.load_all(connection) if holds[acknowledgements.HAS_ACKNOWLEDGEMENTS] else {}
         trusts: dict[str, dict[str, Any]] = {}

@@ -31,7 +31,7 @@ from services.competency.versioning import mappings as versions
 from shared.accounting import Fate
 from shared.common.clock import Clock
 from shared.config import BridgeConfig
-from shared.config.mappings import MappingSet, mappings_from_config
+from shared.config.mappings import MappingSet, mappings_from_config, mappings_from_json
 from shared.db.facts import FactStore
 from shared.db.unit_of_work import UnitOfWork
 from shared.esr.profile import list_profiles
@@ -71,8 +71,13 @@ class DecisionDeriver:
 
     async def lock_mappings(self, uow: UnitOfWork, vpds: Iterable[str]) -> dict[str, MappingSet]:
         """Return the active mappings of these trusts, locked until the unit of work ends."""
-        active_versions = await versions.lock_shared(uow.connection, vpds)
-        return {vpd: await self.load_mappings(uow, vpd, number) for vpd, number in active_versions.items()}
+        mappings = {}
+        for vpd, locked in (await versions.lock_shared(uow.connection, vpds)).items():
+            if locked.configured is None:
+                mappings[vpd] = await self.load_mappings(uow, vpd, locked.version)
+            else:
+                mappings[vpd] = mappings_from_json(locked.configured, stored=True)
+        return mappings
 
     async def load_mappings(self, uow: UnitOfWork, vpd: str, number: int) -> MappingSet:
         """Return the mappings of a version. Raises DecisionError if it does not exist."""

@@ -39,6 +39,7 @@ from shared.db.changed_facts import select_changed_facts
 from shared.db.conditions import ALWAYS, any_of, check_conditions, has_rows
 from shared.db.engine import autocommit
 from shared.db.facts import FactStore
+from shared.db.sequencing.sequencer import has_old_counters
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.events import Cause
 from shared.events.terms import NO_CAUSE
@@ -65,6 +66,7 @@ _HAS_DUE: Final = any_of(
 _HAS_REVIEWS: Final = any_of(
     has_rows("competency.people", "review_on <= :today"), has_rows("competency.requirement_state", "next_on <= :today")
 )
+HAS_DAILY_WORK: Final = any_of(_HAS_DUE, _HAS_REVIEWS, has_old_counters(store.SCHEMA), lms_assignments.HAS_OLD_HISTORY)
 
 
 class CompetencyHandlers:

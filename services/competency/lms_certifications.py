@@ -16,7 +16,7 @@ CertificationsById = Mapping[str, ListedCertification]
 async def load_certifications(connection: AsyncConnection, vpd: str) -> CertificationsById | None:
     """Return the certifications by ID number, or None if the LMS has not reported them."""
     stored = await connection.scalar(select(LISTINGS.c.certifications).where(LISTINGS.c.vpd == vpd))
-    return _index_by_idnumber(stored) if stored is not None else None
+    return index_by_idnumber(stored) if stored is not None else None
 
 
 async def load_completed_idnumbers(connection: AsyncConnection, vpd: str) -> list[str]:
@@ -43,7 +43,8 @@ async def save_listings(connection: AsyncConnection, listings: Sequence[Certific
     return changed
 
 
-def _index_by_idnumber(stored: object) -> CertificationsById:
+def index_by_idnumber(stored: object) -> CertificationsById:
+    """Decode a stored list of certifications."""
     return {
         certification.idnumber: certification for certification in msgspec.convert(stored, list[ListedCertification])
     }

@@ -14,7 +14,6 @@ from services.competency.schema import METADATA
 from services.competency.subject_access import PERSONAL_DATA, erase_people
 from services.competency.uploads import store as uploads
 from services.competency.watch.watcher import RequirementWatcher
-from shared.db.conditions import any_of
 from shared.messaging.consumer import Consumer
 from shared.platform.bundles import unchanged_filter
 from shared.platform.erasure.eraser import JOB as ERASE_JOB
@@ -76,7 +75,7 @@ def build(context: Context) -> Component:
         context.work,
         context.config.trusts,
         [
-            create_new_day_task(competency.tick, competency.prune),
+            create_new_day_task(competency.tick, competency.prune, handlers.HAS_DAILY_WORK),
             closer.scheduled_task,
         ],
         METADATA,
@@ -113,11 +112,8 @@ def build(context: Context) -> Component:
         ),
         jobs=(
             BackgroundTask("tick", competency.tick, when=competency.get_tick_condition),
-            BackgroundTask(
-                "compare",
-                competency.comparer.run,
-                when=any_of(competency.comparer.barrier.has_closed, comparisons.HAS_PENDING),
-            ),
+            BackgroundTask("gates", competency.comparer.open_barriers, when=competency.comparer.barrier.has_closed),
+            BackgroundTask("compare", competency.comparer.run, when=comparisons.HAS_PENDING),
             BackgroundTask("uploads", competency.uploads.run, when=uploads.HAS_DUE),
             BackgroundTask("requirements", watcher.run, seldom=True, checks_deadlines=True, when=watcher.get_condition),
             BackgroundTask(

@@ -3,7 +3,7 @@
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from datetime import date
-from typing import Final
+from typing import Any, Final
 
 import msgspec
 from sqlalchemy import text
@@ -11,7 +11,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.domain import Catalogue, Decision, Definition, PersonState
 from services.competency.esr_confirmations import LAST_SENT_FIRST
-from services.competency.lms_certifications import load_certifications
+from services.competency.lms_certifications import index_by_idnumber
 from services.competency.schema import DECISIONS, FACTS, METADATA, PEOPLE, SCHEMA
 from services.competency.translation.recall_marks import NO_MARKS, RecallMark, RecallMarks
 from services.competency.translation.shared_training import NO_LINKS, PersonLinks
@@ -119,14 +119,17 @@ async def schedule_reviews(connection: AsyncConnection, days: Mapping[PersonKey,
 
 async def load_definitions(connection: AsyncConnection, vpd: str) -> dict[str, Definition]:
     """Return a trust's live competence definitions, keyed by ID."""
-    rows = (await connection.execute(_DEFINITIONS, {"vpd": vpd})).all()
-    current_names = {row.data["competence_name"] for row in rows}
+    return _decode_definitions((await connection.execute(_CATALOGUE, {"vpd": vpd})).one().definitions)
+
+
+def _decode_definitions(rows: Sequence[Mapping[str, Any]]) -> dict[str, Definition]:
+    current_names = {row["data"]["competence_name"] for row in rows}
     definitions = {}
     for row in rows:
-        earlier_names = sorted(set(row.names) - current_names)
-        lost_names = sorted(current_names.intersection(row.names) - {row.data["competence_name"]})
+        earlier_names = sorted(set(row["names"]) - current_names)
+        lost_names = sorted(current_names.intersection(row["names"]) - {row["data"]["competence_name"]})
         names = {"earlier_names": earlier_names, "lost_names": lost_names}
-        definitions[row.key] = msgspec.convert(row.data | names, Definition)
+        definitions[row["key"]] = msgspec.convert(row["data"] | names, Definition)
     return definitions
 
 
@@ -139,7 +142,9 @@ async def remember_names(connection: AsyncConnection, batch: Batch) -> None:
 
 async def load_catalogue(connection: AsyncConnection, vpd: str, mappings: MappingSet) -> Catalogue:
     """Return a trust's competences and certifications, combined with these mappings."""
-    return Catalogue(await load_definitions(connection, vpd), mappings, await load_certifications(connection, vpd))
+    row = (await connection.execute(_CATALOGUE, {"vpd": vpd})).one()
+    certifications = None if row.certifications is None else index_by_idnumber(row.certifications)
+    return Catalogue(_decode_definitions(row.definitions), mappings, certifications)
 
 
 async def load_decisions(
@@ -265,13 +270,17 @@ SELECT t.vpd, t.key, left(f.data ->> 'competence_name', {MAX_NAME_LENGTH}) FROM 
 ORDER BY 1, 2, 3 ON CONFLICT DO NOTHING
 """)
 
-_DEFINITIONS: Final = text(
-    "SELECT f.key, f.data, ARRAY(SELECT n.name FROM competency.competence_names n "
-    "WHERE (n.vpd, n.competence_id) = (f.vpd, f.key)) AS names "
-    "FROM competency.facts f LEFT JOIN competency.deletions d USING (vpd, entity, key) "
-    "WHERE f.vpd = :vpd AND f.owner = '' AND f.entity = 'competence' "
-    "AND (d.vpd IS NULL OR (d.file_no, d.line) < (f.file_no, f.line))"
-)
+_CATALOGUE: Final = text("""
+SELECT COALESCE(json_agg(live), '[]') AS definitions,
+    (SELECT certifications FROM competency.listings WHERE vpd = :vpd) AS certifications
+FROM (
+    SELECT f.key, f.data,
+        ARRAY(SELECT n.name FROM competency.competence_names n WHERE (n.vpd, n.competence_id) = (f.vpd, f.key)) AS names
+    FROM competency.facts f LEFT JOIN competency.deletions d USING (vpd, entity, key)
+    WHERE f.vpd = :vpd AND f.owner = '' AND f.entity = 'competence'
+        AND (d.vpd IS NULL OR (d.file_no, d.line) < (f.file_no, f.line))
+) live
+""")
 
 _IS_WITHDRAWN: Final = f"""CASE WHEN starts_with(d.answer, 'withdrawal ') THEN (
     SELECT (array_agg(a.reference ORDER BY {LAST_SENT_FIRST})

@@ -21,7 +21,7 @@ from services.confirmations.schema import FILES_READ, ITEMS
 from shared import events
 from shared.common.metrics.registry import Metrics
 from shared.config import TrustConfig
-from shared.db.conditions import any_of, check_condition, has_rows
+from shared.db.conditions import any_of, has_rows
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.events.files_read import are_files_read
 from shared.events.terms import NO_CAUSE
@@ -62,9 +62,7 @@ class ConfirmationMonitor:
         Idempotent for any day. The counts are zero for a trust that is not configured.
         """
         trust = self._trusts.get(vpd)
-        async with self._work.reading() as connection:
-            has_unsettled = await check_condition(connection, stats.HAS_UNSETTLED, self._work.clock.now())
-        if trust is None or not has_unsettled:
+        if trust is None:
             return {"open": 0, "overdue": 0}
         while await self._publish_overdue((vpd,)):
             pass

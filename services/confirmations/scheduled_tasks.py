@@ -3,9 +3,10 @@
 from collections.abc import Mapping
 
 from services.confirmations.monitor import ConfirmationMonitor
+from services.confirmations.stats import HAS_UNSETTLED
 from shared.config import TrustConfig
 from shared.platform.scheduler.schedule import Step
-from shared.platform.scheduler.tasks import ScheduledTask, StepRun
+from shared.platform.scheduler.tasks import IdleRule, ScheduledTask, StepRun
 
 
 def overdue_check_step(trust: TrustConfig) -> Step:
@@ -19,4 +20,4 @@ def build_overdue_task(monitor: ConfirmationMonitor) -> ScheduledTask:
     async def work(night: StepRun) -> Mapping[str, int]:
         return await monitor.check(night.vpd, night.day)
 
-    return ScheduledTask(overdue_check_step, work)
+    return ScheduledTask(overdue_check_step, work, idle=IdleRule(HAS_UNSETTLED, {"open": 0, "overdue": 0}))

@@ -58,8 +58,10 @@ class ConsoleHandlers:
         ranges = [((published.vpd, published.file), span) for published in decoded for span in published.ranges]
         if not ranges:
             return
+        async with self._work.reading() as connection:
+            letters = await store.find_for_outcomes(connection, ranges)
         async with self._work.engine.begin() as connection:
-            rows = await store.lock_for_outcomes(connection, ranges)
+            rows = await store.lock_found(connection, letters)
             reported = {((row.vpd, row.file), _row_outcome(row)) for row in rows}
             failed = {(file, outcome) for file, span in ranges for outcome in _dead_lettered_lines(span)}
             ordered = sorted(reported | failed, key=lambda item: (item[0], item[1].line, item[1].revision))

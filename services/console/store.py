@@ -124,13 +124,10 @@ async def list_edits(connection: AsyncConnection, vpd: str, letter: str) -> Sequ
     return (await connection.execute(query)).all()
 
 
-async def lock_for_outcomes(
+async def find_for_outcomes(
     connection: AsyncConnection, published: Sequence[tuple[FileKey, tuple[int, int, int, int]]]
 ) -> Sequence[AnyRow]:
-    """Lock and return the dead letters whose lines are in these outcome ranges, except finally resolved ones.
-
-    Rows have ``vpd``, ``id``, ``file``, ``line``, ``state`` and ``fate``.
-    """
+    """Return the dead letters whose lines are in these outcome ranges, except finally resolved ones."""
     ranges = [span for _, span in published]
     result = await connection.execute(
         _SELECT_BY_RANGE,
@@ -143,7 +140,15 @@ async def lock_for_outcomes(
             "revision": [span[3] for span in ranges],
         },
     )
-    if not (letters := result.all()):
+    return result.all()
+
+
+async def lock_found(connection: AsyncConnection, letters: Sequence[AnyRow]) -> Sequence[AnyRow]:
+    """Lock and return what ``find_for_outcomes`` found, unless it has been resolved since.
+
+    Rows have ``vpd``, ``id``, ``file``, ``line``, ``state`` and ``fate``.
+    """
+    if not letters:
         return letters
     vpds, ids, fates, revisions = (list(column) for column in zip(*letters, strict=True))
     params = {"vpd": vpds, "id": ids, "fate": fates, "revision": revisions}

@@ -23,7 +23,6 @@ from services.ingest.arrival.archive import Archive
 from services.ingest.arrival.inbox_scanner import INBOX_FOLDERS
 from services.ingest.arrival.records import ArrivalRecord
 from services.ingest.lms.batch import file_name, to_csv_bytes
-from services.ingest.non_staff.batch import COLUMNS, COLUMNS_WITHOUT_PLACEMENTS
 from services.ingest.schema import FILES
 from services.ingest.store import Arrival
 from shared import events
@@ -38,13 +37,6 @@ INTERVAL_SECONDS: Final = 3600.0
 
 RETRY_SECONDS: Final = 60.0
 
-_BATCH_HEADERS: Final = {
-    to_csv_bytes(FIELDS, []): "lms",
-    to_csv_bytes((*FIELDS, WITHDRAWN), []): "lms",
-    to_csv_bytes(tuple(COLUMNS_WITHOUT_PLACEMENTS), []): "trust",
-    to_csv_bytes(tuple(COLUMNS), []): "trust",
-}
-"""Maps the header line of an HTTP batch to its origin."""
 
 log = structlog.get_logger(__name__)
 
@@ -159,7 +151,8 @@ def _recognise_batch(path: Path, vpd: str) -> ArrivalRecord | None:
     """
     try:
         with path.open("rb") as file:
-            origin = _BATCH_HEADERS.get(file.readline(max(map(len, _BATCH_HEADERS))))
+            headers = _list_batch_headers()
+            origin = headers.get(file.readline(max(map(len, headers))))
         stat = path.stat()
     except FileNotFoundError:  # purged meanwhile
         return None
@@ -167,3 +160,15 @@ def _recognise_batch(path: Path, vpd: str) -> ArrivalRecord | None:
         return None
     arrival = Arrival(vpd, file_name(path.stem[:32]), path.stem, origin, stat.st_size, mtime_ns=0)
     return ArrivalRecord(arrival, datetime.fromtimestamp(stat.st_mtime, UTC))
+
+
+def _list_batch_headers() -> dict[bytes, str]:
+    """Return the header lines of HTTP batches, each with its origin."""
+    from services.ingest.non_staff import batch  # noqa: PLC0415 - reads a profile
+
+    return {
+        to_csv_bytes(FIELDS, []): "lms",
+        to_csv_bytes((*FIELDS, WITHDRAWN), []): "lms",
+        to_csv_bytes(tuple(batch.COLUMNS_WITHOUT_PLACEMENTS), []): "trust",
+        to_csv_bytes(tuple(batch.COLUMNS), []): "trust",
+    }

@@ -98,15 +98,15 @@ async def find_known(
 
 
 HAS_UNDECIDED: Final = has_rows("ingest.files", "status IN ('received', 'checked', 'held')")
-"""SQL condition: ``list_unchecked`` or ``streams_with_waiting`` may find a file."""
+"""SQL condition: ``list_undecided`` may find a file."""
 
 
-async def list_unchecked(connection: AsyncConnection, vpds: Sequence[str]) -> Sequence[AnyRow]:
-    """Return these trusts' arrivals that have not been validated, oldest first.
+async def list_undecided(connection: AsyncConnection, vpds: Sequence[str]) -> Sequence[AnyRow]:
+    """Return these trusts' arrivals that wait to be validated or admitted, oldest first.
 
     Unnumbered files are numbered in this order. A file received over HTTP is dated by its arrival.
     """
-    waiting = select(FILES).where(FILES.c.status == "received", one_of(FILES.c.vpd, vpds))
+    waiting = select(FILES).where(FILES.c.status.in_(("received", "checked", "held")), one_of(FILES.c.vpd, vpds))
     received_ns = func.extract("epoch", FILES.c.received_at) * 1_000_000_000
     age = func.coalesce(func.nullif(FILES.c.mtime_ns, 0), received_ns)
     query = waiting.order_by(FILES.c.vpd, age, FILES.c.name)
@@ -146,12 +146,6 @@ async def set_checked(connection: AsyncConnection, vpd: str, name: str, sha256: 
 async def lock_trust(connection: AsyncConnection, vpd: str) -> None:
     """Serialise admission decisions on a trust's files across replicas."""
     await locks.lock_for_transaction(connection, locks.make_admission_key(vpd))
-
-
-async def streams_with_waiting(connection: AsyncConnection) -> list[tuple[str, str]]:
-    """Return each (trust, stream) with valid files that have not been admitted."""
-    query = select(FILES.c.vpd, FILES.c.stream).distinct().where(FILES.c.status.in_(("checked", "held")))
-    return [(row.vpd, row.stream) for row in await connection.execute(query.order_by(FILES.c.vpd, FILES.c.stream))]
 
 
 RECENT_FILE_COUNT: Final = 100

@@ -2,12 +2,13 @@
 
 import asyncio
 from collections.abc import Mapping, Sequence
+from datetime import timedelta
 from pathlib import Path
 from typing import Final
 
 from services.outbound.delivery import purge_outgoing
-from services.outbound.store.holds import hold_store
 from services.outbound.store.reconciliation import run_store
+from services.outbound.store.retention_store import purge_expired
 from services.outbound.to_esr.completions import CompletionFileService
 from shared.config import TrustConfig
 from shared.db.engine import autocommit
@@ -62,11 +63,12 @@ def build_reconciliation_task(work: UnitOfWorkFactory, trusts: Sequence[TrustCon
         if night.vpd in planning:  # the LMS is meant to differ until the plan has been applied
             return {"requested": 0}
         async with autocommit(work.engine) as connection:
+            if night.is_manual:
+                await run_store.request(connection, night.vpd, work.clock.now())
+                return {"requested": 1}
             due_at = compute_due_at(night.day, times[night.vpd])
-            if not night.is_manual and await run_store.was_requested_since(connection, night.vpd, due_at):
-                return {"requested": 0}
-            await run_store.request(connection, night.vpd, work.clock.now())
-        return {"requested": 1}
+            is_requested = await run_store.request_unless_covered(connection, night.vpd, work.clock.now(), due_at)
+        return {"requested": int(is_requested)}
 
     return ScheduledTask(reconciliation_step, run)
 
@@ -76,9 +78,10 @@ def build_purge_task(work: UnitOfWorkFactory, trusts: Sequence[TrustConfig], fil
     by_vpd = {trust.vpd: trust for trust in trusts}
 
     async def run(night: StepRun) -> dict[str, int]:
+        trust = by_vpd[night.vpd]
         async with autocommit(work.engine) as connection:
-            await hold_store.delete_old_lists(connection, night.vpd)
-        return {"files": await purge_outgoing(work, files, by_vpd[night.vpd])}
+            await purge_expired(connection, trust.vpd, work.clock.now() - timedelta(days=trust.archive_days))
+        return {"files": await purge_outgoing(work, files, trust)}
 
     return ScheduledTask(purge_step, run)
 

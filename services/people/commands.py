@@ -89,7 +89,7 @@ class PeopleCommands:
     ) -> PairState:
         """Decide about an own record and one of a trust that shares the site. Raises DecisionError."""
         _require_reason(who, why)
-        await self._deriver.sync_agreements()
+        await self._deriver.sync_settings()
         at, state = self._work.clock.now(), _STATES[decision]
         async with self._work.unit() as uow:
             rules = await self._deriver.lock_rules(uow, [own[0]])

@@ -25,6 +25,7 @@ from services.people.links.locking import LockedRecords, lock_related
 from services.people.links.store import close_open_pairs
 from services.people.org_units import OrgUnitKey, StoredItem
 from services.people.posts.joining import join_waiting
+from services.people.restriction_store import DerivationSettings
 from services.people.store import PersonKey, PersonRow
 from shared import events
 from shared.config import BridgeConfig
@@ -54,7 +55,7 @@ class PersonDeriver:
         self._config = config
         self._facts = facts
         self._profiles = load_profiles(config.known)
-        self.are_agreements_synced = False
+        self.are_settings_synced = False
 
     def configured_settings(self, vpd: str) -> PeopleSettings:
         """Return a trust's people settings from ``bridge.yaml``. An unconfigured trust includes everyone."""
@@ -65,41 +66,43 @@ class PersonDeriver:
         """Build a trust's derivation rules from the given restriction settings."""
         return DerivationRules(Restriction(settings), self._needs_ni_numbers(vpd), partners)
 
-    async def sync_ni_number_setting(self, vpds: Iterable[str]) -> int:
-        """Queue everyone in the trusts whose need for NI numbers has changed. Return the number queued.
+    async def sync_settings(self) -> None:
+        """Put the configured settings in force, once. The deriver is rebuilt whenever they change."""
+        if self.are_settings_synced:
+            return
+        async with self._work.reading() as connection:
+            stored = await restriction_store.load_derivation_settings(connection)
+        await self._sync_ni_number_setting(stored)
+        await self._sync_agreements(stored)
+        self.are_settings_synced = True
+
+    async def _sync_ni_number_setting(self, stored: Mapping[str, DerivationSettings]) -> None:
+        """Queue everyone in the trusts whose need for NI numbers has changed.
 
         Full files would not do this, because repeated records are not derived again.
         """
-        async with self._work.reading() as connection:
-            stored = await restriction_store.load_ni_number_settings(connection)
-        changed = [vpd for vpd in vpds if vpd in stored and stored[vpd] != self._needs_ni_numbers(vpd)]
-        people = 0
+        vpds = [trust.vpd for trust in self._config.trusts if trust.vpd in stored]
+        changed = [vpd for vpd in vpds if stored[vpd].publishes_ni_numbers != self._needs_ni_numbers(vpd)]
         for vpd in sorted(changed):  # one at a time, because each blocks derivation for its trust
             async with self._work.engine.begin() as connection:
                 if await restriction_store.set_publishes_ni_numbers(
                     connection, vpd, enabled=self._needs_ni_numbers(vpd)
                 ):
-                    people += await store.enqueue_trust(connection, vpd)
-        return people
+                    await store.enqueue_trust(connection, vpd)
 
-    async def sync_agreements(self) -> None:
-        """Put the configured agreements in force, once, and queue everyone in the trusts whose partners have changed.
+    async def _sync_agreements(self, stored: Mapping[str, DerivationSettings]) -> None:
+        """Put the configured agreements in force, and queue everyone in the trusts whose partners have changed.
 
         Derivation follows the stored partners, so a replica that still has the earlier settings cannot revive a link.
         """
-        if self.are_agreements_synced:
-            return
-        async with self._work.reading() as connection:
-            stored = await restriction_store.load_partners(connection)
         configured = {vpd: read_partners(self._config, vpd) for vpd in sorted(stored)}
-        changed = {vpd: partners for vpd, partners in configured.items() if partners != stored[vpd]}
+        changed = {vpd: partners for vpd, partners in configured.items() if partners != stored[vpd].partners}
         async with self._work.engine.begin() as connection:  # one transaction, so both sides always agree
             for vpd, partners in changed.items():
                 await restriction_store.set_partners(connection, vpd, partners)
             for vpd, partners in changed.items():
                 await store.enqueue_trust(connection, vpd)
                 await close_open_pairs(connection, vpd, partners)
-        self.are_agreements_synced = True
 
     async def lock_rules(self, uow: UnitOfWork, vpds: Iterable[str]) -> dict[str, DerivationRules]:
         """Return the rules of these trusts and their partners, locked until the unit of work ends.

@@ -24,6 +24,7 @@ from shared.config import BridgeConfig
 from shared.db.changed_facts import select_changed_facts
 from shared.db.conditions import ALWAYS, any_of, check_condition, has_rows
 from shared.db.facts import FactStore
+from shared.db.sequencing.sequencer import has_old_counters
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.events import Cause
 from shared.events.terms import NO_CAUSE
@@ -44,6 +45,7 @@ REDERIVE_BATCH_SIZE: Final = 500
 _HAS_DUE: Final = any_of(
     has_rows("people.hierarchy", "due <= :today"), has_rows("people.people", "due <= :today"), has_rows("people.again")
 )
+HAS_DAILY_WORK: Final = any_of(_HAS_DUE, has_old_counters("people"))
 
 
 class PeopleHandlers:
@@ -53,11 +55,10 @@ class PeopleHandlers:
         self._work = work
         self._facts = FactStore(SCHEMA)
         self.deriver = PersonDeriver(work, config, self._facts)
-        self._trusts_to_sync = {trust.vpd for trust in config.trusts}
 
     async def on_records(self, messages: Sequence[Message]) -> None:
         """Store a batch of records, then derive the affected people and org units."""
-        await self.deriver.sync_agreements()
+        await self.deriver.sync_settings()
         batch = records.sort_out(messages, parse_fact, parse_deletion)
         async with self._work.reading() as connection:
             erased = await joining.join_batch(connection, batch)
@@ -83,16 +84,13 @@ class PeopleHandlers:
 
     def get_tick_condition(self) -> str:
         """Return the SQL condition under which ``tick`` has something to do."""
-        if self._trusts_to_sync or not self.deriver.are_agreements_synced:
+        if not self.deriver.are_settings_synced:
             return ALWAYS
         return _HAS_DUE
 
     async def tick(self, vpd: str = "") -> int:
         """Re-derive a batch of due and queued items for one trust or all. Return their number."""
-        if self._trusts_to_sync:  # the handlers are rebuilt whenever the settings change
-            await self.deriver.sync_ni_number_setting(self._trusts_to_sync)
-            self._trusts_to_sync.clear()
-        await self.deriver.sync_agreements()
+        await self.deriver.sync_settings()
         day = self._work.clock.today()
         async with self._work.reading() as connection:
             if not await check_condition(connection, _HAS_DUE, self._work.clock.now()):

@@ -39,9 +39,8 @@ def build(context: Context) -> Component:
     """Build the service."""
     people = PeopleHandlers(context.work, context.config)
     bundles = unchanged_filter.UnchangedRecordFilter(NAME, context.work)
-    scheduler = Scheduler(
-        context.work, context.config.trusts, [create_new_day_task(people.tick, context.work.prune_counters)], METADATA
-    )
+    new_day = create_new_day_task(people.tick, context.work.prune_counters, handlers.HAS_DAILY_WORK)
+    scheduler = Scheduler(context.work, context.config.trusts, [new_day], METADATA)
     republisher = StateRepublisher(context.work, context.broker, context.config.trusts, PUBLISHERS, METADATA)
     projector = PersonProjector(people.deriver, context.clock)
     indexes = SearchIndexCache(partial(load_people, projector))

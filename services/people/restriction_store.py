@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Sequence
 from datetime import datetime
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import msgspec
 from sqlalchemy import Row, insert, select, text, update
@@ -46,21 +46,22 @@ async def apply_first(
     await connection.execute(_INSERT_FIRST, params)
 
 
-async def load_ni_number_settings(connection: AsyncConnection) -> dict[str, bool]:
-    """Return whether each trust's events include NI numbers."""
-    rows = await connection.execute(select(RESTRICTIONS.c.vpd, RESTRICTIONS.c.ni_numbers))
-    return {row.vpd: row.ni_numbers for row in rows}
-
-
 async def set_publishes_ni_numbers(connection: AsyncConnection, vpd: str, *, enabled: bool) -> bool:
     """Store whether a trust's events include NI numbers. Return whether that changed."""
     return bool((await connection.execute(_SET_NI_NUMBERS, {"vpd": vpd, "ni": enabled})).rowcount)
 
 
-async def load_partners(connection: AsyncConnection) -> dict[str, Partners]:
-    """Return the partners under which each trust's people are derived."""
-    rows = await connection.execute(select(RESTRICTIONS.c.vpd, RESTRICTIONS.c.partners))
-    return {row.vpd: msgspec.convert(row.partners, Partners) for row in rows}
+class DerivationSettings(NamedTuple):
+    """The settings under which a trust's people are derived."""
+
+    publishes_ni_numbers: bool
+    partners: Partners
+
+
+async def load_derivation_settings(connection: AsyncConnection) -> dict[str, DerivationSettings]:
+    """Return the stored settings of each trust."""
+    rows = await connection.execute(select(RESTRICTIONS.c.vpd, RESTRICTIONS.c.ni_numbers, RESTRICTIONS.c.partners))
+    return {row.vpd: DerivationSettings(row.ni_numbers, msgspec.convert(row.partners, Partners)) for row in rows}
 
 
 async def set_partners(connection: AsyncConnection, vpd: str, partners: Partners) -> None:

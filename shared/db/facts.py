@@ -35,8 +35,6 @@ ScheduleDerivation = Callable[[AsyncConnection, Mapping[tuple[str, str], Version
 """Schedules owners (trust, person) to be derived again, each with the version that caused it."""
 
 
-_SET_ASYNC_COMMIT: Final = text(f"SELECT {ASYNC_COMMIT}")
-
 _SUPERSEDED: Final = StoreResult(Fate.SUPERSEDED)
 _APPLIED: Final = StoreResult(Fate.APPLIED)
 
@@ -73,17 +71,16 @@ class FactStore:
 
         A replayed record that was edited has the version of the original, and replaces it.
         """
+        # The lines' outcomes are committed synchronously next, before any message is acknowledged.
+        has_lines = any(record.message.line for record, _ in batch.facts)
         async with engine.begin() as connection:
-            if any(record.message.line for record, _ in (*batch.facts, *batch.deletions)):
-                # The lines' outcomes are committed synchronously next, before any message is acknowledged.
-                await connection.execute(_SET_ASYNC_COMMIT)
             if prepare_batch:
                 await prepare_batch(connection, batch)
             lost = await self.delete_replaced(
                 connection, [fact for record, fact in batch.facts if record.message.replay]
             )
             await self.delete(connection, [deletion for _, deletion in batch.deletions])
-            stored = await self.save(connection, [fact for _, fact in batch.facts])
+            stored = await self.save(connection, [fact for _, fact in batch.facts], async_commit=has_lines)
             results = zip(batch.facts, stored, strict=True)
             lost |= {(fact.vpd, result.lost_by): fact.version for (_, fact), result in results if result.lost_by}
             if lost:
@@ -99,7 +96,9 @@ class FactStore:
         rows = await connection.execute(self._delete_replaced_sql, _columns(facts))
         return {(vpd, owner): Version(file, file_no, line) for vpd, owner, file, file_no, line in rows if owner}
 
-    async def save(self, connection: AsyncConnection, facts: Sequence[Fact]) -> list[StoreResult]:
+    async def save(
+        self, connection: AsyncConnection, facts: Sequence[Fact], *, async_commit: bool = False
+    ) -> list[StoreResult]:
         """Store facts and return the outcome of each: applied, unchanged or superseded."""
         stored = [_SUPERSEDED] * len(facts)
         newest: dict[tuple[str, str, str, str], int] = {}
@@ -110,7 +109,8 @@ class FactStore:
         chosen = [index for _, index in sorted(newest.items())]
         if not chosen:
             return stored
-        rows = await connection.execute(self._upsert, _columns([facts[index] for index in chosen]))
+        columns = _columns([facts[index] for index in chosen])
+        rows = await connection.execute(self._upsert, {**columns, "async_commit": async_commit})
         for number, verdict, file, line, lost_by in rows.all():
             position = chosen[number - 1]
             if verdict == "new":
@@ -189,6 +189,7 @@ FROM incoming i LEFT JOIN LATERAL (
     SELECT d.file_no, d.line FROM {schema}.deletions d
     WHERE (d.vpd, d.entity, d.key) = (i.vpd, i.entity, i.key) LIMIT 1
 ) d ON TRUE) v
+WHERE (SELECT CASE WHEN :async_commit THEN {async_commit} ELSE '' END) IS NOT NULL
 """
 """A repeat is reported only if no slice of the key has another owner.
 
@@ -237,7 +238,7 @@ ORDER BY f.vpd, f.owner, f.entity, f.key, f.slice
 
 
 def _for_schema(statement: str, schema: str) -> TextClause:
-    return text(statement.format(schema=schema))
+    return text(statement.format(schema=schema, async_commit=ASYNC_COMMIT))
 
 
 def _columns(facts: Sequence[Fact]) -> dict[str, list[Any]]:

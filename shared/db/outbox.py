@@ -8,7 +8,7 @@ A bundle of events has a row of its own, which stays until its receipt comes. To
 
 import itertools
 import time
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from operator import attrgetter
 from typing import Any, Final
@@ -127,7 +127,6 @@ class Outbox:
             f"SELECT EXISTS (SELECT FROM {table} WHERE published_at IS NULL "
             "AND written_at <= now() - make_interval(secs => :age))"
         )
-        self._delete_published = text(f"DELETE FROM {table} WHERE published_at IS NOT NULL")
         self._reopen = text(f"UPDATE {table} SET published_at = NULL")
         self._backlog = text(
             f"SELECT count(*), EXTRACT(epoch FROM now() - min(written_at)) FROM {table} WHERE published_at IS NULL"
@@ -229,11 +228,6 @@ class Outbox:
         async with self._autocommit.connect() as connection:
             await connection.execute(self._reopen)
 
-    async def delete_published(self) -> None:
-        """For a non-durable broker whose queues are now empty: delete the published rows, which have been consumed."""
-        async with self._autocommit.connect() as connection:
-            await connection.execute(self._delete_published)
-
     async def count_unpublished(self) -> int:
         """Return the number of unpublished rows."""
         return (await self.measure_backlog())[0]
@@ -279,3 +273,9 @@ class Outbox:
 
     async def _finish_rows(self, connection: AsyncConnection, keys: Sequence[tuple[str, int]]) -> None:
         await connection.execute(self._mark_published, to_columns(_KEY, keys))
+
+
+async def delete_published(connection: AsyncConnection, schemas: Iterable[str]) -> None:
+    """For a non-durable broker whose queues are now empty: delete the published rows, which have been consumed."""
+    deletions = [f"{schema} AS (DELETE FROM {schema}.outbox WHERE published_at IS NOT NULL)" for schema in schemas]
+    await connection.execute(text(f"WITH {', '.join(deletions)} SELECT"))

@@ -49,13 +49,13 @@ def test_commands_do_not_query_features_that_are_not_in_use(settled, monkeypatch
     trust, person = settled
     monkeypatch.setattr(Bridge, "until_idle", run_until_idle)
     trust.esr.add(person, FIRE, trust.ago(30))
-    with limit_round_trips(statements=275, round_trips=595, lms_calls=14):
+    with limit_round_trips(statements=236, round_trips=495, lms_calls=14):
         trust.run_nights()
     assert trust.lms.certified_on(account(person), "FIRE") == trust.ago(30)
     trust.run("once", "--json")  # reads back what that night wrote
-    with limit_round_trips(statements=72, round_trips=185, lms_calls=7):
+    with limit_round_trips(statements=64, round_trips=160, lms_calls=7):
         trust.run("once", "--json")
-    with limit_round_trips(statements=21, round_trips=45, lms_calls=0):
+    with limit_round_trips(statements=19, round_trips=40, lms_calls=0):
         trust.run("status", "--json")
 
 

@@ -55,9 +55,8 @@ class MonthCloser:
         today = self._work.clock.today()
         done = await self._open_current(today) if self._opened_on != today else 0
         async with autocommit(self._work.engine) as connection:
-            await open_months.copy_mappings(connection, today)
             params = {"vpds": [trust.vpd for trust in self._config.trusts], "today": today}
-            ended = (await connection.execute(_ENDED, params)).all()
+            ended = (await connection.execute(_COPY_MAPPINGS_AND_LIST_ENDED, params)).all()
         if self._config.upgrade.find_lacking("0.4.0"):
             return done
         began = monotonic()
@@ -81,8 +80,10 @@ class MonthCloser:
         return {vpd: failure.code for vpd, failure in self._failures.items()}
 
     async def _open_current(self, today: date) -> int:
+        async with self._work.reading() as connection:
+            outdated = await open_months.list_outdated(connection, self._config.trusts, today)
         opened = 0
-        for trust in self._config.trusts:
+        for trust in outdated:
             async with self._work.unit() as uow:
                 if await open_months.open_up_to(uow.connection, trust, today):
                     await publish_cut_off(uow, trust.vpd)
@@ -119,10 +120,11 @@ async def publish_cut_off(uow: UnitOfWork, vpd: str) -> None:
 
 
 # Months for which files may be waiting come first. A trust's recounts take turns, because each holds all its staff.
-_ENDED: Final = text("""
+_COPY_MAPPINGS_AND_LIST_ENDED: Final = text(f"""
+WITH copied AS ({open_months.COPY_MAPPINGS})
 SELECT vpd, day FROM (
     SELECT vpd, day, is_cut_off, "order" IS NULL AS is_automatic,
         row_number() OVER (PARTITION BY vpd, "order" IS NULL ORDER BY day DESC) AS turn
     FROM competency.open_months WHERE vpd = ANY(CAST(:vpds AS text[])) AND day < :today
 ) months WHERE is_automatic OR turn = 1 ORDER BY is_cut_off, day, vpd
-""")
+""")  # noqa: S608 - made of constants

@@ -1,10 +1,11 @@
 """Queries for the months that have yet to be counted: the current one, provisional ones, and those to count again."""
 
+from collections.abc import Sequence
 from datetime import date, datetime, timedelta
 from typing import Final, Literal
 
 import msgspec
-from sqlalchemy import delete, func, select, text, update
+from sqlalchemy import delete, func, select, update
 from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
@@ -57,12 +58,24 @@ class OpenMonth(msgspec.Struct, frozen=True):
     snapshot: Snapshot | None
 
 
+def _describe_terms(trust: TrustConfig) -> dict[str, object]:
+    return {"settings": trust.compliance.model_dump(mode="json", exclude_unset=True), "is_planning": trust.is_planning}
+
+
+async def list_outdated(connection: AsyncConnection, trusts: Sequence[TrustConfig], today: date) -> list[TrustConfig]:
+    """Return the trusts whose current month is not open under their present settings."""
+    query = select(_MONTH.vpd, _MONTH.settings, _MONTH.is_planning).where(_MONTH.day == find_month_end(today))
+    rows = await connection.execute(query)
+    stored = {row.vpd: {"settings": row.settings, "is_planning": row.is_planning} for row in rows}
+    return [trust for trust in trusts if stored.get(trust.vpd) != _describe_terms(trust)]
+
+
 async def open_up_to(connection: AsyncConnection, trust: TrustConfig, today: date) -> bool:
     """Store the current month's settings, and open any months that an outage spanned. Return whether one is new."""
     current = find_month_end(today)
     query = select(OPEN_MONTHS).where(_MONTH.vpd == trust.vpd, _MONTH.settings.is_not(None), _MONTH.day <= current)
     last = (await connection.execute(query.order_by(_MONTH.day.desc()).limit(1))).first()
-    terms = {"settings": trust.compliance.model_dump(mode="json", exclude_unset=True), "is_planning": trust.is_planning}
+    terms = _describe_terms(trust)
     if last and last.day == current:
         if terms != {"settings": last.settings, "is_planning": last.is_planning}:
             await connection.execute(update(OPEN_MONTHS).filter_by(vpd=trust.vpd, day=current).values(terms))
@@ -88,11 +101,6 @@ async def is_decided(connection: AsyncConnection, vpd: str, day: date) -> bool:
     is_closed = select(MONTH_ENDS.c.day).filter_by(vpd=vpd, day=day).exists()
     has_entries = select(MONTH_ENTRIES.c.day).filter_by(vpd=vpd, day=day).exists()
     return bool(await connection.scalar(select(is_closed | has_entries)))
-
-
-async def copy_mappings(connection: AsyncConnection, today: date) -> None:
-    """Give the current months the accepted mappings of ``bridge.yaml``, which has no history of its own."""
-    await connection.execute(_COPY_MAPPINGS, {"today": today})
 
 
 async def list_ended(connection: AsyncConnection, vpd: str, today: date) -> list[OpenMonth]:
@@ -154,7 +162,8 @@ async def recount_since(connection: AsyncConnection, vpd: str, first: date, toda
         await save_order(connection, vpd, day, Order("compare", today))
 
 
-_COPY_MAPPINGS: Final = text("""
+COPY_MAPPINGS: Final = """
 UPDATE competency.open_months m SET mappings = s.configured FROM competency.mapping_state s
 WHERE m.vpd = s.vpd AND m.day >= :today AND m.mappings IS DISTINCT FROM s.configured
-""")
+"""
+"""Gives the current months the accepted mappings of ``bridge.yaml``, which has no history of its own."""

@@ -60,7 +60,9 @@ async def _save_marks(connection: AsyncConnection, event: SourcesApplied) -> Non
 
 async def _save_check(connection: AsyncConnection, event: LmsChecked) -> None:
     day = datetime.fromisoformat(event.at).date()
-    differences = event.differences + await connection.scalar(_DIFFERENCES_IN_ESR, {"vpd": event.vpd})
+    stored = (await connection.execute(_ESR_STATE, {"vpd": event.vpd})).one()
+    marks = msgspec.convert(stored.marks, SourcesApplied | None)
+    differences = event.differences + stored.differences
     is_clean = bool(event.accounts and event.training_records) and not (differences or event.undelivered)
     content = {
         "day": day.isoformat(),
@@ -69,7 +71,7 @@ async def _save_check(connection: AsyncConnection, event: LmsChecked) -> None:
         "differences": differences,
         "undelivered": event.undelivered,
         "unconfirmed": event.unconfirmed,
-        "is_agreed": is_clean and _are_sources_current(await load_marks(connection, event.vpd), day),
+        "is_agreed": is_clean and _are_sources_current(marks, day),
     }
     values = {"number": event.number, "content": content}
     row = insert(LMS_CHECKS).values(vpd=event.vpd, day=day, **values)
@@ -94,8 +96,9 @@ async def _save_staff(connection: AsyncConnection, page: MonthStaffListed) -> No
         await open_months.update_month(connection, month, snapshot=snapshot)
 
 
-_DIFFERENCES_IN_ESR: Final = text("""
-SELECT count(*) FROM competency.differences WHERE vpd = :vpd AND file_no = (
+_ESR_STATE: Final = text("""
+SELECT count(*) AS differences, (SELECT content FROM competency.source_marks WHERE vpd = :vpd) AS marks
+FROM competency.differences WHERE vpd = :vpd AND file_no = (
     SELECT max(file_no) FROM competency.comparisons WHERE vpd = :vpd AND compared_at IS NOT NULL)
 """)
 

@@ -26,6 +26,7 @@ from shared import events
 from shared.common.clock import LONDON
 from shared.config import TrustConfig
 from shared.config.trust_profiles import load_trust_profile
+from shared.db.engine import autocommit
 from shared.db.facts import FactStore
 from shared.db.sequencing.barrier import BarrierStore
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
@@ -75,6 +76,12 @@ class FullFileComparer:
             return False
         path = self._profile_paths.get(event.vpd)
         return path is None or load_trust_profile(path, event.vpd).may_contain(event.cause.file, ELEMENT)
+
+    async def open_barriers(self) -> int:
+        """Open the barriers of files whose events have all arrived. Return 0, because nothing is left to repeat."""
+        async with autocommit(self._work.engine) as connection:
+            await self.barrier.open_ready(connection, self._work.metrics)
+        return 0
 
     async def run(self) -> int:
         """Compare the oldest pending full file. Return 1 if there was one, otherwise 0."""

@@ -57,7 +57,7 @@ async def add_month_end(connection: AsyncConnection, vpd: str, month: MonthEnd) 
 
 async def is_loading(connection: AsyncConnection, vpd: str) -> bool:
     """Whether a file is partly applied to the trust, or people are waiting to be derived again."""
-    return bool(await connection.scalar(_IS_LOADING, {"vpd": vpd}))
+    return bool(await connection.scalar(text(IS_LOADING), {"vpd": vpd}))
 
 
 _DECODER: Final = msgspec.json.Decoder(Figures)
@@ -75,7 +75,7 @@ VALUES (:vpd, :day, :stored_at, CAST(CAST(:content AS text) AS json), CAST(CAST(
 ON CONFLICT DO NOTHING
 """)
 
-_IS_LOADING: Final = text("""
+IS_LOADING: Final = """
 WITH complete AS (
     SELECT coalesce(max(upto) FILTER (WHERE stream <> 'lms'), 0) AS esr,
         coalesce(max(upto) FILTER (WHERE stream = 'lms'), 0) AS lms
@@ -92,5 +92,5 @@ SELECT EXISTS (SELECT FROM competency.again WHERE vpd = :vpd)
         SELECT FROM competency.facts WHERE vpd = :vpd AND file_no > CASE
             WHEN entity IN ('completion', 'certification') THEN complete.lms ELSE complete.esr END)
 FROM complete
-""")
+"""
 """A gate holds the newest file whose records and events have all arrived, so data from a later file is incomplete."""

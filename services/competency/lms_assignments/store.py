@@ -19,6 +19,7 @@ from services.competency.schema import LMS_ASSIGNMENT_READS as READS
 from services.competency.schema import LMS_ASSIGNMENTS
 from shared.common.clock import LONDON
 from shared.db.bulk import build_bulk_insert, execute_in_key_order, to_json
+from shared.db.conditions import has_rows
 from shared.events import AssignmentsChanged, AssignmentsRead
 
 HISTORY_DAYS: Final = 800
@@ -27,6 +28,9 @@ HISTORY_DAYS: Final = 800
 ReadEvent = AssignmentsChanged | AssignmentsRead
 
 _DECODER: Final = msgspec.json.Decoder(AssignmentsChanged)
+HAS_OLD_HISTORY: Final = has_rows(READS.fullname, f"read_at < CAST(:today AS date) - {HISTORY_DAYS + 7}")
+"""SQL condition: ``prune_history`` has a week's reads to delete."""
+
 _READ_DAY: Final = func.date(func.timezone(LONDON.key, READS.c.read_at))
 
 

@@ -8,6 +8,7 @@ a month lacks (``MonthRule``), and whether expiry is the anniversary or the day 
 import functools
 from datetime import date, datetime, timedelta
 from enum import StrEnum
+from functools import lru_cache
 
 import msgspec
 
@@ -38,6 +39,7 @@ class Expiry(msgspec.Struct, frozen=True, gc=False):
 
 
 @functools.lru_cache(maxsize=16_384)  # batches repeat the same dates, and all arguments are immutable
+@lru_cache(maxsize=8192)  # a trust has few definitions, and many people train on each day
 def expiry_from_esr(
     achieved: date, frequency: int | str | None, units: str, competence_id: str, rules: ExpiryRules | None = None
 ) -> Expiry:

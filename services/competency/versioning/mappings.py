@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterable
 from datetime import date
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from sqlalchemy import select, text, update
 from sqlalchemy.ext.asyncio import AsyncConnection
@@ -14,17 +14,24 @@ from shared.config.mappings import MappingSet, mappings_from_config, mappings_fr
 from shared.errors import DecisionError
 
 
-async def lock_shared(connection: AsyncConnection, vpds: Iterable[str]) -> dict[str, int]:
+class LockedMappings(NamedTuple):
+    """A trust's active version, and its stored ``bridge.yaml`` mappings as JSON if those are the active ones."""
+
+    version: int
+    configured: Any
+
+
+async def lock_shared(connection: AsyncConnection, vpds: Iterable[str]) -> dict[str, LockedMappings]:
     """Return each trust's active version, locked against changes until the transaction ends.
 
     A transaction that applies a new version therefore sees, and re-derives, everyone derived under the old one.
     """
     params = {"vpds": sorted(set(vpds))}
-    versions = {row.vpd: row.version for row in await connection.execute(_LOCK_SHARED, params)}
-    if len(versions) < len(params["vpds"]):
+    rows = (await connection.execute(_LOCK_SHARED, params)).all()
+    if len(rows) < len(params["vpds"]):
         await MAPPINGS.ensure_state(connection, params["vpds"])
-        versions = {row.vpd: row.version for row in await connection.execute(_LOCK_SHARED, params)}
-    return versions
+        rows = (await connection.execute(_LOCK_SHARED, params)).all()
+    return {row.vpd: LockedMappings(row.version, row.configured) for row in rows}
 
 
 async def load_configured(connection: AsyncConnection, vpds: Iterable[str]) -> dict[str, Any]:
@@ -55,9 +62,10 @@ async def load_mappings(
     return mappings_from_json(row.content, stored=True)
 
 
-_LOCK_SHARED: Final = text(
-    "SELECT vpd, version FROM competency.mapping_state WHERE vpd = ANY(CAST(:vpds AS text[])) ORDER BY vpd FOR SHARE"
-)
+_LOCK_SHARED: Final = text(f"""
+SELECT vpd, version, CASE WHEN version = {BRIDGE_YAML} THEN configured END AS configured
+FROM competency.mapping_state WHERE vpd = ANY(CAST(:vpds AS text[])) ORDER BY vpd FOR SHARE
+""")  # noqa: S608 - a constant
 
 
 async def load_active_mappings(connection: AsyncConnection, vpd: str, config: BridgeConfig) -> MappingSet:

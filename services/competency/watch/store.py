@@ -9,11 +9,13 @@ import msgspec
 from sqlalchemy import delete, insert, select, text, update
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.competency.compliance.month_ends import IS_LOADING
 from services.competency.schema import FULL_FILES, REQUIREMENT_FINDINGS, REQUIREMENT_WATCH
 from services.competency.watch.census import Census
 from services.competency.watch.findings import Finding
 from shared.contracts.issues import ACCEPTABLE_KINDS, IssueKind
 from shared.db.bulk import build_bulk_insert, execute_bulk
+from shared.db.conditions import has_trust_rows
 from shared.esr.specification.layout import FEED_STREAM
 from shared.events import Event, FileCompleted
 
@@ -31,6 +33,8 @@ class WatchState(NamedTuple):
     inputs: str | None
     data_version: str
     feed_day: date
+    is_loading: bool
+    has_findings: bool
 
 
 async def list_doubts(connection: AsyncConnection, vpd: str, day: date) -> list[str]:
@@ -65,7 +69,8 @@ async def load_state(connection: AsyncConnection, vpd: str) -> WatchState | None
     row = (await connection.execute(_STATE, {"vpd": vpd})).first()
     if row is None:
         return None
-    return WatchState(msgspec.convert(row.census, Census | None), row.inputs, row.data_version, row.feed_day)
+    census = msgspec.convert(row.census, Census | None)
+    return WatchState(census, row.inputs, row.data_version, row.feed_day, row.is_loading, row.has_findings)
 
 
 async def save_census(connection: AsyncConnection, vpd: str, state: WatchState, inputs: str, census: Census) -> bool:
@@ -106,6 +111,8 @@ _RECORD_DAYS: Final = build_bulk_insert(
     REQUIREMENT_WATCH, ("vpd", "feed_day"), on_conflict="update", update_if="held.feed_day < excluded.feed_day"
 )
 
-_STATE: Final = text(
-    f"SELECT w.*, {DATA_VERSION} AS data_version FROM competency.requirement_watch w WHERE w.vpd = :vpd"
-)
+_STATE: Final = text(f"""
+SELECT w.*, {DATA_VERSION} AS data_version, ({IS_LOADING}) AS is_loading,
+    {has_trust_rows(REQUIREMENT_FINDINGS.fullname)} AS has_findings
+FROM competency.requirement_watch w WHERE w.vpd = :vpd
+""")

@@ -8,7 +8,6 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.compliance.loading import build_requirements, load_started
-from services.competency.compliance.month_ends import is_loading
 from services.competency.versioning.requirements import load_version
 from services.competency.versioning.store import REQUIREMENTS
 from services.competency.watch import store
@@ -16,6 +15,7 @@ from services.competency.watch.census import Census, compute_checksum, take_cens
 from services.competency.watch.empty_files import find_empty_files
 from services.competency.watch.findings import update_findings
 from shared.config import BridgeConfig, TrustConfig
+from shared.db.engine import autocommit
 from shared.db.unit_of_work import UnitOfWorkFactory
 
 
@@ -56,7 +56,7 @@ WHERE w.inputs IS DISTINCT FROM concat({store.DATA_VERSION}, t.checksum, to_char
             # One snapshot, so that a file which starts to load meanwhile is not partly counted.
             await connection.execution_options(isolation_level="REPEATABLE READ")
             state = await store.load_state(connection, vpd)
-            if state is None or await is_loading(connection, vpd):
+            if state is None or state.is_loading:
                 return False
             version = (await REQUIREMENTS.get_active(connection, vpd)).select_version(today)
             census = unapproved = await self._count(connection, trust, state, version, today)
@@ -64,6 +64,10 @@ WHERE w.inputs IS DISTINCT FROM concat({store.DATA_VERSION}, t.checksum, to_char
                 unapproved = await self._count(connection, trust, state, state.census.version, today)
         inputs = f"{state.data_version}{self._checksums[vpd]}/{today}"
         now = self._work.clock.now().replace(microsecond=0)
+        if not (state.has_findings or update_findings([], state.census, unapproved, census, now)):
+            async with autocommit(self._work.engine) as connection:
+                await store.save_census(connection, vpd, state, inputs, census)
+            return True
         async with self._work.engine.begin() as connection:
             if await store.save_census(connection, vpd, state, inputs, census):
                 findings = await store.load_findings(connection, vpd)

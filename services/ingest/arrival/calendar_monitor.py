@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from datetime import date, datetime, timedelta
 from itertools import groupby
 from operator import itemgetter
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import structlog
 from sqlalchemy import select, text
@@ -20,7 +20,7 @@ from services.ingest.schema import ALARMS, FEEDS, FILES
 from shared import events
 from shared.common.clock import LONDON
 from shared.config import WEEKDAYS, TrustConfig
-from shared.db.conditions import has_rows, one_of
+from shared.db.conditions import has_rows
 
 if TYPE_CHECKING:
     from services.ingest.arrival.unread import UnreadCheck
@@ -84,12 +84,11 @@ class CalendarMonitor:
 
     async def _find_new(self, vpds: Sequence[str], now: datetime) -> list[tuple[str, CalendarAlarm]]:
         async with self._work.reading() as connection:
-            since = await _watched_since(connection, vpds, now)
-            arrivals = await _recent_arrivals(connection, vpds, now)
+            feeds = await _load_feeds(connection, vpds, now)
             candidates = [
                 (vpd, alarm)
                 for vpd in vpds
-                for alarm in find_alarms(self._calendars[vpd], arrivals[vpd], since[vpd], now)
+                for alarm in find_alarms(self._calendars[vpd], feeds[vpd].arrivals, feeds[vpd].watched_since, now)
             ]
             return await _filter_new(connection, candidates)
 
@@ -120,27 +119,27 @@ async def list_alarms(connection: AsyncConnection, vpd: str) -> list[dict[str, A
     ]
 
 
-async def _watched_since(connection: AsyncConnection, vpds: Sequence[str], now: datetime) -> dict[str, datetime]:
-    """Return when monitoring of each trust began, starting it now for new trusts."""
-    query = select(FEEDS).where(one_of(FEEDS.c.vpd, vpds))
-    since = {row.vpd: row.watched_since for row in await connection.execute(query)}
-    if new := [vpd for vpd in vpds if vpd not in since]:
-        rows = [{"vpd": vpd, "watched_since": now} for vpd in new]
-        await connection.execute(insert(FEEDS).on_conflict_do_nothing(), rows)
-    return dict.fromkeys(new, now) | since
+class _Feed(NamedTuple):
+    watched_since: datetime
+    arrivals: list[FeedArrival]
+    """The recent files, and the last one however old."""
 
 
-async def _recent_arrivals(
-    connection: AsyncConnection, vpds: Sequence[str], now: datetime
-) -> dict[str, list[FeedArrival]]:
-    """Return each trust's recent feed files, and its last one however old."""
+async def _load_feeds(connection: AsyncConnection, vpds: Sequence[str], now: datetime) -> dict[str, _Feed]:
+    """Return each trust's feed, and start monitoring those of new trusts now."""
     after = now.replace(tzinfo=LONDON) - timedelta(days=LOOKBACK_DAYS + 1)
-    by_trust: dict[str, list[FeedArrival]] = {vpd: [] for vpd in vpds}
-    for row in await connection.execute(_ARRIVALS, {"vpds": list(vpds), "stream": FEED_STREAM, "after": after}):
-        day = StreamFile(row.name, "", row.number, 0, "", "checked").day
-        received = row.received_at.astimezone(LONDON).replace(tzinfo=None)
-        by_trust[row.vpd].append(FeedArrival(row.name, row.number, day, received))
-    return by_trust
+    rows = (await connection.execute(_ARRIVALS, {"vpds": list(vpds), "stream": FEED_STREAM, "after": after})).all()
+    new = sorted({row.vpd for row in rows if row.watched_since is None})
+    if new:
+        started = [{"vpd": vpd, "watched_since": now} for vpd in new]
+        await connection.execute(insert(FEEDS).on_conflict_do_nothing(), started)
+    feeds = {row.vpd: _Feed(row.watched_since or now, []) for row in rows}
+    for row in rows:
+        if row.name is not None:
+            day = StreamFile(row.name, "", row.number, 0, "", "checked").day
+            received = row.received_at.astimezone(LONDON).replace(tzinfo=None)
+            feeds[row.vpd].arrivals.append(FeedArrival(row.name, row.number, day, received))
+    return feeds
 
 
 async def _filter_new(
@@ -178,12 +177,13 @@ def _publish_alarm(uow: UnitOfWork, vpd: str, alarm: CalendarAlarm) -> None:
 
 
 _ARRIVALS: Final = text("""
-SELECT f.* FROM unnest(CAST(:vpds AS text[])) AS t(vpd) CROSS JOIN LATERAL (
-    SELECT vpd, name, number, received_at FROM ingest.files
+SELECT t.vpd, w.watched_since, f.*
+FROM unnest(CAST(:vpds AS text[])) AS t(vpd) LEFT JOIN ingest.feeds w ON w.vpd = t.vpd LEFT JOIN LATERAL (
+    SELECT name, number, received_at FROM ingest.files
     WHERE vpd = t.vpd AND stream = :stream AND number > 0 AND received_at > :after
-    UNION (SELECT vpd, name, number, received_at FROM ingest.files
+    UNION (SELECT name, number, received_at FROM ingest.files
         WHERE vpd = t.vpd AND stream = :stream AND number > 0 ORDER BY received_at DESC LIMIT 1)
-) f
+) f ON true
 """)
 
 _RAISED: Final = text("""

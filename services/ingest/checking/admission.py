@@ -88,11 +88,11 @@ class AdmissionController:
     async def _find_jobs(self) -> dict[str, TrustJob]:
         unchecked, streams = defaultdict[str, list[store.AnyRow]](list), defaultdict[str, set[str]](set)
         async with self._work.reading() as connection:
-            for row in await store.list_unchecked(connection, sorted({vpd for vpd, _ in self._sources})):
-                unchecked[row.vpd].append(row)
-            for vpd, stream in await store.streams_with_waiting(connection):
-                if vpd in self._policies:  # else the trust is no longer served, so leave its files alone
-                    streams[vpd].add(stream)
+            for row in await store.list_undecided(connection, sorted({vpd for vpd, _ in self._sources})):
+                if row.status == "received":
+                    unchecked[row.vpd].append(row)
+                elif row.vpd in self._policies:
+                    streams[row.vpd].add(row.stream)
         return {vpd: partial(self._process_trust, vpd, unchecked[vpd], streams[vpd]) for vpd in [*unchecked, *streams]}
 
     async def _process_trust(self, vpd: str, unchecked: Sequence[store.AnyRow], streams: set[str]) -> int:

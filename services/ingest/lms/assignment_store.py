@@ -5,7 +5,7 @@ from typing import Final
 
 import msgspec
 from msgspec.structs import replace
-from sqlalchemy import ColumnElement, Text, cast, func, select, update
+from sqlalchemy import ColumnElement, FromClause, Text, cast, func, select, update
 from sqlalchemy.dialects.postgresql import insert
 
 from services.ingest.erasure import find_erased_users
@@ -67,8 +67,7 @@ class DatabaseAssignmentStore:
             await execute_bulk(uow.connection, _UPSERT, _COLUMNS, rows)
             _publish_accounts(uow, changes)
             progress = update(READS).where(READS.c.vpd == self.vpd).values(last_user_id=page.last_user_id)
-            await uow.connection.execute(progress)
-            await _publish_end_if_complete(uow, self.vpd)
+            await _publish_end_if_complete(uow, self.vpd, progress.returning(READS).cte())
 
     def _describe(self, read: AssignmentRead, account: ListedAccount) -> AssignmentsChanged:
         vpd, _, person_id = account.key.partition("-")
@@ -98,7 +97,7 @@ async def republish_assignments(uow: UnitOfWork, vpd: str, after: str, limit: in
         _publish_accounts(uow, await _load_published(uow, vpd, ACCOUNTS.c.user_id.between(user_ids[0], user_ids[-1])))
     if len(user_ids) == limit:
         return str(user_ids[-1])
-    await _publish_end_if_complete(uow, vpd)
+    await _publish_end_if_complete(uow, vpd, READS)
     await uow.connection.execute(update(READS).where(READS.c.vpd == vpd).values(is_requested=True))
     return ""
 
@@ -129,9 +128,10 @@ def _publish_accounts(uow: UnitOfWork, accounts: list[AssignmentsChanged]) -> No
         uow.emit(account, account.user_id, account.person_id, account.number)
 
 
-async def _publish_end_if_complete(uow: UnitOfWork, vpd: str) -> None:
+async def _publish_end_if_complete(uow: UnitOfWork, vpd: str, reads: FromClause) -> None:
+    """``reads`` is the table of reads, or an update that returns its rows."""
     checksum = select(func.sum(ACCOUNTS.c.number)).where(ACCOUNTS.c.vpd == vpd).scalar_subquery()
-    query = select(READS.c.number, READS.c.read_at, checksum).where(READS.c.vpd == vpd, READS.c.last_user_id.is_(None))
+    query = select(reads.c.number, reads.c.read_at, checksum).where(reads.c.vpd == vpd, reads.c.last_user_id.is_(None))
     for number, read_at, total in await uow.connection.execute(query):
         event = AssignmentsRead(vpd=vpd, cause=NO_CAUSE, number=number, read_at=read_at, checksum=int(total or 0))
         uow.emit(event, number)

@@ -19,7 +19,6 @@ from shared.esr.faults import Fault, FileCode
 from shared.esr.reports.columns import STAFF_LIST, ColumnChoice
 from shared.esr.reports.numbers import find_employee_number
 from shared.esr.reports.posts import ListedPost, translate_rows
-from shared.esr.reports.reading import read_report
 from shared.esr.translation.posts import PostShare
 from shared.esr.translation.vocabulary import ADDED_FACTS, LISTED_POSTS, POST, SINCE_EVER
 from shared.formats.parsing.rows import UnreadableFileError
@@ -94,6 +93,8 @@ class StaffListSource:
             yield msgspec.msgpack.decode(encoded, type=SourceLine)
 
     def _read_posts(self, path: Path) -> list[ListedPost]:
+        from shared.esr.reports.reading import read_report  # noqa: PLC0415 - slow, and most runs have no list
+
         if self._refusal or not self._choice:
             raise FileRefusedError(FileCode.F022, self._refusal or _NO_CHOICE)
         with path.open("rb") as file:

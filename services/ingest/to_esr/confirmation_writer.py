@@ -214,7 +214,9 @@ class ConfirmationWriter:
         blocks = {
             entry.index: entry for entry in await self._work.ledger.list_blocks(uow.connection, (row.vpd, row.name))
         }
-        codes = await store.load_error_codes(uow.connection, row.vpd, row.name)
+        codes: dict[int, str] = {}
+        if any(Fate.DEAD_LETTERED in block for block in blocks.values()):
+            codes = await store.load_error_codes(uow.connection, row.vpd, row.name)
 
         def outcome_of(line: int) -> Fate:
             block = blocks.get(block_of(line))

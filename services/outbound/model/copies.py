@@ -201,6 +201,8 @@ class DeliveryRow:
     is_account_read: bool = True
     is_merged: bool = False
     """Whether the person now uses another account, so that this one only has wrong copies withdrawn."""
+    may_have_inherited: bool = True
+    """False if the account is known not to have come from another trust."""
 
     def get_copy(self, kind: Kind) -> TrainingCopy:
         """Return the copy that the content becomes when it is written as ``kind``."""

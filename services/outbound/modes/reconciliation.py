@@ -20,11 +20,13 @@ from services.outbound.rules.tracking import track
 from services.outbound.store.accounts import account_store, people_store
 from services.outbound.store.reconciliation import agreement_store, difference_store, observed_store, run_store
 from services.outbound.store.reports import entry_store
+from services.outbound.store.to_lms import pending
+from services.outbound.sync import second_accounts
 from services.outbound.sync.context import SyncWorker
 from services.outbound.sync.reader import search_lost_accounts
 from services.outbound.sync.repairs import Repairer
-from services.outbound.sync.second_accounts import SecondAccountFinder
 from shared.common.transient_errors import get_error_code
+from shared.db.conditions import check_conditions
 from shared.db.engine import autocommit
 from shared.db.unit_of_work import UnitOfWork
 from shared.events import LmsChecked
@@ -49,6 +51,13 @@ _NEEDS_FRESH_READ: Final = (
     DifferenceCode.COMPLETION_BACK,
 )
 """Learners and administrators work during the read, so the LMS's feed can be ahead of it."""
+
+_CONDITIONS: Final = (
+    pending.HAS_DIFFERENCES,
+    pending.HAS_ACCEPTANCES,
+    pending.HAS_HELD_CHANGES,
+    *second_accounts.CONDITIONS,
+)
 
 log = structlog.get_logger(__name__)
 
@@ -99,15 +108,19 @@ class Reconciler(SyncWorker):
         self._reads_jobs = self._trust.syncs_jobs and not (
             read.accounts_reason or isinstance(self._site.jobs, SupportsDeferredResults)
         )
+        async with self._work.reading() as connection:
+            holds = await check_conditions(connection, _CONDITIONS, self._work.clock.now(), self._vpd)
+        self._has_differences = holds[pending.HAS_DIFFERENCES]
         result = await self._compare_all(read, active_run)
         started = 0
         if not (run.is_dry_run or self._trust.is_planning):
             started = await self._repair(run, result)
         if not (started or run.is_dry_run):  # in the last round, when changed idnumbers have been restored
-            await SecondAccountFinder(self._context).check_site()
+            await second_accounts.SecondAccountFinder(self._context).check_site(holds)
         async with self._work.unit() as uow:
             connection = uow.connection
-            await entry_store.prune_acceptances(connection, self._vpd, self._work.clock.today())
+            if holds[pending.HAS_ACCEPTANCES]:
+                await entry_store.prune_acceptances(connection, self._vpd, self._work.clock.today())
             if self._has_differences:
                 states, codes = await difference_store.count(connection, self._vpd, run.number)
                 result = msgspec.structs.replace(result, states=states, codes=codes)
@@ -116,7 +129,8 @@ class Reconciler(SyncWorker):
             if finished_at:
                 await self._publish_check(uow, run, result)
         if not started:
-            await self._context.holds.drop_unneeded()
+            if self._has_differences or holds[pending.HAS_HELD_CHANGES]:
+                await self._context.holds.drop_unneeded()
             log.info("reconciliation finished", vpd=self._vpd, count=result.states.get("repaired", 0))
 
     async def _publish_check(self, uow: UnitOfWork, run: Run, result: RunResult) -> None:
@@ -201,8 +215,6 @@ class Reconciler(SyncWorker):
         learning: object = self._site.learning
         has_own = isinstance(learning, SupportsTrainingListing) and learning.lists_lms_completions
         accounts = training = 0
-        async with self._work.reading() as connection:
-            self._has_differences = await difference_store.has_any(connection, self._vpd)
         async for rows in people_store.iter_accounts(self._work, self._trust, PAGE_SIZE):
             people = [row.person_id for row in rows]
             async with self._work.reading() as connection:

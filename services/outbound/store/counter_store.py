@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Final
 
-from sqlalchemy import func, select
+from sqlalchemy import case, func, literal, select
 from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
@@ -22,7 +22,8 @@ async def get_counter(connection: AsyncConnection, vpd: str, name: str) -> int:
 async def set_counter(connection: AsyncConnection, vpd: str, name: str, value: int, *, only_up: bool = False) -> None:
     """Set a counter. With ``only_up``, a higher value stays."""
     row = insert(COUNTERS).values(vpd=vpd, name=name, value=value)
-    update = {"value": func.greatest(COUNTERS.c.value, row.excluded.value) if only_up else value}
+    higher = func.greatest(COUNTERS.c.value, row.excluded.value)
+    update = {"value": case((literal(only_up), higher), else_=row.excluded.value)}
     await connection.execute(row.on_conflict_do_update(index_elements=["vpd", "name"], set_=update))
 
 

@@ -3,6 +3,7 @@
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from typing import Final
 
 from services.outbound.matching.matcher import explain_candidates, get_link_settings
 from services.outbound.matching.stray_accounts import AccountOwner, SecondAccountIndex
@@ -10,10 +11,14 @@ from services.outbound.model.accounts import AccountRow
 from services.outbound.model.matches import SECOND_ACCOUNT, StoredMatch
 from services.outbound.rules.account_values import build_desired_account
 from services.outbound.store.accounts import match_store, people_store
+from services.outbound.store.to_lms import pending
 from services.outbound.sync.context import SyncWorker
 from services.outbound.sync.survey import publish_match
+from shared.db.conditions import check_conditions
 from shared.lms.linking_port import SupportsSiteListing
 from shared.lms.writer_port import AccountSearchCriteria, Candidate, ListingUnsupportedError
+
+CONDITIONS: Final = (pending.HAS_CREATED_ACCOUNTS, pending.HAS_QUESTIONS)
 
 
 class SecondAccountFinder(SyncWorker):
@@ -36,14 +41,21 @@ class SecondAccountFinder(SyncWorker):
             index.add(accounts)
         return await self._save(owners, index, None)
 
-    async def check_site(self) -> None:
-        """Compare everyone with all of the site's accounts. A question whose accounts have gone is withdrawn."""
+    async def check_site(self, holds: Mapping[str, bool] | None = None) -> None:
+        """Compare everyone with all of the site's accounts. A question whose accounts have gone is withdrawn.
+
+        ``holds`` answers ``CONDITIONS``, if the caller has just checked them.
+        """
         if not isinstance(self._accounts, SupportsSiteListing):
             return
+        asked: set[str] = set()
         async with self._work.reading() as connection:
-            if not await people_store.has_created_accounts(connection, self._vpd):
+            if holds is None:
+                holds = await check_conditions(connection, CONDITIONS, self._work.clock.now(), self._vpd)
+            if not holds[pending.HAS_CREATED_ACCOUNTS]:
                 return
-            asked = set(await match_store.list_asked(connection, self._vpd, SECOND_ACCOUNT))
+            if holds[pending.HAS_QUESTIONS]:
+                asked = set(await match_store.list_asked(connection, self._vpd, SECOND_ACCOUNT))
         index = SecondAccountIndex()
         with suppress(ListingUnsupportedError):
             async for page in self._accounts.list_site_accounts():

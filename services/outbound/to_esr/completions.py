@@ -74,7 +74,7 @@ class CompletionFileService:
 
     def get_delivery_condition(self) -> str:
         """Return the SQL condition under which ``deliver`` has something to do."""
-        return ALWAYS if self.numbers.unchecked else self._delivery.get_condition()
+        return ALWAYS if self.numbers.unchecked else HAS_PENDING_FILES
 
     async def skip_empty_cut_off(self, vpd: str, day: int) -> bool:
         """Mark a day's (yyyymmdd) cut-off as done if there is nothing to write or deliver. Return whether so."""

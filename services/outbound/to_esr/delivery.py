@@ -6,7 +6,7 @@ Until then the same bytes are put there again, and later files wait.
 
 import asyncio
 from collections.abc import Mapping, Sequence
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Final
 
@@ -19,8 +19,7 @@ from services.outbound.to_esr.withheld import WITHHELD_STATES, parse_cause, publ
 from shared import events
 from shared.common.atomic_files import write_atomically
 from shared.config import TrustConfig
-from shared.db.conditions import ALWAYS, has_rows
-from shared.db.engine import autocommit
+from shared.db.conditions import has_rows
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import StorageUnavailableError, TransportConflictError
 from shared.esr.profile import Profile
@@ -48,15 +47,8 @@ class CompletionFileDelivery:
         self._work = work
         self._trusts = {trust.vpd: trust for trust in trusts}
         self._files = files
-        self._purged_on: dict[str, int] = {}
         self.waiting: dict[str, str] = {}
         """The error code that blocks each trust's files, by trust."""
-
-    def get_condition(self) -> str:
-        """Return the SQL condition under which ``run`` has something to deliver or to purge."""
-        today = self._work.clock.now().toordinal()
-        is_purged = all(self._purged_on.get(vpd) == today for vpd in self._trusts)
-        return HAS_PENDING_FILES if is_purged else ALWAYS
 
     async def run(self, only: str = "") -> int:
         """Deliver the pending files of one trust or all. Return the number of steps taken."""
@@ -68,7 +60,6 @@ class CompletionFileDelivery:
                 done += await self._deliver_trust(trust)
             else:  # another replica may have delivered what failed here
                 self.waiting.pop(trust.vpd, None)
-            await self._purge_expired(trust)
         return done
 
     async def _deliver_trust(self, trust: TrustConfig) -> int:
@@ -136,15 +127,6 @@ class CompletionFileDelivery:
             if len(sent) < PUBLISH_BATCH_SIZE:
                 await outfile_store.mark_published(uow.connection, file)
         return len(sent) == PUBLISH_BATCH_SIZE
-
-    async def _purge_expired(self, trust: TrustConfig) -> None:
-        """Once a day, delete the content of files whose retention has ended."""
-        now = self._work.clock.now()
-        if self._purged_on.get(trust.vpd) == now.toordinal():
-            return
-        async with autocommit(self._work.engine) as connection:
-            await outfile_store.purge_content(connection, trust.vpd, now - timedelta(days=trust.archive_days))
-        self._purged_on[trust.vpd] = now.toordinal()
 
 
 def put_once(path: Path, content: bytes) -> bool:

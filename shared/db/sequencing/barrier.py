@@ -10,13 +10,14 @@ from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
 from itertools import groupby
-from typing import Any, Final
+from typing import Final
 
 import structlog
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from shared.common.metrics.registry import Metrics
+from shared.db.bulk import to_columns
 from shared.db.conditions import has_rows
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.events import FileCompleted
@@ -63,7 +64,6 @@ class BarrierStore:
         self._services = frozenset(services)
         self.has_closed = has_rows(f"{schema}.waiting")
         self._record_received = text(_RECORD_RECEIVED.format(schema=schema))
-        self._record_completed = text(_RECORD_COMPLETED.format(schema=schema))
         self._select_closed = text(_SELECT_CLOSED.format(schema=schema))
         self._open = text(
             _OPEN.format(
@@ -89,17 +89,14 @@ class BarrierStore:
                     counter.expected = max(counter.expected, watermark.count)
                     if watermark.again:
                         counter.ranges.append((1, watermark.again))
-        if updates:
-            params = _columns(("vpd", "stream", "file_no", "service", "shard"), sorted(updates))
-            params["numbers"] = [_multirange(updates[key].ranges) for key in sorted(updates)]
-            await connection.execute(
-                self._record_received, params | {"told": [updates[key].expected for key in sorted(updates)]}
-            )
-        if files:
-            params = _columns(("vpd", "stream", "file_no"), sorted(files))
-            await connection.execute(
-                self._record_completed, params | {"previous": [files[key].previous for key in sorted(files)]}
-            )
+        if not (updates or files):
+            return
+        params = to_columns(("vpd", "stream", "file_no", "service", "shard"), sorted(updates))
+        params["numbers"] = [_multirange(updates[key].ranges) for key in sorted(updates)]
+        params["told"] = [updates[key].expected for key in sorted(updates)]
+        params |= to_columns(("completed_vpd", "completed_stream", "completed_no"), sorted(files))
+        params["previous"] = [files[key].previous for key in sorted(files)]
+        await connection.execute(self._record_received, params)
 
     async def dead_letter(self, work: UnitOfWorkFactory, message: Message, queue: str, error: Exception) -> None:
         """Dead-letter an event that can never be handled, and count it as received so that nothing waits for it."""
@@ -161,10 +158,6 @@ def _collect_updates(messages: Iterable[Message]) -> dict[_CounterKey, _CounterU
     return {key: _CounterUpdate([(number, number) for number in received]) for key, received in numbers.items()}
 
 
-def _columns(names: Sequence[str], keys: Sequence[tuple[str | int, ...]]) -> dict[str, list[Any]]:
-    return {name: [key[index] for key in keys] for index, name in enumerate(names)}
-
-
 def _multirange(ranges: Iterable[tuple[int, int]]) -> str:
     """Merge adjacent inclusive ranges and format them as a PostgreSQL multirange."""
     merged: list[tuple[int, int]] = []
@@ -177,6 +170,13 @@ def _multirange(ranges: Iterable[tuple[int, int]]) -> str:
 
 
 _RECORD_RECEIVED: Final = """
+WITH completed AS (
+    INSERT INTO {schema}.waiting (vpd, stream, file_no, previous)
+    SELECT * FROM unnest(CAST(:completed_vpd AS text[]), CAST(:completed_stream AS text[]),
+        CAST(:completed_no AS bigint[]), CAST(:previous AS bigint[])) AS t(vpd, stream, file_no, previous)
+    WHERE file_no > COALESCE((SELECT g.upto FROM {schema}.gates g WHERE (g.vpd, g.stream) = (t.vpd, t.stream)), 0)
+    ORDER BY 1, 2, 3 ON CONFLICT DO NOTHING
+)
 INSERT INTO {schema}.heard AS held (vpd, stream, file_no, service, shard, numbers, told)
 SELECT vpd, stream, file_no, service, shard, CAST(numbers AS int4multirange), told
 FROM unnest(CAST(:vpd AS text[]), CAST(:stream AS text[]), CAST(:file_no AS bigint[]), CAST(:service AS text[]),
@@ -189,13 +189,6 @@ ON CONFLICT (vpd, stream, file_no, service, shard) DO UPDATE SET numbers = held.
 """
 """Events of a file whose barrier is open no longer need to be recorded."""
 
-_RECORD_COMPLETED: Final = """
-INSERT INTO {schema}.waiting (vpd, stream, file_no, previous)
-SELECT vpd, stream, file_no, previous FROM unnest(CAST(:vpd AS text[]), CAST(:stream AS text[]),
-    CAST(:file_no AS bigint[]), CAST(:previous AS bigint[])) AS t(vpd, stream, file_no, previous)
-WHERE file_no > COALESCE((SELECT g.upto FROM {schema}.gates g WHERE (g.vpd, g.stream) = (t.vpd, t.stream)), 0)
-ORDER BY 1, 2, 3 ON CONFLICT DO NOTHING
-"""
 
 _SELECT_CLOSED: Final = """
 SELECT w.vpd, w.stream, w.file_no, w.previous, COALESCE(g.upto, 0), h.in_full,

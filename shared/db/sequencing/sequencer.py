@@ -19,6 +19,7 @@ from msgspec.structs import replace
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from shared.db.conditions import has_rows
 from shared.db.ledger import FileKey
 from shared.messaging.message import Message
 from shared.messaging.topology import EVENTS
@@ -36,6 +37,12 @@ FileNumber = tuple[str, str, int]
 
 Watermark = tuple[int, int, int]
 """A shard, its event count, and the number up to which events were republished under later numbers."""
+
+
+def has_old_counters(schema: str) -> str:
+    """Return the SQL condition that a week's counters can be pruned, which is worth a scheduled step."""
+    is_old = f"told_at < now() - interval '{RETENTION_DAYS + 7} days'"
+    return has_rows(f"{schema}.told t", f"{is_old} AND {_IS_REPLACED.format(schema=schema)}")
 
 
 class EventSequencer:
@@ -165,8 +172,9 @@ JOIN {{schema}}.told t USING (vpd, stream, file_no) LEFT JOIN risen USING (vpd, 
 WHERE f.file <> '' ORDER BY 1, 2, 3
 """
 
-_PRUNE: Final = """
-DELETE FROM {schema}.told t WHERE vpd = :vpd AND told_at < now() - make_interval(days => :days)
-    AND file_no < (SELECT max(file_no) FROM {schema}.told n WHERE (n.vpd, n.stream) = (t.vpd, t.stream))
+_IS_REPLACED: Final = "file_no < (SELECT max(file_no) FROM {schema}.told n WHERE (n.vpd, n.stream) = (t.vpd, t.stream))"
+
+_PRUNE: Final = f"""
+DELETE FROM {{schema}}.told t WHERE vpd = :vpd AND told_at < now() - make_interval(days => :days) AND {_IS_REPLACED}
 """
 """A file in progress is the newest of its stream, so no counter that may still be needed is deleted."""

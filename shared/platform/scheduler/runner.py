@@ -8,6 +8,7 @@ therefore releases the step without marking it done, and another takes over.
 import asyncio
 import itertools
 import time
+from collections import Counter
 from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
 from datetime import date, datetime
@@ -25,8 +26,15 @@ from shared.db.locks import holding_session_locks
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError
 from shared.platform.scheduler.planner import RunPlanner
-from shared.platform.scheduler.schedule import Occurrence, Step, compute_due_at, compute_retry_delay, is_late
-from shared.platform.scheduler.store import AnyRow, AttemptResult, SchedulerStore, StepKey, has_due_runs
+from shared.platform.scheduler.schedule import (
+    Occurrence,
+    Step,
+    compute_due_at,
+    compute_retry_delay,
+    is_late,
+    plan_occurrences,
+)
+from shared.platform.scheduler.store import AnyRow, AttemptResult, IdleCandidate, SchedulerStore, StepKey, has_due_runs
 from shared.platform.scheduler.tasks import ScheduledTask, StepRun
 
 if TYPE_CHECKING:
@@ -60,7 +68,7 @@ class Scheduler:
                 self._tasks[trust.vpd, step.name] = task
         self._store = SchedulerStore(metadata)
         self._planner = RunPlanner(self._store, self._steps)
-        self._has_due_runs = has_due_runs(metadata)
+        self.has_due_runs = has_due_runs(metadata)
         self._planned_on: date | None = None
         self.late: dict[StepKey, int] = {}
         """The number of overdue, unfinished days for each step."""
@@ -82,7 +90,7 @@ class Scheduler:
         """Return the SQL condition under which ``run`` has something to plan, to run or to report."""
         if not self._steps:
             return NEVER
-        return ALWAYS if self.late or self._planned_on != self._work.clock.today() else self._has_due_runs
+        return ALWAYS if self.late or self._planned_on != self._work.clock.today() else self.has_due_runs
 
     async def run(self) -> int:
         """Run the steps that are due and return the number attempted."""
@@ -93,13 +101,15 @@ class Scheduler:
             else:
                 rows = await self._planner.plan(connection, now)
                 self._planned_on = now.date()
+            idle = await self._finish_idle(connection, rows, now)
+        rows = [row for row in rows if (row.vpd, row.step) not in idle]
         self._report_late(rows, now)
         self.waiting = {f"{row.step} {row.vpd}": row.code for row in rows if row.state == "failed"}
         began = time.monotonic()
         due: dict[StepKey, list[AnyRow]] = {}
         for row in rows:
             due.setdefault((row.vpd, row.step), []).append(row)
-        tried = 0
+        tried = len(idle)
         for key, runs in due.items():
             if time.monotonic() - began > MAX_PASS_SECONDS:
                 break
@@ -128,6 +138,22 @@ class Scheduler:
             await self._record_result(session, key, occurrence, now, outcome, attempts=1)
         async with self._work.reading() as connection:
             return await self.history.describe_result(connection, vpd, day, outcome)
+
+    async def _finish_idle(self, connection: AsyncConnection, rows: Sequence[AnyRow], now: datetime) -> set[StepKey]:
+        """Record the due steps that have no work as done, all in one statement. Missed days take the usual path."""
+        days_due = Counter((row.vpd, row.step) for row in rows)
+        candidates = []
+        for row in rows:
+            key = (row.vpd, row.step)
+            step = self._steps[key]
+            rule = self._tasks[key].idle
+            later = plan_occurrences(step, row.last_planned, now)
+            if rule and days_due[key] == 1 and len(later) == 1:
+                candidates.append(IdleCandidate(row, rule, is_late(step, row.due_at, now), later[0]))
+        finished = await self._store.finish_idle(connection, candidates, now)
+        for run in finished:
+            log.info("step finished", vpd=run.vpd, job=run.step, day=str(run.day))
+        return {(run.vpd, run.step) for run in finished}
 
     async def _can_start(self, key: StepKey, runs: Sequence[AnyRow], now: datetime) -> bool:
         """Return whether a step has a run that is not waiting for a retry, and is ready for the latest of those."""

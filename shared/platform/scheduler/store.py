@@ -10,9 +10,10 @@ from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from shared.db import locks
-from shared.db.bulk import build_bulk_insert, to_json
+from shared.db.bulk import build_bulk_insert, build_unnest, to_json
 from shared.db.conditions import has_rows
 from shared.platform.scheduler.schedule import Occurrence
+from shared.platform.scheduler.tasks import IdleRule
 
 StepKey = tuple[str, str]
 """(trust, step)."""
@@ -89,6 +90,34 @@ ON CONFLICT (vpd, step, day) DO UPDATE SET state = 'done', started_at = excluded
 RETURNING {unlock}
 """
 """The row is locked before the step is unlocked, so a replica that starts meanwhile waits and then finds it done."""
+
+_FINISH_IDLE: Final = """
+WITH idle AS MATERIALIZED (
+    SELECT t.* FROM {runs} JOIN {table} n USING (vpd, step, day)
+    WHERE n.state = 'due' AND NOT (ARRAY[{conditions}])[t.condition] FOR UPDATE OF n SKIP LOCKED
+), planned AS (
+    INSERT INTO {table} (vpd, step, day, due_at, next_at, state)
+    SELECT vpd, step, next_day, next_due_at, next_due_at, 'due' FROM idle ON CONFLICT DO NOTHING
+)
+UPDATE {table} n SET state = 'done', started_at = :now, ended_at = :now, attempts = 1, late = idle.late,
+    result = CAST(idle.result AS jsonb)
+FROM idle WHERE (n.vpd, n.step, n.day) = (idle.vpd, idle.step, idle.day) RETURNING n.vpd, n.step, n.day
+"""
+"""Needs no lock on the step: a run that another replica has started is no longer due."""
+
+_IDLE_RUNS: Final = build_unnest(
+    "vpd", "step", "result", day="date", late="boolean", condition="int", next_day="date", next_due_at="timestamptz"
+)
+
+
+@dataclass(frozen=True, slots=True)
+class IdleCandidate:
+    """A due run that may have nothing to do, and the occurrence that follows it."""
+
+    row: AnyRow
+    rule: IdleRule
+    is_late: bool
+    following: Occurrence
 
 
 @dataclass(frozen=True, slots=True)
@@ -176,6 +205,28 @@ class SchedulerStore:
         if answer.is_held and not answer.is_started:
             await connection.execute(_UNLOCK, lock)
         return bool(answer.is_started)
+
+    async def finish_idle(
+        self, connection: AsyncConnection, runs: Sequence[IdleCandidate], now: datetime
+    ) -> Sequence[AnyRow]:
+        """Mark the runs that have no work as done, and plan the next ones. Return their trust, step and day."""
+        if not runs:
+            return []
+        conditions = sorted({run.rule.unless for run in runs})
+        statement = _FINISH_IDLE.format(table=self._nights.fullname, runs=_IDLE_RUNS, conditions=", ".join(conditions))
+        params = {
+            "vpd": [run.row.vpd for run in runs],
+            "step": [run.row.step for run in runs],
+            "day": [run.row.day for run in runs],
+            "result": [to_json(run.rule.result) for run in runs],
+            "late": [run.is_late for run in runs],
+            "condition": [conditions.index(run.rule.unless) + 1 for run in runs],
+            "next_day": [run.following.day for run in runs],
+            "next_due_at": [run.following.due_at for run in runs],
+            "now": now,
+            "today": now.date(),
+        }
+        return (await connection.execute(text(statement), params)).all()
 
     async def mark_done(
         self,

@@ -26,6 +26,16 @@ StepSchedule = Callable[[TrustConfig], Step | None]
 
 
 @dataclass(frozen=True, slots=True)
+class IdleRule:
+    """When a step can be recorded as done without running it."""
+
+    unless: str
+    """An SQL condition that holds whenever the step may have work, for any trust."""
+    result: Mapping[str, int]
+    """What the step returns when it finds none."""
+
+
+@dataclass(frozen=True, slots=True)
 class ScheduledTask:
     """A step's schedule and action."""
 
@@ -33,6 +43,7 @@ class ScheduledTask:
     work: StepAction
     is_ready: Callable[[StepRun], Awaitable[bool]] | None = None
     """Whether a due run can start. Until it can, the run stays due and is not counted as a failure."""
+    idle: IdleRule | None = None
 
 
 def at_midnight(_: TrustConfig) -> Step:
@@ -41,11 +52,11 @@ def at_midnight(_: TrustConfig) -> Step:
 
 
 def create_new_day_task(
-    tick: Callable[[str], Awaitable[int]], prune: Callable[[str], Awaitable[None]]
+    tick: Callable[[str], Awaitable[int]], prune: Callable[[str], Awaitable[None]], has_work: str
 ) -> ScheduledTask:
     """Return the midnight step, which calls ``tick`` for a trust until it has nothing left to do.
 
-    ``prune`` then deletes data that the trust no longer needs.
+    ``prune`` then deletes data that the trust no longer needs. The SQL condition ``has_work`` covers both.
     """
 
     async def work(night: StepRun) -> dict[str, int]:
@@ -55,4 +66,4 @@ def create_new_day_task(
         await prune(night.vpd)
         return {"looked_at": done}
 
-    return ScheduledTask(at_midnight, work)
+    return ScheduledTask(at_midnight, work, idle=IdleRule(has_work, {"looked_at": 0}))

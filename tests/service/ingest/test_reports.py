@@ -203,7 +203,7 @@ async def test_reports_found_together_are_ordered_by_modification_time(ingest: R
         for name, mtime in (("A", 3), ("B", 1), ("C", 2)):
             arrival = store.Arrival("999", name, name, "lms", 1, mtime)
             assert await store.add_arrival(connection, arrival, ingest.work.clock.now()) == store.NEW
-        assert [row.name for row in await store.list_unchecked(connection, ["999"])] == ["B", "C", "A"]
+        assert [row.name for row in await store.list_undecided(connection, ["999"])] == ["B", "C", "A"]
 
 
 async def test_each_totara_state_over_several_years_is_published_once(ingest: ReportRig, tmp_path: Path) -> None:

@@ -130,11 +130,6 @@ async def list_written(connection: AsyncConnection, vpd: str, *, only_active: bo
     return list(await connection.scalars(_WRITTEN, {"vpd": vpd, "only_active": only_active}))
 
 
-async def has_created_accounts(connection: AsyncConnection, vpd: str) -> bool:
-    """Return whether anyone has an account that did not exist before the bridge."""
-    return bool(await connection.scalar(_ANY_CREATED, {"vpd": vpd}))
-
-
 def _build_params(trust: TrustConfig, now: datetime) -> dict[str, object]:
     return {"vpd": trust.vpd, "ready_by": now, "day": now.date(), "is_planning": trust.is_planning}
 
@@ -242,10 +237,7 @@ _WRITTEN: Final = text(
     "SELECT person_id FROM outbound.accounts WHERE vpd = :vpd AND seen IS NOT NULL "
     "AND NOT (:only_active AND CAST(seen->>'suspended' AS boolean)) ORDER BY person_id"
 )
-_ANY_CREATED: Final = text("""
-SELECT EXISTS (SELECT FROM outbound.accounts
-    WHERE vpd = :vpd AND seen IS NOT NULL AND matched NOT IN ('linked', 'asked'))
-""")
+
 _DECODER: Final = msgspec.json.Decoder(AccountRow)
 _IS_READY: Final = f"(a.not_before IS NULL OR a.not_before <= :ready_by) AND {ACCOUNT_BARRIER}"
 _MAY_WRITE: Final = f"{_IS_READY} AND {build_write_condition('accounts', 'a')}"

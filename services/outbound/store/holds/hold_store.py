@@ -95,12 +95,6 @@ async def close_lists(connection: AsyncConnection, vpd: str, hold_id: str) -> No
     await connection.execute(HOLD_LISTS.update().where(lists.vpd == vpd, lists.hold == hold_id).values(is_decided=True))
 
 
-async def delete_old_lists(connection: AsyncConnection, vpd: str) -> None:
-    """Forget the lists that nobody has seen for 30 days."""
-    is_old = text("COALESCE(shown_at, created_at) < now() - interval '30 days'")
-    await connection.execute(HOLD_LISTS.delete().where(HOLD_LISTS.c.vpd == vpd, is_old))
-
-
 async def record_guard_day(connection: AsyncConnection, vpd: str, now: datetime, waiting: int, accounts: int) -> bool:
     """Record that suspensions are on hold today, and return whether that is the first time."""
     params = {"vpd": vpd, "day": now.date(), "now": now, "waiting": waiting, "accounts": accounts}

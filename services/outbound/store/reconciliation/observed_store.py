@@ -36,10 +36,15 @@ async def store_listing(
 
     try:
         number = 0
+        last_page: Sequence[object] = ()
         async for page in pages:
-            number += 1
-            await run(_STAGE, number=number, items=to_json(page))
-        await run(_MERGE[part], prefix=make_idnumber(vpd, ""), people=people, pages=number)
+            if last_page:
+                number += 1
+                await run(_STAGE, number=number, items=to_json(last_page))
+            last_page = page
+        await run(
+            _MERGE[part], prefix=make_idnumber(vpd, ""), people=people, pages=number, last_page=to_json(last_page)
+        )
     except BaseException:
         await run(_CLEAR_PAGES)
         raise
@@ -47,10 +52,12 @@ async def store_listing(
 
 def _build_merge(table: str, column: str, aggregate: str) -> TextClause:
     return text(f"""
-WITH pages AS (DELETE FROM outbound.observed_pages WHERE vpd = :vpd RETURNING number, items), listed AS MATERIALIZED (
+WITH staged AS (DELETE FROM outbound.observed_pages WHERE vpd = :vpd RETURNING number, items), pages AS (
+    SELECT items FROM staged WHERE number <= :pages UNION ALL SELECT CAST(CAST(:last_page AS text) AS jsonb)
+), listed AS MATERIALIZED (
     SELECT substr(item->>'idnumber', length(CAST(:prefix AS text)) + 1) AS person_id, {aggregate} AS value
     FROM pages p, jsonb_array_elements(p.items) AS item
-    WHERE p.number <= :pages AND starts_with(item->>'idnumber', :prefix) AND NOT EXISTS (
+    WHERE starts_with(item->>'idnumber', :prefix) AND NOT EXISTS (
         SELECT FROM settings.erased_people e WHERE e.vpd = :vpd
         AND e.person_id = substr(item->>'idnumber', length(CAST(:prefix AS text)) + 1)) GROUP BY 1
 ), changed AS MATERIALIZED (

@@ -4,7 +4,7 @@ from datetime import datetime
 from typing import Final
 
 import msgspec
-from sqlalchemy import ColumnElement, func, select, text, update
+from sqlalchemy import ColumnElement, func, literal, select, text, update
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.drift import OUTSTANDING_STATES, Run, RunResult
@@ -17,12 +17,13 @@ MAX_FAILURES: Final = 10
 
 async def request(connection: AsyncConnection, vpd: str, now: datetime, *, is_dry_run: bool = False) -> int:
     """Request a run and return its number. An identical request that has not started yet is reused."""
-    return int(await connection.scalar(_REQUEST, {"vpd": vpd, "now": now, "is_dry_run": is_dry_run}))
+    return int(await connection.scalar(_REQUEST, {"vpd": vpd, "now": now, "is_dry_run": is_dry_run, "since": None}))
 
 
-async def was_requested_since(connection: AsyncConnection, vpd: str, since: datetime) -> bool:
-    """Return whether a run that repairs was requested at or after this time."""
-    return await _find(connection, vpd, ~_C.is_dry_run, _C.requested_at >= since, _C.state != "failed") is not None
+async def request_unless_covered(connection: AsyncConnection, vpd: str, now: datetime, since: datetime) -> bool:
+    """Request a run that repairs, unless one was requested at or after ``since``. Return whether this did so."""
+    params = {"vpd": vpd, "now": now, "is_dry_run": False, "since": since}
+    return await connection.scalar(_REQUEST, params) is not None
 
 
 async def get(connection: AsyncConnection, vpd: str, number: int) -> Run | None:
@@ -44,7 +45,7 @@ async def get_last_complete(connection: AsyncConnection, vpd: str, before: datet
 
 async def get_open(connection: AsyncConnection, vpd: str, *, is_dry_run: bool) -> Run | None:
     """Return the oldest unfinished run of this kind, or None."""
-    return await _find(connection, vpd, text(OPEN_RUN), _C.is_dry_run == is_dry_run, oldest=True)  # type: ignore[arg-type]
+    return await _find(connection, vpd, text(OPEN_RUN), _C.is_dry_run == literal(is_dry_run), oldest=True)  # type: ignore[arg-type]
 
 
 async def start_attempt(connection: AsyncConnection, vpd: str, number: int, now: datetime) -> bool:
@@ -90,12 +91,17 @@ _C: Final = RECONCILIATIONS.c
 
 
 _REQUEST: Final = text(f"""
-WITH site AS ({site_store.ENSURE_SITE}), reused AS (
+WITH site AS ({site_store.ENSURE_SITE}), covering AS (
+    SELECT FROM outbound.reconciliations
+    WHERE vpd = :vpd AND NOT is_dry_run AND requested_at >= :since AND state <> 'failed' LIMIT 1
+), reused AS (
     UPDATE outbound.reconciliations SET requested_at = :now
-    WHERE vpd = :vpd AND is_dry_run = :is_dry_run AND state = 'requested' AND failures = 0 RETURNING number
+    WHERE vpd = :vpd AND is_dry_run = :is_dry_run AND state = 'requested' AND failures = 0
+        AND NOT EXISTS (SELECT FROM covering) RETURNING number
 ), added AS (
     INSERT INTO outbound.reconciliations (vpd, is_dry_run, state, requested_at)
-    SELECT :vpd, :is_dry_run, 'requested', :now WHERE NOT EXISTS (SELECT FROM reused) RETURNING number
+    SELECT :vpd, :is_dry_run, 'requested', :now
+    WHERE NOT EXISTS (SELECT FROM reused) AND NOT EXISTS (SELECT FROM covering) RETURNING number
 )
 SELECT number FROM reused UNION ALL SELECT number FROM added
 """)

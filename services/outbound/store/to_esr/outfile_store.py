@@ -140,12 +140,6 @@ async def mark_published(connection: AsyncConnection, file: OutFile) -> None:
     await connection.execute(_update_file(file).values(announced=True))
 
 
-async def purge_content(connection: AsyncConnection, vpd: str, before: datetime) -> int:
-    """Delete the content of files delivered before a time, keeping names and checksums. Return how many."""
-    query = update(OUTFILES).where(OUTFILES.c.vpd == vpd, OUTFILES.c.announced, OUTFILES.c.delivered_at < before)
-    return (await connection.execute(query.where(OUTFILES.c.content.is_not(None)).values(content=None))).rowcount
-
-
 def _to_sent_record(row: Row[Any]) -> SentRecord:
     return msgspec.convert(row, SentRecord, from_attributes=True)
 

@@ -139,7 +139,9 @@ async def load_pending_deliveries(connection: AsyncConnection, trust: TrustConfi
     params = {"vpd": trust.vpd, "day": now.date().isoformat(), "now": now, "rows": trust.lms.learning_rows}
     params["is_planning"] = trust.is_planning
     return [
-        DeliveryRow(row.person_id, row.key, row.content, parse_delivery(row), row.is_read, row.is_merged)
+        DeliveryRow(
+            row.person_id, row.key, row.content, parse_delivery(row), row.is_read, row.is_merged, row.has_inherited
+        )
         for row in await connection.execute(_PENDING, params)
     ]
 
@@ -192,12 +194,13 @@ async def load_needed_certifications(
 async def load_known_training(connection: AsyncConnection, vpd: str, rows: Sequence[DeliveryRow]) -> KnownTraining:
     """Return what else the accounts hold, as far as it can affect these deliveries."""
     owners = {row.person_id for row in rows}
+    heirs = {row.person_id for row in rows if row.may_have_inherited}
     corrected = {row.person_id for row in rows if row.delivery.retired}
     unconfirmed = {row.person_id for row in rows if row.delivery.unconfirmed_withdrawals}
     return KnownTraining(
         await _load_lms_completions(connection, vpd, owners),
         await load_needed_certifications(connection, vpd, corrected),
-        await handover_store.load_inherited(connection, vpd, owners) if owners else defaultdict(list),
+        await handover_store.load_inherited(connection, vpd, heirs) if heirs else defaultdict(list),
         await _load_written_certifications(connection, vpd, unconfirmed),
     )
 
@@ -274,9 +277,10 @@ WHERE (d.vpd, d.person_id, d.key) = (t.vpd, t.person_id, t.key)
 
 _PENDING: Final = text(
     f"SELECT d.person_id, d.key, d.content, {STATE_COLUMNS.format(row='d')}, "
-    "o.is_read, o.is_merged "
+    "o.is_read, o.is_merged, o.has_inherited "
     "FROM outbound.deliveries d CROSS JOIN LATERAL ("
-    f"SELECT {IS_READ} AS is_read, COALESCE(o.person->>'same_as', '') <> '' AS is_merged FROM outbound.accounts o "
+    f"SELECT {IS_READ} AS is_read, COALESCE(o.person->>'same_as', '') <> '' AS is_merged, "
+    "o.inherited IS NOT NULL AS has_inherited FROM outbound.accounts o "
     f"WHERE (o.vpd, o.person_id) = (d.vpd, d.person_id) AND {HAS_ACCOUNT.format(row='o')} "
     f"AND NOT {IS_AWAITING_HISTORY.format(row='o')} AND {build_write_condition('training', 'o')} LIMIT 1) o "
     f"WHERE {build_trust_condition('training', ':vpd')} "

@@ -8,7 +8,7 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from shared.db import outbox
-from shared.db.outbox import Outbox
+from shared.db.outbox import Outbox, delete_published
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import BrokerRefusedError, BrokerUnavailableError
 from shared.messaging.memory import MemoryBroker
@@ -203,7 +203,8 @@ async def test_rows_are_retained_for_republishing_with_a_non_durable_broker(
     assert await box.count_unpublished() == 1
     assert await box.sweep(age=0) == 1
     assert ids(await drain(after_a_crash, people_queue(queues), 1)) == ["id-0"]
-    await box.delete_published()
+    async with engine.begin() as connection:
+        await delete_published(connection, ["people"])
     assert await count_outbox_rows(engine) == 0
     await box.reopen()
     assert await box.sweep(age=0) == 0
@@ -217,7 +218,8 @@ async def test_deleting_published_rows_keeps_unpublished_ones(engine: AsyncEngin
     work = UnitOfWorkFactory("people", engine, memory, NOW)
     async with work.unit() as uow:
         uow.messages.append(message(queues, vpd))
-    await work.outbox.delete_published()
+    async with engine.begin() as connection:
+        await delete_published(connection, ["people"])
     assert await work.outbox.count_unpublished() == 1
 
 

@@ -35,7 +35,7 @@ async def test_letters_of_lines_are_found_without_reading_all_others_of_their_fi
         await connection.execute(text("ANALYZE console.dead_letters"))
         lines = list(range(2, 3 * OUTCOME_COUNT, 3))
         outcome_ranges = [(("991", "F"), (line, line, 16, 1)) for line in lines]
-        locked = await store.lock_for_outcomes(connection, outcome_ranges)
+        locked = await store.lock_found(connection, await store.find_for_outcomes(connection, outcome_ranges))
         assert sorted((row.line, row.fate) for row in locked) == [(line, 16) for line in lines]
         parameters = {
             "vpd": ["991"] * OUTCOME_COUNT,

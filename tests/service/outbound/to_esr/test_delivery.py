@@ -11,12 +11,14 @@ from typing import Any, Final
 import pytest
 from sqlalchemy import event, text
 
+from services.outbound.scheduled_tasks import build_purge_task
 from services.outbound.store.locks import trust_lock
 from services.outbound.store.to_esr import outfile_store
 from services.outbound.to_esr import delivery
 from shared import events
 from shared.common.atomic_files import write_atomically
 from shared.db.outbox import Outbox
+from shared.platform.scheduler.tasks import StepRun
 from tests.service.outbound.to_esr.bench import VPD, CompletionBench, completion_bench
 
 REMOTE: Final = {
@@ -106,9 +108,12 @@ async def test_the_bytes_of_a_file_are_dropped_at_the_end_of_the_trusts_retentio
         await bench.send_person()
         await bench.send_completion()
         await bench.run_night()
+        purge = build_purge_task(bench.work, [bench.trust], bench.to_esr.parent / "elsewhere").work
         await bench.run_night(9)
+        await purge(StepRun(VPD, bench.clock.today()))
         assert (await bench.query("SELECT content FROM outbound.outfiles"))[0]["content"] is not None
         await bench.run_night(2)
+        await purge(StepRun(VPD, bench.clock.today()))
         (row,) = await bench.query("SELECT content, name, sha256 FROM outbound.outfiles")
         assert row["content"] is None
         assert row["sha256"] == hashlib.sha256((bench.to_esr / row["name"]).read_bytes()).hexdigest()

@@ -18,7 +18,7 @@ from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.memory import MemoryBroker
 from shared.platform.scheduler.runner import Scheduler
 from shared.platform.scheduler.schedule import Step
-from shared.platform.scheduler.tasks import ScheduledTask, StepRun
+from shared.platform.scheduler.tasks import IdleRule, ScheduledTask, StepRun
 
 VPD = "999"
 MORNING = "2026-03-02T06:00"
@@ -94,12 +94,13 @@ async def replica(
     *,
     when: Callable[[TrustConfig], Step | None] = evening_step,
     trusts: tuple[TrustConfig, ...] = (trust(),),
+    idle: IdleRule | None = None,
 ) -> AsyncIterator[SchedulerRig]:
     """Start a replica that runs one step."""
     engine = make_engine(as_role(database, "people", passwords["people"]), name="test", pool=8)
     work = UnitOfWorkFactory("people", engine, MemoryBroker(), clock)
     try:
-        yield SchedulerRig(Scheduler(work, trusts, [ScheduledTask(when, worker.work)], METADATA), work)
+        yield SchedulerRig(Scheduler(work, trusts, [ScheduledTask(when, worker.work, idle=idle)], METADATA), work)
     finally:
         await engine.dispose()
 
