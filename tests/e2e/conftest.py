@@ -1,6 +1,7 @@
-"""A module's tests share one folder and its database, and each has a trust of its own."""
+"""Each test has its own trust: a new one in the module's folder, or a copy of a loaded one in the test's folder."""
 
 from collections.abc import AsyncIterator, Iterator
+from contextlib import asynccontextmanager
 from pathlib import Path
 
 import pytest
@@ -9,6 +10,8 @@ from esrbridge.once import log_file
 from tests.e2e import story
 from tests.e2e.trusts import DAY, STAFF, Trust, open_trust, put
 from tests.support.embedded import keep_database_running
+
+LOADED_VPD = "100"
 
 
 @pytest.fixture(scope="module")
@@ -33,16 +36,35 @@ async def new_trust(folder: Path, vpds: Iterator[str]) -> AsyncIterator[Trust]:
 
 
 @pytest.fixture
-async def trust(new_trust: Trust) -> Trust:
+async def trust(copy_loaded_trust, tmp_path: Path) -> AsyncIterator[Trust]:
     """A trust that has loaded the sample full file."""
-    new_trust.put(story.FULL, story.sample(new_trust.vpd, story.FULL))
-    await new_trust.run_night()
-    return new_trust
+    copy_loaded_trust(_load_sample, tmp_path)
+    async with _open_with_log(tmp_path) as trust:
+        yield trust
 
 
 @pytest.fixture
-async def staffed(new_trust: Trust) -> Trust:
+async def staffed(copy_loaded_trust, tmp_path: Path) -> AsyncIterator[Trust]:
     """A trust of a hundred people, loaded from a full file."""
-    put(new_trust, DAY, 1, STAFF, full=True)
-    await new_trust.run_night()
-    return new_trust
+    copy_loaded_trust(_load_staff, tmp_path)
+    async with _open_with_log(tmp_path) as trust:
+        yield trust
+
+
+async def _load_sample(folder: Path) -> None:
+    async with _open_with_log(folder) as trust:
+        trust.put(story.FULL, story.sample(trust.vpd, story.FULL))
+        await trust.run_night()
+
+
+async def _load_staff(folder: Path) -> None:
+    async with _open_with_log(folder) as trust:
+        put(trust, DAY, 1, STAFF, full=True)
+        await trust.run_night()
+
+
+@asynccontextmanager
+async def _open_with_log(folder: Path) -> AsyncIterator[Trust]:
+    with log_file(folder):
+        async with open_trust(folder, LOADED_VPD) as trust:
+            yield trust

@@ -19,8 +19,6 @@ from shared.esr.profile import load_profile
 from tests.e2e import feed, story
 from tests.e2e.trusts import DAY, STAFF, Trust, advance_clock, file_status, open_trust, perform_file_action, put
 
-pytestmark = pytest.mark.usefixtures("reused_database")
-
 # --- a confirmation for every file -------------------------------------------------------------------------------
 
 

@@ -44,8 +44,6 @@ from tests.e2e.trusts import (
     put,
 )
 
-pytestmark = pytest.mark.usefixtures("reused_database")
-
 APOSTROPHES = {0x2018: "'", 0x2019: "'"}
 
 

@@ -1,13 +1,14 @@
-"""Embedded bridges start from a copy of a migrated data directory, instead of running initdb and every migration.
+"""Embedded bridges start from templates that are built once a run: a migrated data directory, or a loaded trust.
 
 This applies to bridges in the test process. One in a subprocess, or in a test that uses ``without_template``, is
 created as it is for a user.
 """
 
+import json
 import subprocess
 from contextlib import contextmanager
-from functools import cache
 
+import asyncpg
 import pytest
 
 from esrbridge import folder_database
@@ -15,6 +16,7 @@ from esrbridge.folder import STATE
 from esrbridge.folder_database import migrate_if_behind
 from esrbridge.local import postgres
 from esrbridge.local.cluster import Cluster
+from esrbridge.local.processes import locked
 from shared.db.engine import make_engine
 from tests.support.databases import DELETE_ALL_ROWS, execute_sql, tune_for_tests
 from tests.support.waiting import run_in_thread
@@ -22,24 +24,45 @@ from tests.support.waiting import run_in_thread
 _RESTART_SEQUENCES = """
 SELECT setval(format('%I.%I', schemaname, sequencename), start_value, false) FROM pg_sequences WHERE last_value > 0
 """
+_LIST_SEQUENCES = "SELECT format('%I.%I', schemaname, sequencename), last_value FROM pg_sequences WHERE last_value > 0"
+_LIST_USED_TABLES = """
+SELECT schemaname, relname FROM pg_stat_user_tables WHERE relname <> 'alembic_version' AND pg_relation_size(relid) > 0
+"""
 
 start_postgres = postgres
 _create_cluster = Cluster._init_data_folder
 
 
+@pytest.fixture(scope="session")
+def _build_once(request, tmp_path_factory):
+    """A function that returns a named template's folder. The first worker to ask builds it, and the others wait."""
+    run_folder = tmp_path_factory.getbasetemp()
+    if hasattr(request.config, "workerinput"):
+        run_folder = run_folder.parent
+
+    def build_once(name, build):
+        template = run_folder / f"template-{name}"
+        with locked(run_folder / f"template-{name}.lock"):
+            if not template.exists():
+                # A build that fails must leave nothing for the next test to copy.
+                unfinished = tmp_path_factory.mktemp("unfinished-template")
+                build(unfinished)
+                unfinished.rename(template)
+        return template
+
+    return build_once
+
+
 @pytest.fixture(scope="session", autouse=True)
-def _embedded_template(tmp_path_factory):
-    @cache
-    def build_template():
-        folder = tmp_path_factory.mktemp("embedded-template")
+def _embedded_template(_build_once):
+    def build_template(folder):
         with postgres(folder, prefer_wheel=True) as server:
             tune_for_tests(server.url)
             run_in_thread(_migrate(server.url))
-        return Cluster(folder)
 
     def create_from_template(cluster, programs):
         if cluster.folder.parent.name == STATE:
-            template = build_template()
+            template = Cluster(_build_once("migrated", build_template))
             _copy(template.password, template.data, cluster.folder)
         else:
             _create_cluster(cluster, programs)
@@ -72,14 +95,38 @@ def reused_database(_module_cluster, tmp_path, monkeypatch):
 
     def link_and_start(folder, **options):
         if not links and folder.is_relative_to(tmp_path) and not folder.exists():
-            execute_sql(url, DELETE_ALL_ROWS, _RESTART_SEQUENCES)
-            folder.parent.mkdir(parents=True, exist_ok=True)
-            folder.symlink_to(cluster)
+            _link_emptied_cluster(folder, cluster, url)
             links.append(folder)
         return start_postgres(folder, **options)
 
     monkeypatch.setattr(folder_database, "postgres", link_and_start)
     monkeypatch.setitem(globals(), "postgres", link_and_start)
+
+
+@pytest.fixture(scope="module")
+def copy_loaded_trust(_module_cluster, _build_once):
+    """A function that fills a folder with the files and rows that ``await load(folder)`` leaves, and returns it.
+
+    ``load`` is a module-level function, and is called once a run. The rows go into the module's running PostgreSQL, so
+    that its sessions are kept. The limits of ``reused_database`` apply, and each copy replaces the last one's rows.
+    """
+    cluster, url = _module_cluster
+
+    def copy(load, folder):
+        def build_template(template):
+            link = template / "files" / STATE / "postgres"
+            _link_emptied_cluster(link, cluster, url)
+            run_in_thread(load(template / "files"))
+            link.unlink()
+            run_in_thread(_save_rows(url, template))
+
+        template = _build_once(f"{load.__module__}.{load.__name__}", build_template)
+        _copy(f"{template}/files/.", folder)
+        _link_emptied_cluster(folder / STATE / "postgres", cluster, url)
+        run_in_thread(_restore_rows(url, template))
+        return folder
+
+    return copy
 
 
 def keep_database_running(folder):
@@ -93,6 +140,36 @@ def copied_bridge(source, target):
     _copy(f"{source}/.", target)
     with keep_database_running(target):
         yield target
+
+
+def _link_emptied_cluster(link, cluster, url):
+    execute_sql(url, DELETE_ALL_ROWS, _RESTART_SEQUENCES)
+    link.parent.mkdir(parents=True, exist_ok=True)
+    link.symlink_to(cluster)
+
+
+async def _save_rows(url, template):
+    connection = await asyncpg.connect(url)
+    try:
+        for schema, table in await connection.fetch(_LIST_USED_TABLES):
+            await connection.copy_from_table(table, schema_name=schema, output=template / f"{schema}.{table}.rows")
+        sequences = dict(await connection.fetch(_LIST_SEQUENCES))
+        (template / "sequences.json").write_text(json.dumps(sequences))
+    finally:
+        await connection.close()
+
+
+async def _restore_rows(url, template):
+    # A replica checks no foreign keys, and fires no triggers, whose rows the template already has.
+    connection = await asyncpg.connect(url, server_settings={"session_replication_role": "replica"})
+    try:
+        for path in template.glob("*.rows"):
+            schema, table = path.stem.split(".")
+            await connection.copy_to_table(table, schema_name=schema, source=path)
+        sequences = json.loads((template / "sequences.json").read_text())
+        await connection.executemany("SELECT setval($1::text, $2)", sequences.items())
+    finally:
+        await connection.close()
 
 
 async def _migrate(url):

@@ -18,8 +18,6 @@ from tests.e2e.trusts import (
     open_trust,
 )
 
-pytestmark = pytest.mark.usefixtures("reused_database")
-
 
 def _changes(vpd: str) -> list[bytes]:
     return story.sample(vpd, story.FIRST_CHANGES).splitlines(keepends=True)
