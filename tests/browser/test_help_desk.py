@@ -5,10 +5,13 @@ from pathlib import Path
 from playwright.sync_api import Browser, expect
 
 from tests.browser.page_checks import DESKTOP, open_page
-from tests.e2e.help_desk_trust import PASSWORD, serve_help_desk_trust
+from tests.e2e.help_desk_trust import PASSWORD, load_help_desk_trust, serve_help_desk_trust
 
 
-def test_a_surname_leads_to_the_reason_in_three_clicks(browser: Browser, axe: str, tmp_path: Path) -> None:
+def test_a_surname_leads_to_the_reason_in_three_clicks(
+    browser: Browser, axe: str, copy_loaded_trust, tmp_path: Path
+) -> None:
+    copy_loaded_trust(load_help_desk_trust, tmp_path)
     with serve_help_desk_trust(tmp_path) as trust, open_page(browser, axe, trust.url, viewport=DESKTOP) as checker:
         page = checker.page
         page.goto("/")

@@ -6,7 +6,7 @@ from collections.abc import Coroutine, Iterator
 from concurrent.futures import Future
 from contextlib import contextmanager
 from dataclasses import dataclass
-from datetime import date, datetime
+from datetime import date
 from pathlib import Path
 from typing import Any
 
@@ -14,17 +14,16 @@ import uvicorn
 import yaml
 
 from esrbridge.console import create_console_app
-from esrbridge.embedded import Bridge, open_bridge
-from esrbridge.lms import IN_PROCESS, embedded_site
+from esrbridge.embedded import Bridge
+from esrbridge.lms import IN_PROCESS
 from esrbridge.local.processes import free_ports
 from esrbridge.local_client import create_local_client
 from sandbox.lms.site import SandboxLms
 from services.console.web.access.demo import DemoAccounts
-from shared.common.clock import FixedClock
-from shared.config import load_config
 from shared.contracts import mappings, outbound, people
 from tests.e2e import feed, story
 from tests.e2e.story import FIRE, RESUSCITATION
+from tests.e2e.trusts import open_folder
 from tests.support.waiting import TIMEOUT_SECONDS, wait_for_port
 
 VPD, PASSWORD = "991", "a password"
@@ -126,7 +125,7 @@ async def run_story(bridge: Bridge, folder: Path) -> None:
     await bridge.until_idle()
 
 
-def write_config(folder: Path) -> Path:
+def write_config(folder: Path) -> None:
     rules = [{"subject": "fire_safety"}, {"subject": "resuscitation", "level": "2"}, {"subject": "conflict_resolution"}]
     rules.append({"subject": "evacuation", "positions": ["Tutor"]})
     subjects = [{"key": "evacuation", "levels": [{"all_of": [FIRE, GASES]}]}]
@@ -138,7 +137,12 @@ def write_config(folder: Path) -> Path:
         lms.add_certification(key, MAPPED[key])
     path = folder / "bridge.yaml"
     path.write_text(yaml.safe_dump({"trusts": [trust], "console": {"grants": [grant]}}))
-    return path
+
+
+async def load_help_desk_trust(folder: Path) -> None:
+    write_config(folder)
+    async with open_folder(folder) as bridge:
+        await run_story(bridge, folder)
 
 
 @dataclass(frozen=True, slots=True)
@@ -155,16 +159,14 @@ class ServedTrust:
 
 @contextmanager
 def serve_help_desk_trust(folder: Path) -> Iterator[ServedTrust]:
-    """Run the story, and serve the console with the demo's accounts from a thread."""
-    config, clock = load_config(write_config(folder)), FixedClock(datetime.fromisoformat(story.NOW))
+    """Serve a loaded folder's console with the demo's accounts from a thread."""
     [port] = free_ports(1)
     started: Future[tuple[uvicorn.Server, ServedTrust]] = Future()
 
     async def serve() -> None:
         try:
-            async with open_bridge(config, folder, clock, site=embedded_site) as bridge:
-                await run_story(bridge, folder)
-                pages = create_console_app(bridge, clock, DemoAccounts(config, PASSWORD))
+            async with open_folder(folder) as bridge:
+                pages = create_console_app(bridge, bridge.clock, DemoAccounts(bridge.config, PASSWORD))
                 server = uvicorn.Server(uvicorn.Config(pages, "127.0.0.1", port, log_config=None, lifespan="off"))
                 started.set_result(
                     (server, ServedTrust(f"http://127.0.0.1:{port}", bridge, asyncio.get_running_loop()))

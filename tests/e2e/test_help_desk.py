@@ -10,7 +10,7 @@ import httpx2
 import pytest
 
 from services.console.web.access.demo import ACCOUNTS
-from tests.e2e.help_desk_trust import PASSWORD, VPD, serve_help_desk_trust
+from tests.e2e.help_desk_trust import PASSWORD, VPD, load_help_desk_trust, serve_help_desk_trust
 from tests.support.waiting import TIMEOUT_SECONDS
 
 PEOPLE = f"/trusts/{VPD}/people"
@@ -18,8 +18,9 @@ FIRE, RESUSCITATION, CONFLICT = "Fire safety", "Resuscitation, level 2", "Confli
 
 
 @pytest.fixture(scope="module")
-def url(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
-    with serve_help_desk_trust(tmp_path_factory.mktemp("help-desk")) as served:
+def url(copy_loaded_trust, tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
+    folder = copy_loaded_trust(load_help_desk_trust, tmp_path_factory.mktemp("help-desk"))
+    with serve_help_desk_trust(folder) as served:
         yield served.url
 
 

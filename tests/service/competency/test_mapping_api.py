@@ -1,5 +1,6 @@
 """Mappings over HTTP and from the command line: the same results, and refusals with a reason."""
 
+import asyncio
 import json
 from pathlib import Path
 from typing import Any
@@ -63,17 +64,18 @@ def run(*arguments: str, code: int = 0) -> str:
     return result.stdout if code < 2 else result.stderr
 
 
-@pytest.fixture
-def folder(tmp_path: Path) -> Path:
-    """A folder with the story's full file applied and only fire safety mapped."""
+async def load_full_file(folder: Path) -> None:
     trust = story.trust("999", {"driver": "files"})
     trust["mappings"] = [entry for entry in trust["mappings"] if entry["certification"] == "FIRE"]
-    (tmp_path / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [trust]}))
-    for name, content in story.files("999"):
-        if name == story.FULL:
-            story.put(tmp_path, "999", name, content)
-    run("once", str(tmp_path), "--now", "2026-03-02T06:00")
-    return tmp_path
+    (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [trust]}))
+    story.put(folder, "999", story.FULL, story.sample("999", story.FULL))
+    await asyncio.to_thread(run, "once", str(folder), "--now", "2026-03-02T06:00")
+
+
+@pytest.fixture
+def folder(copy_loaded_trust, tmp_path: Path) -> Path:
+    """A folder with the story's full file applied and only fire safety mapped."""
+    return copy_loaded_trust(load_full_file, tmp_path)
 
 
 def test_mapping_is_added_checked_previewed_applied_and_undone_by_cli(folder: Path) -> None:
