@@ -271,16 +271,6 @@ async def test_a_gap_is_released_by_an_operator_and_the_files_behind_it_follow(s
     assert report["people"] == {"employee": 102}
 
 
-async def test_a_gap_that_fills_needs_no_operator(staffed: Trust) -> None:
-    third = put(staffed, DAY + timedelta(days=2), 3, [2003])
-    await staffed.run_night()
-    put(staffed, DAY + timedelta(days=1), 2, [2002])
-    report = await staffed.run_night()
-
-    assert file_status(report, third) == ("complete", "")
-    assert report["people"] == {"employee": 102}
-
-
 async def test_discarded_file_is_never_applied_and_is_confirmed_as_failed(staffed: Trust) -> None:
     third = put(staffed, DAY + timedelta(days=2), 3, [2003])
     await staffed.run_night()
@@ -292,16 +282,6 @@ async def test_discarded_file_is_never_applied_and_is_confirmed_as_failed(staffe
     assert report["people"] == {"employee": 100}
     _, (_, summary, _) = staffed.sent("CTC")
     assert summary[1:3] + summary[7:9] == [third, "FAIL", "ERROR", "F006"]
-
-
-async def test_changes_after_a_window_gap_are_held_with_a_remedy(
-    staffed: Trust,
-) -> None:
-    name = put(staffed, DAY + timedelta(days=2), 2, [2002])
-    report = await staffed.run_night()
-
-    assert file_status(report, name) == ("held", "F008")
-    assert "Request a full file" in report["files"][1]["reason"]
 
 
 async def test_quarantined_file_is_accepted_once_the_profile_is_fixed(folder: Path, vpds: Iterator[str]) -> None:

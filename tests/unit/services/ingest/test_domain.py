@@ -149,6 +149,11 @@ def test_a_window_that_does_not_begin_where_the_last_ended_is_held_with_f008() -
     assert admit(full(), replace(file(2), previous_run=window(0))) == [(2, "held", "F008")]
 
 
+def test_a_window_gap_names_its_remedy() -> None:
+    (decision,) = decide_admissions(FEED_STREAM, [full(), replace(file(2), previous_run=window(0))])
+    assert "Request a full file" in decision.reason
+
+
 def test_window_is_not_checked_for_a_full_file() -> None:
     assert admit(full(), full(2, "checked")) == [(2, "ready", "")]
 
