@@ -59,8 +59,11 @@ class Broker(Protocol):
         """
         ...
 
-    def subscribe(self, queue: str, *, prefetch: int) -> AbstractAsyncContextManager[Subscription]:
-        """Consume ``queue`` with at most ``prefetch`` unacknowledged messages."""
+    def subscribe(self, queue: str, *, prefetch: int, priority: int = 0) -> AbstractAsyncContextManager[Subscription]:
+        """Consume ``queue`` with at most ``prefetch`` unacknowledged messages.
+
+        A broker may prefer the subscription with the highest ``priority`` that has room.
+        """
         ...
 
     async def depth(self, queue: str) -> int:

@@ -162,7 +162,8 @@ class Consumer:
 
     async def run(self) -> None:
         """Consume until cancelled, reconnecting as often as needed."""
-        tasks = [asyncio.create_task(self._run(lane)) for lane in self.lanes]
+        # Equal lanes would get messages in turn, so both would lock and derive the same people.
+        tasks = [asyncio.create_task(self._run(lane, priority=-index)) for index, lane in enumerate(self.lanes)]
         try:
             await asyncio.gather(*tasks)
         finally:
@@ -170,11 +171,13 @@ class Consumer:
                 task.cancel()
             await asyncio.gather(*tasks, return_exceptions=True)
 
-    async def _run(self, lane: Progress) -> None:
+    async def _run(self, lane: Progress, priority: int) -> None:
         backoff = _ExponentialBackoff()
         while True:
             try:
-                async with self._broker.subscribe(self.queue, prefetch=2 * self._batch) as subscription:
+                async with self._broker.subscribe(
+                    self.queue, prefetch=2 * self._batch, priority=priority
+                ) as subscription:
                     await self._consume(subscription, lane, backoff)
             except BridgeError as error:
                 if not error.retryable:

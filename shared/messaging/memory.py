@@ -126,7 +126,7 @@ class MemoryBroker:
         await asyncio.sleep(0)
 
     @asynccontextmanager
-    async def subscribe(self, queue: str, *, prefetch: int) -> AsyncIterator[MemorySubscription]:
+    async def subscribe(self, queue: str, *, prefetch: int, priority: int = 0) -> AsyncIterator[MemorySubscription]:
         """Consume ``queue``. On exit, unacknowledged messages return to the front of the queue."""
         self.check()
         subscription = MemorySubscription(self, self._queues[queue], prefetch)

@@ -29,7 +29,8 @@ requeues whatever the broker believes it delivered, and subscribing succeeds onl
 class RabbitSubscription:
     """A consumer with a dedicated channel."""
 
-    def __init__(self, links: ConnectionPool, queue: str, prefetch: int) -> None:
+    def __init__(self, links: ConnectionPool, queue: str, prefetch: int, priority: int = 0) -> None:
+        self._priority = priority
         self._links = links
         self._queue_name = queue
         self._max_prefetch = prefetch
@@ -115,7 +116,9 @@ class RabbitSubscription:
                 # In-flight messages belong to the previous consumer and do not count against the new one.
                 await self._channel.set_qos(prefetch_count=count - self._unacked - len(self._buffer))
                 # Deliveries bypass the library, so this callback is never invoked.
-                self._consumer = await self._queue.consume(_unreachable_callback)
+                self._consumer = await self._queue.consume(
+                    _unreachable_callback, arguments={"x-priority": self._priority}
+                )
         self._prefetch = count
 
     async def _wait_for_first_delivery(self) -> None:

@@ -166,9 +166,10 @@ class RabbitBroker:
             raise
 
     @asynccontextmanager
-    async def subscribe(self, queue: str, *, prefetch: int) -> AsyncIterator[RabbitSubscription]:
+    async def subscribe(self, queue: str, *, prefetch: int, priority: int = 0) -> AsyncIterator[RabbitSubscription]:
         """Consume ``queue`` on a dedicated channel. Unacknowledged messages are requeued on exit."""
-        async with self._with_topology(), aclosing(RabbitSubscription(self._links, queue, prefetch)) as subscription:
+        subscription = RabbitSubscription(self._links, queue, prefetch, priority)
+        async with self._with_topology(), aclosing(subscription):
             await subscription.open()
             yield subscription
 

@@ -429,3 +429,20 @@ async def test_restarted_broker_keeps_its_messages(bench: BrokerBench) -> None:
     await bench.broker.start()
     await bench.broker.publish([bench.message(number=2)])
     assert sorted(ids(await drain(bench.broker, bench.queue("people"), 2))) == ["id-1", "id-2"]
+
+
+@pytest.mark.parametrize("bench", ["rabbitmq"], indirect=True)
+async def test_subscription_with_a_lower_priority_gets_only_the_overflow(bench: BrokerBench) -> None:
+    queue = bench.queue("people")
+    async with bench.broker.subscribe(queue, prefetch=4, priority=-1) as second:
+        await bench.broker.publish(bench.messages(1))  # a first delivery opens the prefetch
+        await take(second, 1)
+        await second.ack()
+        async with bench.broker.subscribe(queue, prefetch=4) as first:
+            await bench.broker.publish(bench.messages(1))
+            await take(first, 1)
+            await first.ack()
+            await bench.broker.publish(bench.messages(3))
+            assert ids(await take(first, 3)) == ["id-0", "id-1", "id-2"]
+            await bench.broker.publish(bench.messages(2))
+            assert await second.next(2, QUIET_SECONDS)

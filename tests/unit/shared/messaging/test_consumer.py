@@ -50,7 +50,7 @@ class FakeBroker:
         self.prefetch = 0
 
     @asynccontextmanager
-    async def subscribe(self, queue: str, *, prefetch: int) -> AsyncIterator["FakeSubscription"]:
+    async def subscribe(self, queue: str, *, prefetch: int, priority: int = 0) -> AsyncIterator["FakeSubscription"]:
         assert queue == QUEUE
         self.prefetch = prefetch
         if self.on_subscribe:
@@ -417,7 +417,9 @@ class WaitRecordingBroker(FakeBroker):
     """Records the wait requested for each batch, and delivers at most a hundred messages at a time."""
 
     @asynccontextmanager
-    async def subscribe(self, queue: str, *, prefetch: int) -> AsyncIterator["WaitRecordingSubscription"]:
+    async def subscribe(
+        self, queue: str, *, prefetch: int, priority: int = 0
+    ) -> AsyncIterator["WaitRecordingSubscription"]:
         self.waits: list[float] = []
         yield WaitRecordingSubscription(self)
 
