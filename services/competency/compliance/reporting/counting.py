@@ -32,6 +32,9 @@ _CODES: Final = {status: code for code, status in enumerate(STATUSES, start=2)}
 """A higher code is worse."""
 _STATUS_CODES: Final = tuple(_CODES.values())
 
+_CODE_TO_BIT: Final = bytes(1 << code for code in range(max(_STATUS_CODES) + 1)).ljust(256)
+_BITS_TO_HIGHEST_CODE: Final = bytes(max(bits.bit_length() - 1, 0) for bits in range(256))
+
 
 class _GroupKey(msgspec.Struct, frozen=True, gc=False):
     organisation_id: str
@@ -55,10 +58,20 @@ class _StatusColumns:
 
     def __init__(self, columns: Sequence[bytes]) -> None:
         self._width = len(columns)
-        self._worst = columns[0] if self._width == 1 else bytes(map(max, *columns))
+        self._worst = columns[0] if self._width == 1 else _find_worst(columns)
         self._by_person = bytearray(len(self._worst) * self._width)
         for offset, column in enumerate(columns):
             self._by_person[offset :: self._width] = column
+        self._counted: dict[bytes, Counts | None] = {}
+
+    def count_once(self, span: _Span) -> Counts | None:
+        """Return what ``count`` does, reusing its results: most groups are small, and many have the same codes."""
+        if span.absent or span.exclusion:
+            return self.count(span)
+        codes = bytes(self._by_person[span.start * self._width : span.end * self._width])
+        if codes not in self._counted:
+            self._counted[codes] = self.count(span)
+        return self._counted[codes]
 
     def count(self, span: _Span, *, is_total: bool = False) -> Counts | None:
         """Return a group's counts; None if these requirements concern nobody in it, unless they are the total."""
@@ -88,6 +101,14 @@ class _StatusColumns:
             compliant, due_30, due_60, due_90, expired, never, people, lacking, absent,
             without_requirements=others, exempt=exempt,
         )  # fmt: skip
+
+
+def _find_worst(columns: Sequence[bytes]) -> bytes:
+    """Return each person's highest code. With a bit for each code, one OR combines two whole columns."""
+    bits = 0
+    for column in columns:
+        bits |= int.from_bytes(column.translate(_CODE_TO_BIT))
+    return bits.to_bytes(len(columns[0])).translate(_BITS_TO_HIGHEST_CODE)
 
 
 def count_members(members: Sequence[Member], expiries: ExpiryTable, requirements: Requirements, day: date) -> Figures:
@@ -146,4 +167,4 @@ def _join_columns(keyed: Iterable[tuple[str, bytes]]) -> dict[str, _StatusColumn
 
 
 def _count_each(keyed: Mapping[str, _StatusColumns], span: _Span) -> dict[str, Counts]:
-    return {key: counts for key, columns in keyed.items() if (counts := columns.count(span))}
+    return {key: counts for key, columns in keyed.items() if (counts := columns.count_once(span))}

@@ -115,10 +115,11 @@ class FigureTables:
 
     def build_matrix(self, by: MatrixGrouping, *, levels: bool = False) -> ComplianceMatrix:
         """Return the statistics with ``cells``: one for each of ``subjects``, None where it is not required."""
-        subjects = list_columns(add_by_subject(self._groups, levels=levels), self._titles)
+        totals = add_by_subject(self._groups, levels=levels)
+        subjects = list_columns(totals, self._titles)
 
         def to_matrix_row(label: _Label, groups: Sequence[Group]) -> MatrixRow:
-            by_subject = add_by_subject(groups, levels=levels)
+            by_subject = totals if groups is self._groups else add_by_subject(groups, levels=levels)
             cells = [_to_cell(by_subject.get(subject.key)) for subject in subjects]
             return MatrixRow(**_to_row(label, add_counts(group.total for group in groups)).to_json(), cells=cells)
 

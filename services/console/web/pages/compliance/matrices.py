@@ -3,6 +3,7 @@
 from dataclasses import replace
 from datetime import date
 from typing import Final
+from urllib.parse import urlencode
 
 from starlette.responses import Response
 
@@ -42,6 +43,7 @@ async def show_groups(context: PageRequest) -> Response:
         paging=Paging(query.page, len(report.rows), GROUP_PAGE_SIZE),
         target=get_target(context, report, query.subject),
         targets={subject.key: get_target(context, report, subject.key) for subject in report.subjects},
+        subject_queries={subject.key: urlencode({"subject": subject.key}) for subject in report.subjects},
         asked=query,
         by=ROW_KINDS,
         name_row=name_row,
