@@ -78,6 +78,8 @@ FIGURES: Final = (
     Figure(
         "latency", "ms for a changes file, 99th percentile", lambda results: results["latency"]["quiet"]["p99 ms"], True
     ),
+    Figure("latency", "ms beside a full file, median", lambda results: results["latency"]["beside"]["p50 ms"], True),
+    Figure("dead", "replayed a second", lambda results: results["dead letters"]["replay per second"]),
     Figure("dead", "replay, of first processing", lambda results: results["dead letters"]["of first"]),
 )
 
