@@ -120,8 +120,10 @@ async def mark_not_required(connection: AsyncConnection, row: AnyRow) -> None:
 async def lock_undelivered(connection: AsyncConnection, row: AnyRow) -> bool:
     """Serialise a trust's deliveries across replicas. Return False if another has delivered this confirmation."""
     await locks.lock_for_transaction(connection, locks.make_answers_key(row.vpd))
-    undelivered = await list_undelivered(connection, [row.vpd])
-    return any(other.name == row.name for other in undelivered)
+    is_same = (ANSWERS.c.vpd == row.vpd) & (ANSWERS.c.name == row.name)
+    return (
+        await connection.scalar(select(ANSWERS.c.number).where(is_same, ANSWERS.c.delivered_at.is_(None))) is not None
+    )
 
 
 async def list_undelivered(connection: AsyncConnection, vpds: Sequence[str]) -> Sequence[AnyRow]:
