@@ -11,10 +11,8 @@ from datetime import date
 from functools import lru_cache
 from typing import Final
 
-from rapidfuzz.distance import OSA
-
 from shared.events import Person
-from shared.formats.names import are_similar_first_names, are_similar_last_names, is_short_form, split_name
+from shared.formats.names import are_similar_first_names, are_similar_last_names, count_slips, is_short_form, split_name
 
 PERMANENT_IDENTIFIERS: Final = frozenset({"employee_number", "ni_number"})
 LOGINS: Final = frozenset({"email", "directory_name"})
@@ -268,7 +266,7 @@ def _are_compatible(ours: tuple[str, ...], theirs: tuple[str, ...]) -> bool:
 def _compare_ni_numbers(ours: str, theirs: str) -> str:
     if not (ours and theirs):
         return ""
-    return "agrees" if ours == theirs else "similar" if OSA.distance(ours, theirs) == 1 else "differs"
+    return "agrees" if ours == theirs else "similar" if count_slips(ours, theirs, 1) == 1 else "differs"
 
 
 def _compare_birth_dates(ours: date | None, theirs: date | None) -> str:

@@ -2,10 +2,9 @@
 
 import re
 import unicodedata
-from functools import lru_cache
+from collections.abc import Callable
+from functools import cache, lru_cache
 from typing import Final
-
-from rapidfuzz.distance import OSA
 
 _SHORT_FORMS: Final = """
 abigail abbie abby gail|alexander sandy xander|alexandra lexi sandra|amanda mandy|andrew andy drew|angela angie
@@ -78,7 +77,7 @@ def is_typing_error(ours: str, theirs: str) -> bool:
     """Whether one slip, or two in a long name, turns one normalised name into the other."""
     length = max(len(ours), len(theirs))
     slips = 2 if length >= _LONG_NAME_LETTERS else 1
-    return length >= _MIN_TYPO_LETTERS and OSA.distance(ours, theirs, score_cutoff=slips) <= slips
+    return length >= _MIN_TYPO_LETTERS and count_slips(ours, theirs, slips) <= slips
 
 
 @lru_cache(maxsize=_CACHED_PAIRS)
@@ -109,3 +108,15 @@ def are_similar_last_names(ours: tuple[str, ...], theirs: tuple[str, ...]) -> bo
         and len("".join(shorter)) >= _MIN_PART_LETTERS
         and all(any(word == part or is_typing_error(word, part) for part in longer) for word in shorter)
     )
+
+
+def count_slips(ours: str, theirs: str, limit: int) -> int:
+    """Return how many characters must be added, removed, replaced or swapped, or ``limit + 1`` if it is more."""
+    return _load_distance()(ours, theirs, score_cutoff=limit)
+
+
+@cache
+def _load_distance() -> Callable[..., int]:
+    from rapidfuzz.distance import OSA  # noqa: PLC0415 - slow, and most commands compare no names
+
+    return OSA.distance

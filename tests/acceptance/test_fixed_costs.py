@@ -19,6 +19,7 @@ UNNEEDED_PACKAGES = {
     "fastapi",
     "jinja2",
     "ldap3",
+    "rapidfuzz",
     "sandbox",
     "sqlalchemy.orm",
     "pygments",

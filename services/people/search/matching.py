@@ -11,8 +11,6 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import Final
 
 import msgspec
-from rapidfuzz import process
-from rapidfuzz.distance import OSA
 
 from shared.events import Person
 from shared.formats.names import is_typing_error, list_forms, split_name
@@ -143,8 +141,8 @@ class SearchIndex:
     def _score_emails(self, address: str) -> dict[str, int]:
         if address in self._by_email:
             return dict.fromkeys(self._by_email[address], EXACT)
-        close = process.extract(address, list(self._by_email), scorer=OSA.distance, score_cutoff=2, limit=None)
-        scores = {email: _TYPING_ERROR - int(slips) for email, slips, _ in close}
+        close = _find_close(address, list(self._by_email))
+        scores = {email: _TYPING_ERROR - slips for email, slips in close.items()}
         mailbox = f"{address.partition('@')[0]}@"  # people remember the mailbox better than the domain
         scores |= {email: _PREFIX for email in self._by_email if email.startswith(mailbox)}
         return {person_id: score for email, score in scores.items() for person_id in self._by_email[email]}
@@ -156,8 +154,8 @@ class SearchIndex:
         return {person_id: sum(scores[person_id] for scores in per_word) // len(words) for person_id in people}
 
     def _score_word(self, word: str, *, may_be_initial: bool) -> dict[str, int]:
-        close = process.extract(word, self._words, scorer=OSA.distance, score_cutoff=2, limit=None)
-        similar = {other: _TYPING_ERROR - int(slips) for other, slips, _ in close if is_typing_error(word, other)}
+        close = _find_close(word, self._words)
+        similar = {other: _TYPING_ERROR - slips for other, slips in close.items() if is_typing_error(word, other)}
         if may_be_initial or len(word) >= _MIN_PREFIX_LETTERS:
             similar |= {other: _PREFIX for other in self._words if other.startswith(word)}
         similar |= dict.fromkeys(list_forms(word), _SHORT_FORM) | {word: EXACT}
@@ -174,3 +172,11 @@ def _list_readings(words: Sequence[str]) -> Iterator[Sequence[str]]:
         yield words
     for index in range(len(words) - 1):
         yield (*words[:index], words[index] + words[index + 1], *words[index + 2 :])
+
+
+def _find_close(text: str, choices: Sequence[str]) -> dict[str, int]:
+    """Return the choices within two typing errors of ``text``, each with its number of them."""
+    from rapidfuzz import distance, process  # noqa: PLC0415 - slow, and most commands search for nobody
+
+    found = process.extract(text, choices, scorer=distance.OSA.distance, score_cutoff=2, limit=None)
+    return {choice: int(slips) for choice, slips, _ in found}

@@ -14,7 +14,6 @@ from shared.esr.faults import Fault, FaultList
 from shared.formats.parsing.dates import MonthFirstDetector
 from shared.formats.parsing.rows import UnreadableFileError
 from shared.formats.parsing.tables import Table, open_table
-from shared.lms.files.ignored_columns import IgnoredColumnCheck
 from shared.lms.files.profile import LmsProfile
 from shared.lms.files.reading import read_completions
 from shared.lms.files.subjects import SUBJECTS
@@ -68,6 +67,8 @@ def check_lms_file(path: Path, profile: LmsProfile, *, max_faults: int = 100) ->
             table = open_table(file, profile.headings, profile)
             order, width = MonthFirstDetector[tuple[int, str]](), table.width
             dates = [] if profile.month_first else _find_date_columns(profile, table)
+            from shared.lms.files.ignored_columns import IgnoredColumnCheck  # noqa: PLC0415 - compiles many patterns
+
             ignored_columns = IgnoredColumnCheck(profile, table)
             for row in table.scan():
                 records += 1
