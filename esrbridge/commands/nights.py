@@ -42,7 +42,7 @@ _COLUMNS: Final = ("service", "step", "due", "state", "ended", "result")
 def show(
     target: TargetArgument, trust: Trust = "", day: Day = None, json_: JsonOption = False, now: Now = None
 ) -> None:
-    """Show one day's steps, and the late steps of any day. The exit code is 1 if any are late.
+    """Show one day's steps, and the late steps of any day. The exit code is 1 if a late step is not done.
 
     A service other than the console knows only its own steps.
     """
