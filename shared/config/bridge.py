@@ -23,6 +23,7 @@ from shared.config.agreements import Agreement, Purpose, Role
 from shared.config.agreements import Vpd as Vpd  # noqa: PLC0414
 from shared.config.compliance import ComplianceSettings
 from shared.config.console import ConsoleSettings
+from shared.config.defaults import FIRST_VERSION, ChangedDefault, VersionSetting
 from shared.config.lms import LmsSettings
 from shared.config.mappings import MappingSet
 from shared.config.notifications import NotificationChannel, TimeOfDay
@@ -111,6 +112,8 @@ class TrustConfig(MappingSet):
     """The trust's Virtual Private Database number in ESR: 3 or 4 digits. Its folder has this name."""
     name: str = ""
     """The trust's name in reports."""
+    defaults: VersionSetting = FIRST_VERSION
+    """The release whose default behaviour the trust has. ``esrbridge check`` says what raising it would change."""
     mode: Literal["live", "plan"] = "live"
     """With ``plan``, no account, training or completion is written until its stage is approved. ESR's files are
     still confirmed. Approving the go-live ends plan mode without a change here."""
@@ -161,6 +164,10 @@ class TrustConfig(MappingSet):
     def is_live_in_files(self) -> bool:
         """Whether the trust is live because its settings say so, and not by an approval."""
         return self.mode == "live" and not self._is_live_by_approval
+
+    def has_default(self, change: ChangedDefault) -> bool:
+        """Whether the trust's version of the defaults has this behaviour. An explicit setting must win over it."""
+        return change.is_in(self.defaults)
 
     def go_live(self) -> Self:
         """Return the settings of the trust after its go-live was approved."""

@@ -1,0 +1,50 @@
+"""The versions of a trust's defaults, and what each one changes.
+
+A better default belongs to a version, so it needs no switch of its own, and an upgrade changes nothing unasked.
+"""
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Annotated, Final, Literal, get_args
+
+from pydantic import BeforeValidator
+
+if TYPE_CHECKING:
+    from shared.config.bridge import TrustConfig
+
+Version = Literal["0.4", "0.5"]
+VERSIONS: Final[tuple[Version, ...]] = get_args(Version)
+FIRST_VERSION: Final = VERSIONS[0]
+LATEST_VERSION: Final = VERSIONS[-1]
+
+
+def _format_number(value: object) -> object:
+    """YAML reads a version without quotes as a number."""
+    return str(value) if isinstance(value, float) else value
+
+
+VersionSetting = Annotated[Version, BeforeValidator(_format_number)]
+
+
+@dataclass(frozen=True, slots=True)
+class ChangedDefault:
+    """A behaviour that a trust gets from one version of the defaults onwards."""
+
+    code: str
+    since: Version
+    text: str
+    """What is different, for ``esrbridge check``."""
+    concerns: Callable[["TrustConfig"], object] = lambda _: True
+    """Whether it makes a difference with a trust's other settings."""
+
+    def is_in(self, version: Version) -> bool:
+        """Whether that version of the defaults has this behaviour."""
+        return VERSIONS.index(version) >= VERSIONS.index(self.since)
+
+
+CHANGED_DEFAULTS: Final[tuple[ChangedDefault, ...]] = ()
+
+
+def list_missed_defaults(trust: "TrustConfig") -> list[ChangedDefault]:
+    """Return what the latest version would change for a trust."""
+    return [change for change in CHANGED_DEFAULTS if not trust.has_default(change) and change.concerns(trust)]
