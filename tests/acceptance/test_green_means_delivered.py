@@ -188,7 +188,7 @@ def test_the_status_says_how_far_each_direction_is_complete(busy):
 def test_an_outdated_plugin_needs_attention(tmp_path):
     with open_trust(tmp_path, simulated=True) as trust:
         trust.employ()
-        trust.lms.totara.settings.plugin_protocol -= 1
+        trust.lms.totara.settings.plugin_protocol = 5
         trust.run_nights()
         assert "plugin-old" in [issue["code"] for issue in trust.report["trusts"][VPD]["needs_somebody"]]
 

@@ -11,7 +11,7 @@ defined('MOODLE_INTERNAL') || die();
 final class operations {
 
     /** The version of the requests and responses. The bridge rejects a version older than it needs. */
-    const PROTOCOL = 6;
+    const PROTOCOL = 7;
 
     const CAPABILITY = 'local/esrbridge:exchange';
 

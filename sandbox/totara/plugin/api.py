@@ -33,6 +33,7 @@ _VERSIONS: Final = {
     4: "2026122900",
     5: "2026122902",
     6: "2026123101",
+    7: "2027010100",
 }
 _FIRST_PROTOCOL: Final = {
     **dict.fromkeys(("changes", "account_list", "training_list"), 2),
@@ -58,7 +59,7 @@ class SandboxPlugin:
 
     def upgrade(self) -> None:
         """Upgrade to the newest protocol. Cursors stay valid. From protocol 1, completions get an unknown origin."""
-        earlier_protocol, self._settings.plugin_protocol = self._settings.plugin_protocol, 6
+        earlier_protocol, self._settings.plugin_protocol = self._settings.plugin_protocol, max(_VERSIONS)
         if earlier_protocol > 1:
             return
         with database.transaction(self._path) as db:

@@ -37,6 +37,9 @@ DELETIONS_PROTOCOL_VERSION: Final = 5
 ASSIGNMENTS_PROTOCOL_VERSION: Final = 6
 """The first protocol version that records training without assigning anyone, and reports each completion's basis."""
 
+STARTERS_PROTOCOL_VERSION: Final = 7
+"""The first protocol version that counts courses done before an assignment or a renewal window."""
+
 MAX_LIGHT_ROWS_PER_CALL: Final = 500
 """The plugin's own limit, for operations that import nothing."""
 
