@@ -42,11 +42,14 @@ def check(
     If the folder's database, or the one at ESRBRIDGE_ADMIN_DATABASE_URL, is from an earlier release, it also lists what
     the upgrade will change for each trust. The database is only read, and the list does not change the exit code.
 
+    For a trust whose `defaults` are not the latest, it says what raising them would change.
+
     Warnings do not change the exit code. They include two trusts on one LMS site without a shared-site or merger
     agreement, such an agreement between different sites, and an agreement that the other trust does not match.
     """
     from esrbridge.folder import CONFIG
     from esrbridge.settings.agreements import find_warnings
+    from esrbridge.settings.newer_defaults import find_newer_defaults
     from esrbridge.settings.profiles import check_profiles, write_samples
     from esrbridge.settings.requirements import find_rule_warnings, find_target_warnings
     from esrbridge.settings.upgrade_preview import preview_upgrade
@@ -60,6 +63,7 @@ def check(
         warnings = [*find_warnings(reading), *find_rule_warnings(reading), *find_token_warnings(reading)]
         warnings += find_target_warnings(reading)
         changes = preview_upgrade(reading, is_requested=upgrade)
+        defaults = find_newer_defaults(reading)
         profiles = list(check_profiles(reading, with_built_in=samples is not None))
         sample_count = write_samples(profiles, samples) if samples else 0
     for profile in profiles:
@@ -68,13 +72,14 @@ def check(
     if json_:
         report = {"trusts": trusts, "faults": [*map(_to_json, errors)], "warnings": [*map(_to_json, warnings)]}
         report |= {"profiles": [profile.to_json() for profile in profiles]} if profiles else {}
+        report |= {"defaults": [item.to_json() for item in defaults]} if defaults else {}
         print_json(report | ({"upgrade": [change.to_json() for change in changes]} if changes or upgrade else {}))
     else:
         for vpd, group in groupby(changes, key=lambda change: change.vpd):
             typer.echo(f"What the upgrade to {RELEASE} changes for {f'trust {vpd}' if vpd else 'the installation'}:")
             typer.echo("".join(f"  - {change}\n" for change in group))
-        for profile in profiles:
-            typer.echo(str(profile))
+        for item in (*defaults, *profiles):
+            typer.echo(str(item))
         if samples:
             typer.echo(f"Wrote {sample_count} sample files to {samples}.")
         for error in errors:

@@ -16,6 +16,7 @@ from sandbox.totara import jobs, users
 from sandbox.totara.certifications.editor import TotaraCompletionEditor
 from sandbox.totara.engine import ComplexityMeter, GraphQlEngine, RefusedError
 from sandbox.totara.hr_import import task as totara_import
+from sandbox.totara.plugin import import_offers
 from sandbox.totara.plugin.api import SandboxPlugin
 from sandbox.totara.state import TotaraSettings
 from shared.common.json_types import Json
@@ -132,4 +133,7 @@ class SandboxTotara(TotaraCompletionEditor):
     def run_hr_import(self, files: Path) -> None:
         """Import the files in ``<files>/csv/ready``, as the scheduled task does. The results are in ``log``."""
         with database.transaction(self._path) as db:
+            if (files / "csv" / "ready" / "user.csv").exists():
+                import_offers.note_user_feed(db, self.settings)
             totara_import.run(db, self.settings, files, self._now())
+            import_offers.accept_logged(db, self._now())

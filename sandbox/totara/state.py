@@ -35,6 +35,9 @@ create table if not exists item (
     id integer primary key autoincrement, kind text not null, idnumber text not null, fullname text not null,
     framework text not null, parent text not null default '', timemodified integer not null,
     unique (kind, idnumber));
+create table if not exists booking (
+    id integer primary key autoincrement, userid integer not null, seminar text not null, starts integer not null,
+    cancelled integer not null default 0);
 create table if not exists mail (id integer primary key autoincrement, address text not null, subject text not null);
 create table if not exists log (
     id integer primary key autoincrement, time integer not null, element text not null, logtype text not null,

@@ -8,7 +8,7 @@ from datetime import UTC, date, datetime, time, timedelta
 from typing import Final
 from zoneinfo import ZoneInfo
 
-from sandbox.totara import state
+from sandbox.totara import bookings, state
 from sandbox.totara.engine import RefusedError
 from sandbox.totara.state import AUTHS, USER_COLUMNS, USER_LIMITS, TotaraSettings
 from shared.common.json_types import Json
@@ -114,6 +114,8 @@ def update_user(db: sqlite3.Connection, settings: TotaraSettings, target: Json, 
     columns: Json = {name: values[name] for name in USER_COLUMNS if values.get(name) is not None}
     state.update(db, "user", row["id"], columns | ({"timemodified": now} if values else {}))
     _store_fields(db, settings, row["id"], values)
+    if values.get("suspended"):
+        bookings.cancel_future(db, row["id"], now)
     return state.find(db, "user", id=row["id"])[0]
 
 

@@ -29,6 +29,7 @@ from services.people.restriction_store import DerivationSettings
 from services.people.store import PersonKey, PersonRow
 from shared import events
 from shared.config import BridgeConfig
+from shared.config.defaults import SHORT_BREAK_DAYS, SHORT_BREAKS
 from shared.config.people import PeopleSettings
 from shared.config.trust_profiles import load_profiles
 from shared.db.facts import FactStore
@@ -64,7 +65,13 @@ class PersonDeriver:
 
     def build_rules(self, vpd: str, settings: PeopleSettings, partners: Partners = NO_PARTNERS) -> DerivationRules:
         """Build a trust's derivation rules from the given restriction settings."""
-        return DerivationRules(Restriction(settings), self._needs_ni_numbers(vpd), partners)
+        trust = self._config.last_said_of(vpd)
+        break_days = 0
+        if trust and trust.has_default(SHORT_BREAKS) and SHORT_BREAKS.concerns(trust):
+            break_days = SHORT_BREAK_DAYS + trust.accounts.suspend_after_days
+        return DerivationRules(
+            Restriction(settings), self._needs_ni_numbers(vpd), partners, short_break_days=break_days
+        )
 
     async def sync_settings(self) -> None:
         """Put the configured settings in force, once. The deriver is rebuilt whenever they change."""

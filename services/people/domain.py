@@ -85,6 +85,9 @@ def derive_person(
             person = events.Person(person_id, "out_of_scope", termination_date=person.termination_date)
     if person.state == "employee" and any(record.effective_start > day for record in people):
         person = _add_leaving(person, _forecast_leaving(people, assignments, day))
+    if rules.short_break_days and person.state in ("employee", "leaver"):
+        returns_on = _forecast_return(person, people, assignments, day, rules.short_break_days)
+        person = msgspec.structs.replace(person, returns_on=returns_on)
     cause, due = latest_cause(FEED_STREAM, facts, places), _next_change_day(people, [*assignments, *posts], day)
     return DerivedPerson(person, cause, due, needs_details)
 
@@ -107,6 +110,29 @@ def _forecast_leaving(
             last_day = current.last_day(day)
             return events.Leaving(day.isoformat(), last_day.isoformat() if last_day else "")
     return events.Leaving("", "")
+
+
+def _forecast_return(
+    person: events.Person,
+    people: Sequence[PersonSlice],
+    assignments: Sequence[AssignmentSlice],
+    today: date,
+    max_days: int,
+) -> str:
+    """Return the day on which the slices end a person's present or next break, or nothing if that is not short."""
+    last_day = person.leaving.last_day if person.leaving else person.termination_date
+    if not last_day:
+        return ""
+    left_on = date.fromisoformat(last_day)
+    day = _next_change_day(people, assignments, max(today, left_on))
+    while day and (day - left_on).days <= max_days:
+        current = _current_slice(people, day)
+        live = current_assignments(assignments, day)
+        state = current and _derive_state(_PersonInputs(current, live, assignments, NO_ORG_UNITS, day))
+        if state in ("employee", "applicant"):
+            return day.isoformat()
+        day = _next_change_day(people, assignments, day)
+    return ""
 
 
 def _add_leaving(person: events.Person, leaving: events.Leaving) -> events.Person:

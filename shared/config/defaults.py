@@ -42,7 +42,26 @@ class ChangedDefault:
         return VERSIONS.index(version) >= VERSIONS.index(self.since)
 
 
-CHANGED_DEFAULTS: Final[tuple[ChangedDefault, ...]] = ()
+SITE_IDNUMBERS: Final = ChangedDefault(
+    "site-idnumbers",
+    "0.5",
+    "a starter's account gets the ID number that the site's own imports expect, such as the employee number, and "
+    "linked accounts keep theirs (docs/own-import.md)",
+    concerns=lambda trust: trust.lms.stores_links and trust.accounts.owners.idnumber != "bridge",
+)
+
+SHORT_BREAK_DAYS: Final = 14
+SHORT_BREAKS: Final = ChangedDefault(
+    "short-breaks",
+    "0.5",
+    f"a leaver whom ESR shows returning within {SHORT_BREAK_DAYS} days is not suspended (docs/accounts.md)",
+    concerns=lambda trust: trust.accounts.suspend_on_termination and trust.accounts.reactivate_on_rehire,
+)
+
+CHANGED_DEFAULTS: Final[tuple[ChangedDefault, ...]] = (
+    SITE_IDNUMBERS,
+    SHORT_BREAKS,
+)
 
 
 def list_missed_defaults(trust: "TrustConfig") -> list[ChangedDefault]:

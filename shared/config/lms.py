@@ -124,6 +124,11 @@ class LmsSettings(_ProductSettings, _DriverChoice):
         return get_driver(self.accounts_driver).capabilities
 
     @property
+    def stores_links(self) -> bool:
+        """Whether the site has a plugin, which finds an account by its link whatever its idnumber."""
+        return any(Capability.LINKS in get_driver(name).capabilities for name in self.drivers)
+
+    @property
     def is_assigning_unset(self) -> bool:
         """Whether the trust can choose if recording training assigns people, and has not."""
         return get_driver(self.learning_driver).is_assigning_unset(self)

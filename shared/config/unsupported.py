@@ -31,11 +31,10 @@ def find_unsupported_settings(trust: TrustConfig) -> Iterator[UnsupportedSetting
     if accounts.jobs and lms.jobs_driver is None:
         message = f"driver '{lms.driver}' does not support job assignments"
         yield UnsupportedSetting("accounts.jobs", message, "Set this to false.")
-    has_links = any(Capability.LINKS in get_driver(name).capabilities for name in lms.drivers)
-    if accounts.owners.idnumber == "lms" and not has_links:
+    if accounts.owners.idnumber == "lms" and not lms.stores_links:
         message = "accounts can keep their idnumbers only with the plugin for Totara or Moodle, which stores the links"
         yield UnsupportedSetting("accounts.owners.idnumber", message, "Use the plugin, or remove this setting.")
-    if has_links or Capability.NEEDS_URL in lms.accounts_capabilities:
+    if lms.stores_links or Capability.NEEDS_URL in lms.accounts_capabilities:
         return
     needs_reading = {"link.by": accounts.link.by != "nothing"} | {
         f"owners.{part}": getattr(accounts.owners, part) == "lms" for part in ("names", "email")

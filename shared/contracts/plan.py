@@ -45,6 +45,7 @@ KIND_LABELS: Final[Mapping[str, str]] = {
     "unmatched-account": "Accounts that match nobody",
     "new-account": "New accounts",
     "value": "Changed values",
+    "unmatched-idnumber": "Unusual ID numbers, to decide",
     "suspension": "Suspensions",
     "reactivation": "Reactivations",
     "left-open": "Leavers' accounts left open",

@@ -132,6 +132,8 @@ class Person(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     """Set if future-dated records say something other than that the employee leaves after ``termination_date``."""
     other_posts: tuple[OtherPost, ...] = ()
     """The staff groups, roles and categories of an employee's further assignments."""
+    returns_on: str = ""
+    """The day on which a present or future leaver comes back, if that is soon enough to keep their account open."""
 
 
 class Event(msgspec.Struct, frozen=True, kw_only=True, gc=False):

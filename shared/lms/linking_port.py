@@ -28,6 +28,8 @@ class IdnumberChange:
     lms_id: str
     idnumber: str
     is_imported: bool
+    offers_to_import: bool = False
+    """Whether the site should let its import update the account as soon as that is safe."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,6 +48,8 @@ class ExistingJob:
     """Whether ``restore_jobs`` leaves every other value, and a job that has gone, alone."""
     team_size: int = field(default=0, compare=False)
     """How many jobs of open accounts report to it, if the LMS says."""
+    copied_to: str = ""
+    """The LMS ID of another account, in which ``restore_jobs`` then creates the job."""
 
 
 @dataclass(frozen=True, slots=True)

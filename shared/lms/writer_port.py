@@ -58,6 +58,13 @@ class Account:
     """Whether ``email`` is ESR's office address or was entered in the LMS, so that a home address is worse."""
     cleared: tuple[str, ...] = field(default=(), compare=False)
     """The profile fields, and ``middle_names``, that are empty because their source has cleared them."""
+    awaits_idnumber: bool = field(default=False, compare=False)
+    """Whether it is a starter's, and gets the idnumber of the site's convention without approval."""
+
+    @property
+    def lms_idnumber(self) -> str:
+        """The idnumber that the LMS shows."""
+        return self.idnumber if self.own_idnumber is None else self.own_idnumber
 
     @property
     def optional_values(self) -> dict[str, str]:
@@ -92,6 +99,15 @@ class AccountSearchCriteria:
 
 
 @dataclass(frozen=True, slots=True)
+class LostBooking:
+    """A seminar booking that a suspension cancelled. ``day`` is an ISO day, or empty for an event without a date."""
+
+    lms_id: str
+    seminar: str
+    day: str
+
+
+@dataclass(frozen=True, slots=True)
 class Candidate:
     """An existing LMS account.
 
@@ -119,6 +135,8 @@ class Candidate:
     """The ISO day on which the person last used the site. Empty if never, None if the LMS does not report it."""
     learning_records: int | None = None
     """The number of completed courses and certifications, if the LMS reports it."""
+    lost_bookings: tuple[LostBooking, ...] = ()
+    """Those of a reactivated account that have not been made again. Only the listing of a trust's accounts has them."""
 
     @property
     def lms_idnumber(self) -> str:

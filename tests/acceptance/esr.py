@@ -93,9 +93,9 @@ class ScriptedEsr(SandboxEsr):
         with self._department() as department:
             department.terminate(person, last_day)
 
-    def rehire(self, person: str) -> None:
+    def rehire(self, person: str, day: date | None = None) -> None:
         with self._department() as department:
-            department.rehire(person, self._clock.today())
+            department.rehire(person, day or self._clock.today())
 
     def add_second_post(self, person: str) -> None:
         with self._department() as department:

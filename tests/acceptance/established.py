@@ -28,3 +28,16 @@ def add_old_account(trust: Trust, person: str, **details) -> int:
     record = read_person(trust, person)
     values = {"username": f"old{person}", "first_name": record["first_name"], "last_name": record["last_name"]}
     return trust.lms.add_account(record["employee_number"], **values | details)
+
+
+def read_number(trust: Trust, person: str) -> str:
+    return read_person(trust, person)["employee_number"]
+
+
+def establish(trust: Trust, defaults: str = "0.5", **details) -> list[str]:
+    """Use the settings that ``init`` writes, and return three employees whose accounts have their numbers."""
+    trust.settings |= {"defaults": defaults, "accounts": {"link": {"by": "auto"}, "owners": {"idnumber": "lms"}}}
+    staff = [trust.employ() for _ in range(3)]
+    for person in staff:
+        add_old_account(trust, person, **details)
+    return staff

@@ -80,6 +80,9 @@ class RealSite(RealProduct, Site):
         users = self.select(f"SELECT * FROM {{user}} u WHERE {_IS_PERSON}", idnumber=idnumber)
         return to_account(users[0]) if users else None
 
+    def book_seminar(self, idnumber, seminar, day):
+        self.act("book_seminar", user=idnumber, name=seminar, time=to_timestamp(day))
+
     def define_field(self, name, kind="text"):
         self.act("define_field", name=name, kind=kind)
 

@@ -8,7 +8,7 @@ from itertools import count
 from pathlib import Path
 
 from sandbox import database
-from sandbox.totara import state
+from sandbox.totara import bookings, state
 from sandbox.totara.http import create_app
 from sandbox.totara.site import SandboxTotara
 from shared.common.clock import Clock, SystemClock
@@ -59,6 +59,11 @@ class SimulatedSite(Site):
     def account(self, idnumber):
         users = self._find("user", deleted=0, **{"id" if isinstance(idnumber, int) else "idnumber": idnumber})
         return to_account(users[0]) if users else None
+
+    def book_seminar(self, idnumber, seminar, day):
+        userid = self.account(idnumber).id
+        with self._transaction() as db:
+            bookings.book(db, userid, seminar, to_timestamp(day))
 
     def define_field(self, name, kind="text"):
         self.totara.define_field(name, kind)

@@ -192,6 +192,10 @@ class Site(ABC):
     def account(self, idnumber: Person) -> SiteAccount | None: ...
 
     @abstractmethod
+    def book_seminar(self, idnumber: Person, seminar: str, day: date) -> None:
+        """Book someone on a new event of a seminar that belongs to no certification."""
+
+    @abstractmethod
     def define_field(self, name: str, kind: Literal["text", "date"] = "text") -> None:
         """Add a profile field."""
 

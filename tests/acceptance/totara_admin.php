@@ -149,6 +149,28 @@ final class admin_actions {
         (new \totara_notification\task\process_notification_queue_task())->execute();
     }
 
+    public function book_seminar() {
+        global $CFG, $DB;
+        require_once($CFG->dirroot . '/course/lib.php');
+        $name = $this->input['name'];
+        if (!$DB->record_exists('facetoface', ['name' => $name])) {
+            $course = create_course((object) ['fullname' => $name, 'shortname' => $name, 'category' => 1]);
+            $seminar = (new \mod_facetoface\seminar())->set_course($course->id)->set_name($name);
+            $seminar->save();
+            $module = $DB->get_field('modules', 'id', ['name' => 'facetoface']);
+            $cmid = add_course_module((object) ['course' => $course->id, 'module' => $module, 'instance' => $seminar->get_id()]);
+            course_add_cm_to_section($course, $cmid, 0);
+        }
+        $seminar = $DB->get_record('facetoface', ['name' => $name]);
+        $event = (new \mod_facetoface\seminar_event())->set_facetoface($seminar->id)->set_capacity(10);
+        $event->save();
+        $times = ['timestart' => $this->input['time'], 'timefinish' => $this->input['time'] + HOURSECS];
+        $DB->insert_record('facetoface_sessions_dates', ['sessionid' => $event->get_id(), 'sessiontimezone' => '99'] + $times);
+        enrol_try_internal_enrol($seminar->course, $this->user->id, $CFG->learnerroleid);
+        $event = new \mod_facetoface\seminar_event($event->get_id());
+        \mod_facetoface\signup_helper::signup(\mod_facetoface\signup::create($this->user->id, $event));
+    }
+
     public function edit_account() {
         $values = array_map(function($value) {
             return is_bool($value) ? (int) $value : $value;

@@ -53,6 +53,7 @@ final class accounts {
     public static function describe(array $users): array {
         $fields = self::load_fields(array_keys($users));
         $counts = self::count_learning(array_keys($users));
+        $bookings = lost_bookings::load(array_keys($users));
         $items = [];
         foreach ($users as $user) {
             $items[] = [
@@ -70,6 +71,7 @@ final class accounts {
                 'suspended' => (bool) $user->suspended,
                 'hr_import' => (bool) $user->totarasync,
                 'fields' => $fields[$user->id] ?? [],
+                'lost_bookings' => $bookings[$user->id] ?? [],
             ];
         }
         return $items;

@@ -61,22 +61,47 @@ final class links {
     /**
      * Sets users' own ID numbers, and whether HR Import may update them.
      *
-     * @param array $input rows: [{id, idnumber, hr_import}]
+     * @param array $input rows: [{id, idnumber, hr_import, offer (see import_offers)}]
      * @return array outcomes: updated or refused
      */
     public static function set_idnumbers(array $input): array {
         global $CFG;
         require_once($CFG->dirroot . '/user/lib.php');
-        $rows = operations::rows($input, ['id', 'idnumber', 'hr_import']);
+        $rows = operations::rows($input, ['id', 'idnumber', 'hr_import', 'offer']);
         return operations::run_locked(function() use ($rows) {
             $users = people::by_id(array_column($rows, 'id'));
             $outcomes = [];
+            $offered = [];
             foreach ($rows as $row) {
                 $user = $users[$row['id']] ?? null;
                 $code = self::check_user($user) ?: self::set_idnumber($user, $row['idnumber'], (bool) $row['hr_import']);
                 $outcomes[] = operations::outcome($code ? 'refused' : 'updated', $code);
+                if (!$code && $row['offer']) {
+                    $offered[] = $user;
+                }
             }
+            import_offers::offer($offered);
             return ['outcomes' => $outcomes];
+        });
+    }
+
+    /**
+     * Links the users who are known by their ID number alone, so that editing it cuts nobody off.
+     *
+     * @param \stdClass[] $users with the bridge's keys, by id. A key that two users share links neither
+     */
+    public static function link_by_idnumber(array $users): void {
+        global $DB;
+        $linked = $DB->get_records_list(self::TABLE, 'userid', array_keys($users), '', 'userid');
+        $keys = array_column(array_diff_key($users, $linked, array_flip(people::built_in_ids())), 'personkey');
+        if (!$keys) {
+            return;
+        }
+        operations::run_locked(function() use ($keys) {
+            $foreignkeys = self::find_foreign_keys($keys);
+            foreach (people::by_key($keys) as $user) {
+                self::store($user->personkey, $user->id, $foreignkeys);
+            }
         });
     }
 

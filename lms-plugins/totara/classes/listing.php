@@ -16,11 +16,15 @@ final class listing {
     /**
      * Returns a page of accounts.
      *
-     * @param array $input cursor, and a prefix of keys or a list of keys (idnumbers)
+     * @param array $input cursor, a prefix of keys or a list of keys (idnumbers), and whether to link the accounts
      */
     public static function list_accounts(array $input): array {
         $page = self::select_users($input, (int) ($input['cursor'] ?? 0), accounts::COLUMNS, accounts::MAX_ACCOUNTS);
-        return self::describe_page($page, self::filter_by_key($page, $input));
+        $users = self::filter_by_key($page, $input);
+        if (!empty($input['link']) && !empty($input['prefix'])) {
+            links::link_by_idnumber($users);
+        }
+        return self::describe_page($page, $users);
     }
 
     /**

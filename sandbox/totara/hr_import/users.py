@@ -3,7 +3,7 @@
 import sqlite3
 from typing import Any, Final
 
-from sandbox.totara import state
+from sandbox.totara import bookings, state
 from sandbox.totara.hr_import.checks import filter_valid_rows
 from sandbox.totara.hr_import.file import ImportLog, Rows, noon_timestamp, parse_date, parse_timestamp
 from sandbox.totara.state import TotaraSettings
@@ -38,6 +38,7 @@ def _deactivate(db: sqlite3.Connection, settings: TotaraSettings, journal: Impor
         journal.info("deleteuser", f"deleted user {idnumber}")
     elif not user["suspended"]:
         state.update(db, "user", user["id"], {"suspended": 1, "timemodified": now})
+        bookings.cancel_future(db, user["id"], now)
         journal.info("suspenduser", f"suspended {idnumber}")
 
 

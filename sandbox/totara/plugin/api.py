@@ -95,7 +95,7 @@ class SandboxPlugin:
             "site_accounts": listing.list_site_accounts,
             "link_accounts": links.link_accounts,
             "unlink_accounts": links.unlink_accounts,
-            "set_idnumbers": partial(_process_rows, links.set_idnumber),
+            "set_idnumbers": links.set_idnumbers,
             "job_list": jobs.list_jobs,
             "adopt_jobs": partial(_process_rows, jobs.adopt_job),
             "restore_jobs": partial(_process_rows, jobs.restore_job),

@@ -5,6 +5,7 @@ import time
 
 from sandbox.plugin_feed import retract_days
 from sandbox.totara import state
+from sandbox.totara.plugin import import_offers
 from sandbox.totara.plugin.comparison import Comparison
 from sandbox.totara.plugin.tables import PRESENT, find_user, is_built_in
 from sandbox.totara.plugin.writes import build_outcome
@@ -27,8 +28,14 @@ def unlink_accounts(comparison: Comparison, params: Json) -> Json:
     return {"outcomes": [_unlink_account(comparison, row, retracts=params["retract"]) for row in params["rows"]]}
 
 
-def set_idnumber(comparison: Comparison, row: Json) -> Json:
-    """Set a user's own idnumber and HR Import flag."""
+def set_idnumbers(comparison: Comparison, params: Json) -> Json:
+    """Set users' own idnumbers and HR Import flags."""
+    outcomes = [_set_idnumber(comparison, row) for row in params["rows"]]
+    import_offers.accept_logged(comparison.db, comparison.now)
+    return {"outcomes": outcomes}
+
+
+def _set_idnumber(comparison: Comparison, row: Json) -> Json:
     db = comparison.db
     if code := _check_user(db, row["id"]):
         return build_outcome("refused", code)
@@ -40,6 +47,8 @@ def set_idnumber(comparison: Comparison, row: Json) -> Json:
     values = {"idnumber": row["idnumber"], "totarasync": int(row["hr_import"])}
     if not state.find(db, "user", id=int(row["id"]), **values):
         state.update(db, "user", int(row["id"]), values | {"timemodified": comparison.now})
+    if row.get("offer"):
+        import_offers.offer(db, int(row["id"]), row["idnumber"])
     return build_outcome("updated")
 
 

@@ -7,10 +7,10 @@ from collections.abc import Iterable, Iterator
 from itertools import islice
 from typing import Final
 
-from sandbox.totara import state
+from sandbox.totara import bookings, state
 from sandbox.totara.certifications.state import PURGE_EVENT
 from sandbox.totara.plugin.comparison import Comparison
-from sandbox.totara.plugin.tables import REMOVED, SELECT_COMPLETIONS, WITHDRAWN, is_built_in
+from sandbox.totara.plugin.tables import REMOVED, SELECT_COMPLETIONS, WITHDRAWN, find_user, is_built_in
 from shared.common.json_types import Json
 
 MAX_ACCOUNTS_PER_PAGE: Final = 1000
@@ -55,7 +55,18 @@ def find_deleted_accounts(comparison: Comparison, params: Json) -> Json:
 
 def list_accounts(comparison: Comparison, params: Json) -> Json:
     """Return a page of the accounts that have a key."""
-    return _build_account_page(comparison, _select_users(comparison.db, params))
+    users = list(islice(_select_users(comparison.db, params), MAX_ACCOUNTS_PER_PAGE))
+    if params.get("link") and params.get("prefix"):
+        _link_by_idnumber(comparison.db, users)
+    return _build_account_page(comparison, users)
+
+
+def _link_by_idnumber(db: sqlite3.Connection, users: list[sqlite3.Row]) -> None:
+    """Link the users who are known by their idnumber alone, unless several have the same."""
+    linked = {row["userid"] for row in db.execute("select userid from plugin_link")}
+    for user in users:
+        if user["id"] not in linked and not is_built_in(user) and find_user(db, user["key"]):
+            db.execute("insert or replace into plugin_link (userid, key) values (?, ?)", (user["id"], user["key"]))
 
 
 def list_site_accounts(comparison: Comparison, params: Json) -> Json:
@@ -131,6 +142,7 @@ def _select_users(db: sqlite3.Connection, params: Json) -> list[sqlite3.Row]:
 def _describe_accounts(comparison: Comparison, users: list[sqlite3.Row]) -> list[Json]:
     db = comparison.db
     kinds = {name: field["datatype"] for name, field in state.get_field_definitions(db).items()}
+    lost_bookings = bookings.list_lost(db, comparison.now)
     return [
         {name: user[name] for name in ("username", "email", "firstname", "lastname", "middlename", "auth")}
         | {
@@ -141,6 +153,11 @@ def _describe_accounts(comparison: Comparison, users: list[sqlite3.Row]) -> list
             "learning_records": len({row["certifid"] for row in db.execute(_SELECT_COMPLETED, {"id": user["id"]})}),
             "suspended": bool(user["suspended"]),
             "hr_import": bool(user["totarasync"]),
+            "lost_bookings": [
+                {"id": str(row["id"]), "seminar": row["seminar"], "day": comparison.calendar.to_day(row["starts"])}
+                for row in lost_bookings
+                if row["userid"] == user["id"]
+            ],
             "fields": [
                 {"shortname": name, "data": data, "data_type": kinds[name]}
                 for name, data in state.get_profile_fields(db, user["id"]).items()

@@ -17,6 +17,8 @@ create table if not exists plugin_day (
     historyid integer not null default 0, window_open integer not null default 0,
     prior_state text not null default '', prior_due integer not null default 0, noticed integer not null default 0,
     unique (userid, certifid, day));
+create table if not exists plugin_offer (id integer primary key, idnumber text not null);
+create table if not exists plugin_user_feed (id integer primary key, removes_unlisted integer not null);
 create table if not exists plugin_evidence (
     id integer primary key autoincrement, userid integer not null, reference text not null, day text not null,
     unique (userid, reference));

@@ -255,6 +255,8 @@ def _describe_gaps(gaps: PlanGaps) -> list[str]:
         notes.append("Completions are being rolled back. Plan again when ESR has confirmed the withdrawals.")
     if gaps.has_only_evidence:
         notes.append("None of ESR's training would become a certification. Check the mappings, and apply any draft.")
+    if gaps.idnumbers:
+        notes.append(gaps.idnumbers)
     if not gaps.can_withdraw_training:
         notes.append(CANNOT_WITHDRAW_NOTE)
     return notes

@@ -7,6 +7,7 @@ from enum import StrEnum
 from typing import Any, Final
 
 from services.outbound.model.drift import Drift
+from services.outbound.model.idnumbers import IdnumberConvention
 from services.outbound.model.keys import is_retired
 from shared.events import Person
 from shared.lms.writer_port import Account, OperationResult
@@ -87,6 +88,8 @@ class AccountRow:
     """Whether it is due to close in favour of an account that someone has suspended or removed in the LMS."""
     is_refreshed: bool = False
     """Whether ``seen`` has values from the LMS that are not stored yet."""
+    convention: IdnumberConvention | None = None
+    """The trust's, which is the same in all of its rows."""
 
     @property
     def is_linked(self) -> bool:

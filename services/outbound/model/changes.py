@@ -32,7 +32,7 @@ class Change(msgspec.Struct, Generic[ValueT], frozen=True):
     after: ValueT
     before: Any = None
     key: str = ""
-    """The job's idnumber, the achievement's key, or the key of ours that an adoption replaces."""
+    """The job's idnumber, the achievement's key, or the key of ours that an adoption or an idnumber replaces."""
     cause: ChangeCause = "esr"
     source: tuple[str, int] = ("", 0)
     """The stream and number of the file that led to it, for tracing."""

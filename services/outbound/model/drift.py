@@ -52,8 +52,17 @@ class DifferenceCode(StrEnum):
     ACCOUNT_LEFT_OVER = (
         "account-left-over",
         "ask",
-        "an active account has a leaver's ID number, but the bridge has no record of it",
-        "Suspend it in the LMS by hand. A restore or an interrupted call can leave one.",
+        "a leaver's account is still active, and it is not the bridge's to suspend",
+        (
+            "Suspend it in the LMS. If your own user feed should have done so and has stopped, hand its accounts over "
+            "to the bridge (docs/own-import.md). A restore or an interrupted call can leave one too."
+        ),
+    )
+    BOOKING_LOST = (
+        "booking-lost",
+        "ask",
+        "suspending the account cancelled this seminar booking, and the person has since returned",
+        "Book them again, or tell them and accept this. The LMS has sent them no message.",
     )
     ACCOUNT_CHANGED = ("account-changed", "repair", "fields that come from ESR were changed in the LMS")
     REHIRE_SUSPENDED = (
@@ -135,6 +144,9 @@ class DifferenceCode(StrEnum):
         "Check that the bridge reads the LMS's completions. If the removal was a mistake, repair it.",
     )
 
+
+LINKED_IDNUMBER: Final = "idnumber"
+"""The ``reference`` of a changed idnumber in an account that its link still finds."""
 
 PURGE_CODES: Final = (DifferenceCode.COPY_PURGED, DifferenceCode.COMPLETION_PURGED)
 

@@ -49,6 +49,8 @@ class PlanGaps:
     """Whether ESR has training for the LMS, and none of it is a certification."""
     overdue_history: int = 0
     """Linked accounts whose completions had not arrived in time. They no longer hold up an approval."""
+    idnumbers: str = ""
+    """A sentence on the site's convention for idnumbers."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,5 +82,5 @@ class StoredStage:
         return self.state == "approved" and (self.scope is None or (scope is not None and scope <= self.scope))
 
 
-ADVISORY_KINDS: Final = ("question", "unmatched-account", "esr-withheld", "over-limit")
+ADVISORY_KINDS: Final = ("question", "unmatched-account", "unmatched-idnumber", "esr-withheld", "over-limit")
 """Kinds of item for which nothing is written, so that a change to them does not make a plan stale."""

@@ -1,6 +1,7 @@
 """Carries out a requested plan. It runs between sync passes, under the LMS lease, and writes nothing to the LMS."""
 
 from collections.abc import AsyncGenerator, Collection
+from dataclasses import replace
 from typing import Final
 
 import msgspec
@@ -13,11 +14,13 @@ from services.outbound.model.completions import CompletionCase, NextStep
 from services.outbound.model.matches import StoredMatch
 from services.outbound.model.plans import PlanGaps, PlannedChange, StoredPlan
 from services.outbound.modes.preview.night import NightPreview
+from services.outbound.rules.descriptions import describe_convention
 from services.outbound.store.accounts import match_store, people_store
 from services.outbound.store.go_live import plan_store, stage_store
 from services.outbound.store.to_esr import completion_store
 from services.outbound.sync.context import SyncWorker
 from services.outbound.sync.existing_training import await_linked_history, find_date_error
+from services.outbound.sync.idnumbers import IdnumberWriter
 from services.outbound.sync.linking import AccountLinker
 from services.outbound.sync.reader import AccountReader
 from services.outbound.sync.second_accounts import SecondAccountFinder
@@ -95,6 +98,9 @@ class Planner(SyncWorker):
                 connection, self._vpd, work.clock.now(), can_link=abilities.can_link, can_withdraw=can_withdraw
             )
             await self._prune_items(connection)  # an interrupted attempt may have left some
+        if abilities.can_link:
+            tally = await IdnumberWriter(self._context).update_convention()
+            plan_gaps = replace(plan_gaps, idnumbers=describe_convention(trust, tally))
         position = 1
         for source in (
             preview_matches(work, trust),

@@ -14,10 +14,14 @@ import structlog
 from services.outbound.model.accounts import AccountRow
 from services.outbound.model.drift import Difference, DifferenceCode, Drift, PersonRecords, Run, RunResult
 from services.outbound.model.holds import HeldChange, HoldKind
+from services.outbound.model.idnumbers import IdnumberConvention
 from services.outbound.model.keys import make_idnumber
 from services.outbound.rules.drift import ObservedState, decide_drift
+from services.outbound.rules.idnumber_convention import IdnumberTally
+from services.outbound.rules.idnumbers import get_site_idnumber, observe_idnumber
 from services.outbound.rules.tracking import track
-from services.outbound.store.accounts import account_store, people_store
+from services.outbound.store.accounts import account_store, convention_store, people_store
+from services.outbound.store.accounts.account_store import Transition
 from services.outbound.store.reconciliation import agreement_store, difference_store, observed_store, run_store
 from services.outbound.store.reports import entry_store
 from services.outbound.store.to_lms import pending
@@ -26,6 +30,7 @@ from services.outbound.sync.context import SyncWorker
 from services.outbound.sync.reader import search_lost_accounts
 from services.outbound.sync.repairs import Repairer
 from shared.common.transient_errors import get_error_code
+from shared.config import TrustConfig
 from shared.db.conditions import check_conditions
 from shared.db.engine import autocommit
 from shared.db.unit_of_work import UnitOfWork
@@ -111,9 +116,10 @@ class Reconciler(SyncWorker):
         async with self._work.reading() as connection:
             holds = await check_conditions(connection, _CONDITIONS, self._work.clock.now(), self._vpd)
         self._has_differences = holds[pending.HAS_DIFFERENCES]
-        result = await self._compare_all(read, active_run)
+        may_write = not (run.is_dry_run or self._trust.is_planning)
+        result = await self._compare_all(read, active_run, may_write=may_write)
         started = 0
-        if not (run.is_dry_run or self._trust.is_planning):
+        if may_write:
             started = await self._repair(run, result)
         if not (started or run.is_dry_run):  # in the last round, when changed idnumbers have been restored
             await second_accounts.SecondAccountFinder(self._context).check_site(holds)
@@ -210,30 +216,56 @@ class Reconciler(SyncWorker):
             return str(error)
         return ""
 
-    async def _compare_all(self, read: RunResult, active_run: int) -> RunResult:
+    async def _compare_all(self, read: RunResult, active_run: int, *, may_write: bool) -> RunResult:
         """Compare everyone, store the differences, and return the numbers checked."""
         learning: object = self._site.learning
         has_own = isinstance(learning, SupportsTrainingListing) and learning.lists_lms_completions
         accounts = training = 0
+        tally = IdnumberTally()
+        convention = None
         async for rows in people_store.iter_accounts(self._work, self._trust, PAGE_SIZE):
             people = [row.person_id for row in rows]
             async with self._work.reading() as connection:
                 records = await people_store.load_records(connection, self._vpd, people)
             page = [
-                _observe(row, records[row.person_id], read, has_own=has_own) for row in rows if row.person_id in records
+                _observe(self._trust, row, records[row.person_id], read, has_own=has_own)
+                for row in rows
+                if row.person_id in records
             ]
+            convention = rows[0].convention
+            if may_write:
+                await self._note_idnumbers([subject.row for subject in page], tally)
             drifts = await self._compare_page(page)
             if drifts or self._has_differences:
                 self._has_differences = True
                 await self._save_differences(people, drifts, read, active_run)
             accounts += sum(row.seen is not None for row in rows)
             training += sum(_count_training(subject.records, has_own=has_own) for subject in page if subject.row.seen)
+        if may_write:
+            await self._update_convention(tally, convention)
         result = read
         if not read.accounts_reason:
             result = msgspec.structs.replace(result, accounts=accounts)
         if not read.training_reason:
             result = msgspec.structs.replace(result, training=training)
         return msgspec.structs.replace(result, limit=self._trust.reconciliation.get_daily_limit(result.records))
+
+    async def _note_idnumbers(self, rows: Sequence[AccountRow], tally: IdnumberTally) -> None:
+        """Count the accounts' idnumbers, and store those that the LMS has changed."""
+        changed = {}
+        for row in rows:
+            tally.add(row.person, get_site_idnumber(row))
+            if row.seen and row.is_refreshed:
+                changed[row.person_id] = {"own_idnumber": row.seen.own_idnumber, "is_imported": row.seen.is_imported}
+        if changed:
+            async with self._work.engine.begin() as connection:
+                await account_store.apply(connection, self._vpd, Transition.OBSERVE, changed)
+
+    async def _update_convention(self, tally: IdnumberTally, stored: IdnumberConvention | None) -> None:
+        convention = tally.find_convention(make_idnumber(self._vpd, ""))
+        if convention != stored:
+            async with self._work.engine.begin() as connection:
+                await convention_store.save_convention(connection, self._vpd, convention)
 
     async def _save_differences(
         self, people: Sequence[str], drifts: list[Drift], read: RunResult, active_run: int
@@ -305,13 +337,15 @@ class Reconciler(SyncWorker):
         return {lms_id for lms_id in lms_ids if lms_id.isdecimal() and int(lms_id) < newest}
 
 
-def _observe(row: AccountRow, records: PersonRecords, read: RunResult, *, has_own: bool) -> _Subject:
+def _observe(
+    trust: TrustConfig, row: AccountRow, records: PersonRecords, read: RunResult, *, has_own: bool
+) -> _Subject:
     observed = ObservedState(has_accounts=not read.accounts_reason, has_lms_completions=has_own)
     if not read.accounts_reason:
         observed.account = records.observed_account
     if not read.training_reason:
         observed.training = records.observed_training
-    return _Subject(row, records, observed)
+    return _Subject(observe_idnumber(trust, row, observed.account), records, observed)
 
 
 def _puts_site_in_doubt(repair: HeldChange) -> bool:

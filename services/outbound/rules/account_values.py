@@ -13,11 +13,14 @@ from services.outbound.model.accounts import AccountRow, Suspension, list_values
 from services.outbound.model.changes import AccountChange
 from services.outbound.model.keys import TEMPORARY_NAME_PREFIX, is_retired, is_stand_in_address, make_stand_in_address
 from services.outbound.rules.desired_state import desired_account
+from services.outbound.rules.idnumbers import awaits_idnumber
 from services.outbound.rules.ownership import Part, keep_lms_values, list_lms_owned
+from services.outbound.rules.surges import INDUCTION_PERIOD
 from services.outbound.rules.unknown_values import forget_unknown_values, mark_cleared_account
 from services.outbound.rules.updates import NO_NAME, keep_held_account_values
 from shared.codes import AccountCode
 from shared.config import TrustConfig
+from shared.config.defaults import SITE_IDNUMBERS
 from shared.formats.parsing.transliteration import transliterate
 from shared.lms.account_limits import MAX_FIELD_LENGTHS, PROTECTED_USERNAMES, is_email
 from shared.lms.product import Capability
@@ -56,6 +59,8 @@ def build_desired_account(trust: TrustConfig, row: AccountRow, day: date) -> tup
             desired = replace(desired, email=make_stand_in_address(desired.idnumber), has_work_email=False)
     desired = keep_working_login(trust, row, desired, directory_name, is_name_unusable=is_name_unusable)
     desired = keep_held_account_values(row, desired)
+    if awaits_idnumber(trust, row):
+        desired = replace(desired, awaits_idnumber=True)
     if row.seen is not None:
         desired = mark_cleared_account(desired, row.seen)
     warnings = _drop_unused(warnings, source, desired)
@@ -94,6 +99,9 @@ def build_linked_account(trust: TrustConfig, row: AccountRow, candidate: Candida
 
 def build_first_written(trust: TrustConfig, row: AccountRow, linked: Account, day: date) -> Account:
     """Return the values of a linked account that the bridge maintains from now on."""
+    is_starter = row.person.hire_date >= (day - INDUCTION_PERIOD).isoformat()
+    if is_starter and not linked.lms_idnumber and trust.has_default(SITE_IDNUMBERS):
+        linked = replace(linked, awaits_idnumber=True)
     return forget_unknown_values(linked, desired_account(trust.vpd, row.person, trust.accounts, day))
 
 

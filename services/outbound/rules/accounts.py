@@ -33,11 +33,10 @@ from services.outbound.rules.account_values import (
 )
 from services.outbound.rules.dependencies import depend_on_leaver, depend_on_updates
 from services.outbound.rules.desired_state import needs_directory_lookup
+from services.outbound.rules.idnumbers import apply_idnumber_change, decide_idnumber
 from services.outbound.rules.ownership import (
-    apply_idnumber_change,
     keeps_idnumber,
     list_lms_owned,
-    plan_idnumber_change,
 )
 from services.outbound.rules.unique_values import FIELD_BY_REFUSAL, TEMPORARY_VALUE_REFUSED, list_claims
 from services.outbound.rules.updates import list_account_updates
@@ -52,7 +51,7 @@ KEPT_ACCOUNT_SUSPENDED: Final = "kept-account-suspended"
 
 @dataclass(frozen=True, slots=True)
 class AccountDecision:
-    """The changes that bring an account to its desired state, in order. A linked account's idnumber comes first."""
+    """The changes that bring an account to its desired state, in order. An existing account's idnumber comes first."""
 
     row: AccountRow
     desired: Account
@@ -98,11 +97,9 @@ class AccountOutcome:
 
 def decide_account(trust: TrustConfig, row: AccountRow, abilities: SiteAbilities, day: date) -> AccountDecision:
     """Return the changes to a person's account. ``row`` of the result has the idnumber's change applied."""
-    idnumber = None
-    renumbering = row.seen and plan_idnumber_change(trust, row.seen)
-    if row.seen and renumbering and abilities.can_link:
-        idnumber = Change(row.person_id, "set_idnumbers", renumbering, row.seen)
-        row = replace(row, seen=apply_idnumber_change(row.seen, renumbering))
+    idnumber = decide_idnumber(trust, row, day) if abilities.can_link else None
+    if idnumber:
+        row = replace(row, seen=apply_idnumber_change(idnumber.before, idnumber.after))
     steps = []
     current = row
     while True:
@@ -180,7 +177,8 @@ def record_accepted(
     account = replace(step.written, lms_id=lms_id or (row.seen.lms_id if row.seen else ""))
     # A suspension after a refusal has skipped giving up the values that another record's account needs.
     has_values_to_free = is_suspension and row.has_been_grouped and bool(row.refused)
-    result = build_result(trust, row, account, done=is_final and not has_values_to_free)
+    needs_idnumber = bool(row.convention and decide_idnumber(trust, replace(row, seen=account), day))
+    result = build_result(trust, row, account, done=is_final and not (has_values_to_free or needs_idnumber))
     result.suspended_by = row.suspended_by
     result.warnings = decision.warnings
     if step.operation in ("ensure_account", "update_account"):
@@ -245,8 +243,14 @@ def _choose_step(trust: TrustConfig, row: AccountRow, desired: Account, day: dat
         reopened = replace(current, suspended=False)
         step = AccountChange(row.person_id, "reactivate", reopened, current, source=source, purpose="reopens")
         return step if may_reopen else None
+    return _choose_update(row, desired, day)
+
+
+def _choose_update(row: AccountRow, desired: Account, day: date) -> AccountChange | None:
+    if row.person.state == "leaver" and row.person.returns_on:
+        return None  # a leaver's record lacks the address and the post that are about to come back
     # If another operation could not find the account, an update leads to a search for it.
-    if desired == current and row.refused not in NOT_FOUND_CODES and not row.has_failed_update:
+    if desired == row.seen and row.refused not in NOT_FOUND_CODES and not row.has_failed_update:
         return None
     updates = list_account_updates(row, desired).values()
     depends_on = depend_on_updates(HoldKind.ACCOUNT_UPDATES, updates, row.reviewed_until, day)

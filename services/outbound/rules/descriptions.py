@@ -6,11 +6,15 @@ from typing import Final, NamedTuple
 from services.outbound.model.accounts import list_values
 from services.outbound.model.changes import AccountChange, Change, SiteAbilities
 from services.outbound.model.jobs import set_job_values
+from services.outbound.model.keys import make_idnumber
 from services.outbound.rules.accounts import AccountDecision
+from services.outbound.rules.idnumber_convention import IdnumberTally
+from services.outbound.rules.idnumbers import build_site_idnumber
 from services.outbound.rules.job_questions import show_value
 from services.outbound.rules.training import TrainingChange
 from shared.codes import AccountCode
 from shared.config import TrustConfig
+from shared.config.defaults import SITE_IDNUMBERS
 from shared.lms.linking_port import CompletionPreview, ExistingJob
 from shared.lms.product import Capability
 from shared.lms.writer_port import Certification, HierarchyItem, JobAssignment
@@ -31,7 +35,11 @@ def describe_account(trust: TrustConfig, decision: AccountDecision, abilities: S
     """Yield what would happen to an account, with the e-mails that it causes."""
     renumbering = decision.idnumber
     if renumbering and renumbering.after.idnumber != renumbering.before.own_idnumber:
-        yield Item("value", "idnumber", renumbering.before.own_idnumber, renumbering.after.idnumber)
+        kind = "unmatched-idnumber" if renumbering.depends_on else "value"
+        yield Item(kind, "idnumber", renumbering.before.lms_idnumber, renumbering.after.idnumber)
+    is_numbered = decision.row.seen is None and decision.steps and decision.desired.awaits_idnumber
+    if is_numbered and (idnumber := build_site_idnumber(trust, decision.row)):
+        yield Item("value", "idnumber", after=idnumber)
     for step in decision.steps:
         if not decision.row.is_held:
             yield from _describe_step(trust, step, abilities)
@@ -42,6 +50,23 @@ def describe_account(trust: TrustConfig, decision: AccountDecision, abilities: S
             yield Item("left-open")
         if AccountCode.A107 in decision.warnings:
             yield Item("shared-address", after=decision.row.person.email)
+
+
+def describe_convention(trust: TrustConfig, tally: IdnumberTally) -> str:
+    """Return what a plan says about the site's idnumbers, if the trust follows them."""
+    if not (tally.accounts and trust.has_default(SITE_IDNUMBERS) and SITE_IDNUMBERS.concerns(trust)):
+        return ""
+    key_prefix = make_idnumber(trust.vpd, "")
+    convention = tally.find_convention(key_prefix)
+    if convention is None:
+        return (
+            f"The linked accounts' ID numbers follow none of ESR's numbers, so a new account gets {key_prefix} and "
+            "the person ID. An import of your own may not match that (docs/own-import.md)."
+        )
+    return (
+        f"The ID number is {convention.pattern.describe()} in {tally.patterns[convention.pattern]:,} of "
+        f"{tally.accounts:,} linked employees' accounts. New accounts follow that as soon as ESR has the number."
+    )
 
 
 def _describe_step(trust: TrustConfig, step: AccountChange, abilities: SiteAbilities) -> Iterator[Item]:

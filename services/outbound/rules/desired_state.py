@@ -18,11 +18,11 @@ def suspension_date(person: Person, policy: AccountPolicy) -> date | None:
     """Return the first day on which the person's account should be suspended, or None if it stays active.
 
     Withdrawn applicants, people outside the trust's restriction and duplicate records are suspended at once. A leaver
-    is suspended after their last day and the trust's grace period.
+    is suspended after their last day and the trust's grace period, unless they are about to return.
     """
     if person.state in ("unknown", "out_of_scope") or person.same_as:
         return IMMEDIATELY
-    if person.state != "leaver" or not policy.suspend_on_termination:
+    if person.state != "leaver" or person.returns_on or not policy.suspend_on_termination:
         return None
     if not person.termination_date:
         return IMMEDIATELY

@@ -7,7 +7,7 @@ and copies of training. Everything else belongs to the LMS's administrators and 
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from datetime import date
+from datetime import date, timedelta
 from typing import Final
 from unicodedata import normalize
 
@@ -24,6 +24,7 @@ from services.outbound.model.drift import DifferenceCode as Code
 from services.outbound.model.keys import is_stand_in_address
 from services.outbound.rules.account_values import list_owned_by_lms
 from services.outbound.rules.accounts import AccountDecision, decide_account
+from services.outbound.rules.idnumbers import find_idnumber_edit
 from services.outbound.rules.training_drift import TrainingComparison
 from services.outbound.rules.unknown_values import forget_hierarchies
 from shared.config import TrustConfig
@@ -79,6 +80,7 @@ def decide_drift(
             return changes
     elif current:
         changes += _compare_account(trust, decision, row.seen, current)
+        changes += filter(None, (find_idnumber_edit(trust, row, current), _find_open_leaver(trust, row, current, day)))
         if not current.suspended and "jobs" not in list_owned_by_lms(trust, row):
             changes += _compare_jobs(trust, row, records.jobs, observed.jobs)
     return changes + _compare_training(training, row.seen, observed, is_leaver=is_leaver)
@@ -135,6 +137,16 @@ def _compare_account(trust: TrustConfig, decision: AccountDecision, last: Accoun
     if current.suspended and row.closed_on and not is_leaver:
         return [Drift(row.person_id, Code.REHIRE_SUSPENDED, values=(EditedValue("suspended", "yes", "no"),))]
     return []
+
+
+def _find_open_leaver(trust: TrustConfig, row: AccountRow, current: Candidate, day: date) -> Drift | None:
+    """The LMS's own feed has a day to suspend a leaver. Someone who is merely out of scope may still work here."""
+    if current.suspended or not row.is_leaver(day - timedelta(days=1)) or row.person.same_as:
+        return None
+    was_applicant = row.seen is not None and row.seen.account_type == "TEMP"
+    if (row.person.state == "leaver" or was_applicant) and "suspended" in list_owned_by_lms(trust, row):
+        return Drift(row.person_id, Code.ACCOUNT_LEFT_OVER)
+    return None
 
 
 def describe_renaming(person_id: str, last: Account, renamed: Candidate) -> Drift:

@@ -145,7 +145,7 @@ def _extend_employment(person: Person, elsewhere: Sequence[Person]) -> Person:
         is_leaving = person.termination_date or person.leaving
         return replace(person, leaving=Leaving("", "")) if outlasts and is_leaving else person
     if other.state == "leaver" and other.termination_date > person.termination_date:
-        return replace(person, state="leaver", termination_date=other.termination_date)
+        return replace(person, state="leaver", termination_date=other.termination_date, returns_on=other.returns_on)
     if other.state not in _ACTIVE_STATES:
         return person
     return replace(

@@ -8,8 +8,8 @@ from typing import Literal
 
 from services.outbound.model.keys import is_retired, is_stand_in_address
 from shared.config import TrustConfig
+from shared.config.defaults import SITE_IDNUMBERS
 from shared.lms.account_limits import is_email
-from shared.lms.linking_port import IdnumberChange
 from shared.lms.product import Capability
 from shared.lms.writer_port import Account, Candidate
 
@@ -34,27 +34,11 @@ def list_lms_owned(trust: TrustConfig, current: Account | None, *, is_linked: bo
 
 
 def keeps_idnumber(trust: TrustConfig, *, is_imported: bool) -> bool:
-    """Whether a linked account keeps its own idnumber. An HR import suspends an account whose idnumber changes."""
+    """Whether an account keeps its own idnumber. An HR import suspends an account whose idnumber changes."""
     owner = trust.accounts.owners.idnumber
-    return owner == "lms" or (owner == "auto" and is_imported)
-
-
-def plan_idnumber_change(trust: TrustConfig, current: Account) -> IdnumberChange | None:
-    """Return the change that a linked account's own idnumber needs, if any."""
-    if current.own_idnumber is None:
-        return None
-    writes_by_import = Capability.IMPORTS in trust.lms.accounts_capabilities
-    if not keeps_idnumber(trust, is_imported=current.is_imported):
-        return IdnumberChange(current.lms_id, current.idnumber, writes_by_import)
-    if writes_by_import and not (current.is_imported and current.own_idnumber):  # or the import would skip it
-        return IdnumberChange(current.lms_id, current.own_idnumber or current.idnumber, is_imported=True)
-    return None
-
-
-def apply_idnumber_change(current: Account, change: IdnumberChange) -> Account:
-    """Return the account after the change."""
-    own_idnumber = None if change.idnumber == current.idnumber else change.idnumber
-    return replace(current, own_idnumber=own_idnumber, is_imported=change.is_imported)
+    if owner != "auto":
+        return owner == "lms"
+    return is_imported or (trust.has_default(SITE_IDNUMBERS) and trust.lms.stores_links)
 
 
 def keep_lms_values(desired: Account, current: Account, owned: frozenset[Part], *, is_linked: bool) -> Account:
@@ -79,7 +63,6 @@ def keep_lms_values(desired: Account, current: Account, owned: frozenset[Part], 
 
 def refresh_lms_values(current: Account, observed: Candidate, owned: frozenset[Part]) -> Account:
     """Return the last written account with the values that ``keep_lms_values`` uses, as the LMS holds them now."""
-    current = replace(current, own_idnumber=observed.own_idnumber, is_imported=observed.is_imported)
     if "username" in owned:
         current = replace(current, username=observed.username)
     if "names" in owned:

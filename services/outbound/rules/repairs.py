@@ -11,13 +11,13 @@ import msgspec
 from services.outbound.model.accounts import list_values, set_values
 from services.outbound.model.changes import Change, Operation
 from services.outbound.model.copies import make_copy
-from services.outbound.model.drift import DifferenceCode, Drift
+from services.outbound.model.drift import LINKED_IDNUMBER, DifferenceCode, Drift
 from services.outbound.model.holds import Dependency, HoldKind
 from services.outbound.model.keys import make_unlinked_idnumber
 from services.outbound.rules.reversal import merge_observed
 from services.outbound.rules.training import build_withdrawal
 from services.outbound.rules.unknown_values import forget_unknown_values
-from shared.lms.linking_port import AccountLink
+from shared.lms.linking_port import AccountLink, IdnumberChange
 from shared.lms.writer_port import Account, Candidate, Certification, Evidence
 
 WITHDRAWAL_CODES: Final = (
@@ -49,7 +49,9 @@ UNDOABLE_CODES: Final = (*EDIT_CODES, DifferenceCode.JOB_CHANGED)
 """Training that ESR withdrew or dated otherwise is never written back, or someone untrained could count as trained."""
 
 
-def decide_repair(drift: Drift, written: Account, observed: Candidate | None, name: str = "") -> Change[Any] | None:
+def decide_repair(
+    drift: Drift, written: Account, observed: Candidate | None, name: str = "", *, keeps_idnumber: bool = False
+) -> Change[Any] | None:
     """Return the change that repairs a difference, if it needs one. ``name`` is that of an item of evidence."""
     person_id, code = drift.person_id, drift.code
     if code in WITHDRAWAL_CODES or (code in COPY_CODES and drift.lms_completed_on and drift.kind != "evidence"):
@@ -59,8 +61,8 @@ def decide_repair(drift: Drift, written: Account, observed: Candidate | None, na
     if code in WRITE_BACK_CODES:
         completion = Certification(written.idnumber, drift.reference, drift.completed_on, drift.expires_on)
         return _make_repair(drift, Change(person_id, "record_completion", completion))
-    if code is DifferenceCode.IDNUMBER_CHANGED:
-        return decide_idnumber_repair(drift, written)
+    if code is DifferenceCode.IDNUMBER_CHANGED and drift.reference != LINKED_IDNUMBER:
+        return decide_idnumber_repair(drift, written, keeps_idnumber=keeps_idnumber)
     if code in EDIT_CODES:
         values = {edit.name: edit.written for edit in drift.values}
         current = forget_unknown_values(merge_observed(written, observed), written)
@@ -68,9 +70,9 @@ def decide_repair(drift: Drift, written: Account, observed: Candidate | None, na
     return None
 
 
-def decide_idnumber_repair(drift: Drift, written: Account) -> Change[AccountLink]:
-    """Return the change that makes an account known by its key again, in the way it was before."""
-    operation: Operation = "adopt" if written.own_idnumber is None else "link_accounts"
+def decide_idnumber_repair(drift: Drift, written: Account, *, keeps_idnumber: bool) -> Change[AccountLink]:
+    """Return the change that makes an account known by its key again, when it has no link."""
+    operation: Operation = "adopt" if written.own_idnumber is None and not keeps_idnumber else "link_accounts"
     return _make_repair(drift, Change(drift.person_id, operation, AccountLink(written.idnumber, drift.lms_id)))
 
 
@@ -96,7 +98,7 @@ def decide_undo(
     current = current or written
     if drift.job:
         return drift, Change(drift.person_id, "restore_jobs", drift.job, cause="reversal")
-    if drift.code is DifferenceCode.IDNUMBER_CHANGED:
+    if drift.code is DifferenceCode.IDNUMBER_CHANGED and drift.reference != LINKED_IDNUMBER:
         link = AccountLink(drift.values[0].in_lms or make_unlinked_idnumber(current), drift.lms_id)
         return drift, Change(drift.person_id, "adopt", link, key=written.idnumber, cause="reversal")
     return drift, _build_edit(drift, current, drift.values_in_lms, name)
@@ -110,6 +112,11 @@ def _build_edit(drift: Drift, current: Account, values: Mapping[str, str], name:
     if drift.kind == "certification":
         completion = Certification(current.idnumber, drift.reference, day, values["expires_on"], is_repeat=True)
         return Change(person_id, "record_completion", completion, cause="reversal")
+    if drift.code is DifferenceCode.IDNUMBER_CHANGED:
+        # An import removes a flagged account whose idnumber is not in its file, unless that file is the bridge's.
+        is_imported = current.is_imported and drift.values[0].written == current.idnumber
+        renumbering = IdnumberChange(current.lms_id, values["idnumber"], is_imported)
+        return Change(person_id, "set_idnumbers", renumbering, cause="reversal")
     if drift.code is DifferenceCode.ACCOUNT_CHANGED:
         return Change(person_id, "update_account", set_values(current, values), cause="reversal")
     return Change(person_id, "suspend" if values["suspended"] == "yes" else "reactivate", current, cause="reversal")

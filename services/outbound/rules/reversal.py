@@ -154,11 +154,14 @@ def decide_manager_jobs(
 
 def _plan_idnumber(reversal: AccountReversal, current: Account) -> IdnumberChange | None:
     original = reversal.original
+    convention = reversal.row.convention
+    site_idnumber = convention.pattern.build_idnumber(reversal.row.person) if convention else None
     if original is None or original.own_idnumber is None:
-        needs_other = reversal.is_unlink and current.own_idnumber is None and bool(current.lms_id)
+        names_person = current.own_idnumber in (None, site_idnumber)
+        needs_other = reversal.is_unlink and names_person and bool(current.lms_id)
         unlinked = IdnumberChange(current.lms_id, make_unlinked_idnumber(current), is_imported=False)
         return unlinked if needs_other else None
-    is_ours = current.own_idnumber in (None, original.own_idnumber)
+    is_ours = current.own_idnumber in (None, original.own_idnumber, site_idnumber)
     is_changed = (current.own_idnumber, current.is_imported) != (original.own_idnumber, original.is_imported)
     change = IdnumberChange(current.lms_id or original.lms_id, original.own_idnumber, original.is_imported)
     return change if is_ours and is_changed else None

@@ -20,11 +20,12 @@ NO_NAME: Final = "-"
 JOB_FIELDS: Final = ("full_name", "start", "end", "organisation", "position", "manager")
 _EMPTIED: Final = "emptied"
 _JOB_REMOVED: Final = "job removed"
+_RENUMBERING: Final = "idnumber unmatched"
 
 
 def compute_update_limit(policy: SurgePolicy, group: str, accounts: int) -> int:
     """Return in how many accounts or jobs a field may be changed or emptied in a day without approval."""
-    if group in QUESTION_GROUPS:
+    if group in (*QUESTION_GROUPS, _RENUMBERING):
         return 0
     percent = policy.max_updates_percent
     if group.endswith((_EMPTIED, _JOB_REMOVED)):
@@ -78,6 +79,12 @@ def describe_job_removal(person_id: str, job: JobAssignment, *, is_replaced: boo
     """Return the removal of a job. It is an ordinary update if the person has another job instead."""
     group = "job replaced" if is_replaced else _JOB_REMOVED
     return HeldChange(f"{person_id}/{job.idnumber}", person_id, "removed", group, job.full_name, "removed", group=group)
+
+
+def describe_renumbering(person_id: str, before: str, after: str) -> HeldChange:
+    """Return the correction of an idnumber that the site's own imports cannot match."""
+    key = f"{person_id}/idnumber"
+    return HeldChange(key, person_id, make_digest(after), _RENUMBERING, before, after, group=_RENUMBERING)
 
 
 def is_on_hold(update: HeldChange, held_updates: Mapping[str, str]) -> bool:

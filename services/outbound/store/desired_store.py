@@ -27,6 +27,7 @@ from services.outbound.store.schema import ACCOUNTS, HIERARCHY, POLICIES, TRAINI
 from shared import events
 from shared.config import TrustConfig
 from shared.config.accounts import AccountPolicy
+from shared.config.defaults import FIRST_VERSION
 from shared.db.bulk import build_bulk_insert, build_unnest, execute_bulk, execute_in_key_order, to_json
 from shared.db.engine import autocommit
 from shared.events import Person, PersonEvent
@@ -220,7 +221,9 @@ async def apply_policy_changes(engine: AsyncEngine, trust: TrustConfig, now: dat
 
 
 def _fingerprint(trust: TrustConfig) -> str:
-    settings = (trust.accounts.model_dump_json(), trust.lms.driver, trust.lms.routes.model_dump_json(), trust.lms.url)
+    settings = [trust.accounts.model_dump_json(), trust.lms.driver, trust.lms.routes.model_dump_json(), trust.lms.url]
+    if trust.defaults != FIRST_VERSION:  # so that an upgrade queues nobody
+        settings.append(trust.defaults)
     return hashlib.sha256("\n".join(settings).encode()).hexdigest()
 
 

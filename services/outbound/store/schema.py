@@ -386,6 +386,7 @@ POLICIES: Final = _define_table(
     "policies",
     Column("fingerprint", Text, nullable=False, comment="of the settings accounts were last derived by"),
     _defaulted("link_rules", Integer, "0", comment="version that its links were checked by"),
+    Column("idnumber_convention", JSONB),
 )
 
 SITES: Final = _define_table(
@@ -415,8 +416,13 @@ SITE_MEMORY: Final = _define_table(
 )
 """State that drivers store for sites that cannot be queried."""
 
+HAS_LOST_BOOKINGS: Final = "account->'lost_bookings' <> '[]'"
+
 OBSERVED_ACCOUNTS: Final = _define_table(
-    "observed_accounts", *_text_keys("person_id"), Column("account", JSONB, nullable=False)
+    "observed_accounts",
+    *_text_keys("person_id"),
+    Column("account", JSONB, nullable=False),
+    Index("observed_lost_bookings", "vpd", postgresql_where=text(HAS_LOST_BOOKINGS)),
 )
 """Each account with one of the trust's idnumbers, as of the last complete read."""
 

@@ -63,14 +63,16 @@ class AccountRecorder(SyncWorker):
             await self._retry_waiting_training(uow, outcomes)
             await self._requeue_teams(uow, accepted)
 
-    async def record_preparations(self, rows: Sequence[AccountRow], outcomes: Mapping[str, TakeoverOutcome]) -> None:
+    async def record_preparations(
+        self, rows: Sequence[AccountRow], outcomes: Mapping[str, TakeoverOutcome], retry_on: date | None = None
+    ) -> None:
         """Store linked accounts that have been taken over or given their idnumber. Their own steps follow."""
         results = []
         async with self._work.unit() as uow:
             for row in rows:
                 outcome = outcomes[row.person_id]
                 if isinstance(outcome, OperationResult):
-                    results.append(self._record_failure(uow, row, None, outcome, None))
+                    results.append(self._record_failure(uow, row, None, outcome, retry_on))
                 else:
                     results.append(build_result(self._trust, row, outcome, done=False))
             await self._save(uow, rows, results)

@@ -16,10 +16,12 @@ from services.outbound.store.accounts.account_store import Transition
 from services.outbound.store.accounts.people_store import AccountSelection
 from services.outbound.sync.account_results import AccountRecorder
 from services.outbound.sync.context import SyncContext, SyncWorker
-from services.outbound.sync.execute import admit_and_execute, execute
+from services.outbound.sync.execute import execute
+from services.outbound.sync.idnumbers import IdnumberWriter
 from services.outbound.sync.linking import AccountLinker
 from services.outbound.sync.reader import AccountReader
-from services.outbound.sync.takeover import AccountTakeover, TakeoverOutcome
+from services.outbound.sync.takeover import AccountTakeover
+from shared.config.defaults import SITE_IDNUMBERS
 from shared.db.engine import autocommit
 
 Decisions = dict[str, AccountDecision]
@@ -35,6 +37,7 @@ class AccountSync(SyncWorker):
         self._recorder = AccountRecorder(context)
         self._are_addresses_checked = False
         self._are_suspensions_judged = False
+        self._is_convention_known = False
 
     async def run(self) -> int:
         """Process one batch. Return the amount done, or zero if nothing is pending.
@@ -45,6 +48,7 @@ class AccountSync(SyncWorker):
         if linked:
             self._are_addresses_checked = False
             self._are_suspensions_judged = False
+            self._is_convention_known = False
             return linked
         rows = await self._load(AccountSelection.PENDING)
         if not rows:
@@ -53,13 +57,17 @@ class AccountSync(SyncWorker):
         if kept_open:
             return kept_open
         self._are_addresses_checked = False
+        if await self._find_convention_first(rows):
+            rows = await self._load(AccountSelection.PENDING)
         await self._judge_suspensions_first(rows)
         await self._sync(rows)
         return len(rows)
 
     async def _sync(self, rows: Sequence[AccountRow]) -> None:
         day = self._work.clock.today()
-        decisions = await self._write_idnumbers(await self._decide(rows))
+        decisions = await self._decide(rows)
+        if any(decision.idnumber for decision in decisions.values()):
+            decisions = await IdnumberWriter(self._context).write(decisions)
         await self._record_resting(decisions, day)
         steps = await self._free_unique_values(_list_next_steps(decisions), decisions)
         steps.sort(key=attrgetter("operation", "person_id"))
@@ -79,6 +87,16 @@ class AccountSync(SyncWorker):
 
     async def _decide(self, rows: Sequence[AccountRow]) -> Decisions:
         return await self._reader.decide(await self._reader.add_usernames(rows))
+
+    async def _find_convention_first(self, rows: Sequence[AccountRow]) -> bool:
+        """Look for the site's convention before the first starter, who cannot wait for the nightly check to find it."""
+        if self._is_convention_known or not (self._trust.has_default(SITE_IDNUMBERS) and self._trust.lms.stores_links):
+            return False
+        if not any(row.seen is None and row.convention is None for row in rows):
+            return False
+        await IdnumberWriter(self._context).update_convention()
+        self._is_convention_known = True
+        return True
 
     async def _judge_suspensions_first(self, rows: Sequence[AccountRow]) -> None:
         """Apply the limit before the first new account, so that it does not depend on their order."""
@@ -115,23 +133,6 @@ class AccountSync(SyncWorker):
             outcomes = await AccountTakeover(self._context).take_over(rows)
             await self._recorder.record_preparations(rows, outcomes)
         return len(rows)
-
-    async def _write_idnumbers(self, decisions: Decisions) -> Decisions:
-        """Give linked accounts the idnumber that they should have, and return the decisions that can go on."""
-        changes = [decision.idnumber for decision in decisions.values() if decision.idnumber]
-        if not changes:
-            return decisions
-        remaining = dict(decisions)
-        outcomes: dict[str, TakeoverOutcome] = {}
-        for outcome in await admit_and_execute(self._context, changes):
-            row = decisions[outcome.change.person_id].row
-            if outcome.result.is_successful and row.seen:
-                outcomes[row.person_id] = row.seen
-            else:
-                outcomes[row.person_id] = outcome.result
-                del remaining[row.person_id]
-        await self._recorder.record_preparations([decisions[person_id].row for person_id in outcomes], outcomes)
-        return remaining
 
     async def _free_unique_values(self, steps: list[AccountChange], decisions: Decisions) -> list[AccountChange]:
         """Put the accounts that give up a user name or e-mail address before those that take it."""

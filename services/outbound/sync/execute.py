@@ -15,6 +15,7 @@ from services.outbound.rules.reversal import list_replaced_values
 from services.outbound.store.go_live import earlier_store
 from services.outbound.sync.context import SyncContext
 from shared.errors import LmsBusyError
+from shared.lms.linking_port import AccountLink, IdnumberChange, SupportsLinks
 from shared.lms.writer_port import OperationResult, SupportsWithdrawal
 from shared.messaging.tracing.tracer import TRACER
 
@@ -68,6 +69,8 @@ async def _call_driver(context: SyncContext, operation: str, changes: Sequence[C
     options = {}
     if operation == "adopt":
         return [await driver.adopt(item.after.lms_id, item.after.key, instead_of=item.key) for item in changes]
+    if operation == "set_idnumbers":
+        return await _set_idnumbers(driver, changes)
     if operation == "approve_resets":
         await driver.approve_resets(values)
         return [OperationResult("accepted")] * len(changes)
@@ -81,6 +84,16 @@ async def _call_driver(context: SyncContext, operation: str, changes: Sequence[C
         operation, options = "unlink_accounts", {"retracts_training": operation == "retract_links"}
     results: list[OperationResult] = await getattr(driver, operation)(values, **options)
     return results
+
+
+async def _set_idnumbers(driver: SupportsLinks, changes: Sequence[Change[IdnumberChange]]) -> list[OperationResult]:
+    """An account from an earlier release may be known by its idnumber alone, so it is linked before it loses that."""
+    links = [AccountLink(change.key, change.after.lms_id) for change in changes if change.key]
+    results = dict(zip((link.lms_id for link in links), await driver.link_accounts(links), strict=True))
+    unlinked = {lms_id for lms_id, result in results.items() if not result.is_successful}
+    values = [change.after for change in changes if change.after.lms_id not in unlinked]
+    results |= zip((value.lms_id for value in values), await driver.set_idnumbers(values), strict=True)
+    return [results[change.after.lms_id] for change in changes]
 
 
 def _choose_driver(site: LmsDrivers, operation: str) -> Any:  # noqa: ANN401 - the operation names its method

@@ -16,6 +16,7 @@ from services.outbound.model.keys import make_idnumber
 from services.outbound.model.matches import Match
 from services.outbound.rules.accounts import AccountOutcome
 from services.outbound.rules.drift import describe_renaming
+from services.outbound.rules.ownership import keeps_idnumber
 from services.outbound.rules.repairs import decide_idnumber_repair
 from services.outbound.store.accounts import account_store, people_store
 from services.outbound.store.accounts.account_store import Transition
@@ -102,10 +103,11 @@ class LostAccountFinder(SyncWorker):
     async def _decide_repairs(self, lost: Sequence[_LostAccount]) -> list[Change[Any]]:
         """Store the renamings as differences and apply the limit of repairs to them, as a reconciliation would."""
         changes, renamings = [], []
+        keeps = keeps_idnumber(self._trust, is_imported=False) and self._trust.lms.stores_links
         for account in lost:
             if account.renaming and account.row.seen:
                 renamings.append(account.renaming)
-                changes.append(decide_idnumber_repair(account.renaming, account.row.seen))
+                changes.append(decide_idnumber_repair(account.renaming, account.row.seen, keeps_idnumber=keeps))
         if not renamings:
             return []
         async with self._work.engine.begin() as connection:

@@ -11,6 +11,7 @@ from services.outbound.rules.account_values import build_desired_account, is_sus
 from services.outbound.rules.accounts import AccountDecision, decide_account
 from services.outbound.rules.desired_state import needs_directory_lookup
 from services.outbound.rules.drift import add_edits
+from services.outbound.rules.idnumbers import find_idnumber_edit, observe_idnumber
 from services.outbound.rules.ownership import refresh_lms_values
 from services.outbound.rules.unique_values import list_taken
 from services.outbound.store.accounts import account_store, people_store
@@ -50,8 +51,9 @@ class AccountReader(SyncWorker):
         decisions = {row.person_id: decide_account(trust, row, abilities, day) for row in rows}
         stale = {row.seen.idnumber: row for row in rows if row.seen and self._needs_read(decisions[row.person_id])}
         for key, observed in (await self._context.read_accounts(list(stale))).items():
-            decision = decisions[stale[key].person_id]
-            row = add_edits(trust, replace(decision, row=stale[key]), observed)
+            row = observe_idnumber(trust, stale[key], observed)
+            decision = decisions[row.person_id] if row is stale[key] else decide_account(trust, row, abilities, day)
+            row = add_edits(trust, replace(decision, row=row), observed)
             if self._keeps_values(decision):
                 row = self._refresh(row, observed)
             decisions[row.person_id] = decide_account(trust, row, abilities, day)
@@ -119,7 +121,8 @@ class AccountReader(SyncWorker):
 
     def _needs_read(self, decision: AccountDecision) -> bool:
         is_kept = (step.operation == "update_account" or self._trust.is_planning for step in decision.steps)
-        return any(is_kept) or self._keeps_values(decision)
+        is_renumbered = bool(decision.idnumber and decision.row.convention)
+        return any(is_kept) or is_renumbered or self._keeps_values(decision)
 
     def _keeps_values(self, decision: AccountDecision) -> bool:
         row, desired = decision.row, decision.desired
@@ -132,6 +135,8 @@ class AccountReader(SyncWorker):
             return row
         owned = list_owned_by_lms(self._trust, row)
         seen = refresh_lms_values(row.seen, observed, owned)
+        if not find_idnumber_edit(self._trust, row, observed):  # that is a repair, which has its own limit
+            seen = replace(seen, own_idnumber=observed.own_idnumber, is_imported=observed.is_imported)
         if "suspended" in owned:
             seen = replace(seen, suspended=observed.suspended)
         return replace(row, seen=seen, is_refreshed=True)

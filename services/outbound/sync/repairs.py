@@ -11,6 +11,7 @@ from services.outbound.model.accounts import MatchState
 from services.outbound.model.changes import Change
 from services.outbound.model.drift import Difference, DifferenceCode, Drift, Run
 from services.outbound.model.matches import Match, MatchAttempt
+from services.outbound.rules.ownership import keeps_idnumber
 from services.outbound.rules.repairs import (
     COPY_CODES,
     EDIT_CODES,
@@ -31,6 +32,7 @@ from services.outbound.sync.context import SyncContext, SyncWorker
 from services.outbound.sync.execute import admit_and_execute, require_known
 from services.outbound.sync.linking import AccountLinker
 from services.outbound.sync.reader import search_lost_accounts
+from shared.config import TrustConfig
 from shared.lms.writer_port import Account, Candidate, OperationResult
 
 PAGE_SIZE: Final = 500
@@ -164,7 +166,7 @@ class Repairer(SyncWorker):
                     if repair is None or repair.difference.drift.id != difference.drift.id:
                         await difference_store.delete(connection, self._vpd, [difference])
                 else:
-                    repair = _decide_repair(difference, subject)
+                    repair = _decide_repair(self._trust, difference, subject)
                 if repair:
                     repairs.append(repair)
         return repairs
@@ -229,13 +231,15 @@ class Repairer(SyncWorker):
         return replace(difference, state="ignored" if is_harmless else "refused", run=self._run, refusal=code)
 
 
-def _decide_repair(difference: Difference, subject: _Subject | None) -> _Repair | None:
+def _decide_repair(trust: TrustConfig, difference: Difference, subject: _Subject | None) -> _Repair | None:
     """An account that is being created again gets its copies then. The rest waits for the next round."""
     drift = difference.drift
     if subject is None:
         return _Repair(difference, None, drift) if drift.code in COPY_CODES else None
     name = subject.evidence_names.get(drift.source_key, "")
-    return _Repair(difference, decide_repair(drift, subject.written, subject.observed, name), drift)
+    keeps = keeps_idnumber(trust, is_imported=False) and trust.lms.stores_links
+    change = decide_repair(drift, subject.written, subject.observed, name, keeps_idnumber=keeps)
+    return _Repair(difference, change, drift)
 
 
 def _decide_undo(difference: Difference, subject: _Subject | None) -> _Repair | None:

@@ -29,6 +29,8 @@ class DerivationRules:
     partners: Partners = NO_PARTNERS
     requires_details: bool = True
     """Whether someone whose details were removed stays out of scope. False gives their state in ESR."""
+    short_break_days: int = 0
+    """A return is published if it is at most this many days after the last day, or with 0 never."""
 
 
 DEFAULT_RULES: Final = DerivationRules()

@@ -50,6 +50,12 @@ from tests.acceptance.test_restored_lms import (
     test_restore_does_not_undo_corrections,
     test_restored_lms_is_repaired_by_the_next_night,
 )
+from tests.acceptance.test_site_idnumbers import (
+    test_existing_trust_corrects_its_accounts_through_the_hold,
+    test_starters_get_the_employee_number_as_soon_as_they_have_one,
+    test_typed_idnumber_follows_its_owner_and_cuts_nobody_off,
+    test_upload_before_the_hire_leaves_one_account_unless_its_own_was_used,
+)
 from tests.acceptance.test_trust_merger import (
     test_matching_hands_accounts_over_although_the_old_trust_has_ended_everyone,
 )

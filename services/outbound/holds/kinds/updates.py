@@ -9,6 +9,7 @@ from services.outbound.holds.kinds.base import HoldSource
 from services.outbound.model.changes import Change, SiteAbilities
 from services.outbound.model.holds import ALL_GROUPS, HeldChange, Limits, Verdict
 from services.outbound.rules.accounts import decide_account
+from services.outbound.rules.idnumbers import decide_idnumber
 from services.outbound.rules.job_questions import QUESTION_GROUPS, is_still_asked, list_waiting_removals
 from services.outbound.rules.jobs import decide_jobs, list_desired_jobs
 from services.outbound.rules.updates import compute_update_limit
@@ -44,7 +45,7 @@ class Updates(HoldSource, ABC):
 
 
 class AccountUpdates(Updates):
-    """Updates of names, addresses, logins and profile fields."""
+    """Updates of names, addresses, logins, idnumbers and profile fields."""
 
     async def follow_decision(self, verdict: Verdict, changes: Sequence[HeldChange]) -> None:
         if verdict == "approve":
@@ -56,6 +57,9 @@ class AccountUpdates(Updates):
         for row in await people_store.load_accounts(self.connection, self.vpd, people):
             unheld = replace(row, held_updates={}, reviewed_until=None)
             steps += decide_account(self.trust, unheld, SiteAbilities(), self.today).steps
+            renumbering = decide_idnumber(self.trust, unheld, self.today)
+            if renumbering:
+                steps.append(renumbering)
         return steps
 
 

@@ -34,6 +34,8 @@ class Transition(Enum):
     )
     """The LMS did not find it. Its idnumber may have been changed, or an import may not have created it yet."""
     FOUND = ("refused = '', dirty = dirty OR :is_reattached", "(a.refused = 'unknown-account' OR :is_reattached)")
+    OBSERVE = ("seen = seen || t.value, dirty = true", "a.seen IS NOT NULL")
+    """The LMS has changed values that decide who owns the others."""
     REFUSE = ("refused = t.value #>> '{}'", "true")
     REFUSE_LATER = (
         """refused = :code, seen = CASE WHEN CAST(seen->>'suspended' AS boolean)
@@ -316,7 +318,8 @@ WITH changed AS MATERIALIZED (
     ORDER BY a.person_id FOR UPDATE
 )
 UPDATE outbound.accounts a SET seen = jsonb_set(a.seen, '{lms_id}', (
-    SELECT o.account->'lms_id' FROM outbound.observed_accounts o WHERE (o.vpd, o.person_id) = (a.vpd, a.person_id)))
+    SELECT o.account->'lms_id' FROM outbound.observed_accounts o WHERE (o.vpd, o.person_id) = (a.vpd, a.person_id))),
+    dirty = a.dirty OR a.seen @> '{"awaits_idnumber": true}'
 WHERE a.vpd = :vpd AND a.person_id = ANY(ARRAY(SELECT person_id FROM changed))
 """)
 

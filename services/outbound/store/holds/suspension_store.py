@@ -193,7 +193,7 @@ SELECT a.vpd, a.person_id, a.person->>'state' AS state, {_SUSPENSION_DAY} AS day
 FROM unnest(CAST(:vpds AS text[]), CAST(:grace AS integer[])) AS t(vpd, grace)
 JOIN outbound.accounts a ON a.vpd = t.vpd {_STORED}
 WHERE {HAS_LEAVING_DATE} AND NOT a.lms_suspends AND COALESCE(a.person->>'same_as', '') = ''
-    AND {_SUSPENSION_DAY} BETWEEN :first AND :last
+    AND a.person->'returns_on' IS NULL AND {_SUSPENSION_DAY} BETWEEN :first AND :last
 """
 _PEOPLE: Final = text(f"{_UPCOMING} ORDER BY a.person_id")
 _DAYS: Final = text(f"""

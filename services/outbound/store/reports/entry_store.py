@@ -1,8 +1,8 @@
 """The one list of accounts and training that need attention, and an operator's decisions about it.
 
-It joins four sources: differences that a check could not settle, copies that stayed in the LMS after ESR corrected or
-removed them, conflicts that ``competency`` found, and echoes that an upgrade marked. Only the first needs a driver that
-can read.
+It joins five sources: differences that a check could not settle, bookings that it found lost, copies that stayed in the
+LMS after ESR corrected or removed them, conflicts that ``competency`` found, and echoes that an upgrade marked. Only
+the first two need a driver that can read.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from services.outbound.store.accounts.handover_store import IS_HANDED_OVER
 from services.outbound.store.conditions import IS_LIVE, IS_REJECTED_REPAIR, UNWANTED_COPIES
 from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.store.reconciliation import difference_store, run_store
-from services.outbound.store.schema import UNWANTED_IN_LMS
+from services.outbound.store.schema import HAS_LOST_BOOKINGS, UNWANTED_IN_LMS
 from services.outbound.store.to_lms import delivery_store
 from shared.errors import DecisionError
 from shared.events import ConflictCode
@@ -123,6 +123,14 @@ SELECT vpd, 'check' AS source, id, facts, person_id, code, state, change->>'kind
 FROM outbound.differences WHERE vpd {_OF_TRUSTS} AND state NOT IN ('noted', 'ignored')
 """
 
+_FROM_BOOKINGS: Final = f"""
+SELECT vpd, 'booking', left(md5(concat_ws('/', person_id, 'booking', b->>'lms_id')), 16), '', person_id,
+    '{DifferenceCode.BOOKING_LOST}', 'conflict', 'booking', concat(b->>'seminar', ' on ' || NULLIF(b->>'day', '')),
+    '', '', '', '', '', ''
+FROM outbound.observed_accounts, jsonb_array_elements(account->'lost_bookings') b
+WHERE vpd {_OF_TRUSTS} AND {HAS_LOST_BOOKINGS}
+"""
+
 _FROM_DELIVERIES: Final = f"""
 SELECT d.vpd, 'delivery', left(md5(concat_ws('/', d.person_id, d.key, c.certification, c.completed_on)), 16),
     d.state, d.person_id, CASE WHEN d.state = 'withdrawn' THEN '{DifferenceCode.COPY_KEPT}'
@@ -194,7 +202,8 @@ _ENTRIES: Final = f"""WITH entries AS (
     SELECT e.*, CASE WHEN {IS_REJECTED_REPAIR.format(row="e")} THEN 'accepted'
         WHEN e.state NOT IN ('conflict', 'returned', 'refused') THEN 'repairs'
         WHEN x.id IS NULL THEN 'attention' ELSE 'accepted' END AS view
-    FROM ({_FROM_CHECKS} UNION ALL {_FROM_DELIVERIES} UNION ALL {_FROM_COMPETENCY} UNION ALL {_FROM_UPGRADE}) e
+    FROM ({_FROM_CHECKS} UNION ALL {_FROM_BOOKINGS}
+        UNION ALL {_FROM_DELIVERIES} UNION ALL {_FROM_COMPETENCY} UNION ALL {_FROM_UPGRADE}) e
     LEFT JOIN outbound.accepted_differences x ON (x.vpd, x.id, x.facts) = (e.vpd, e.id, e.facts)
 )"""
 

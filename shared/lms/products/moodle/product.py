@@ -55,7 +55,11 @@ class PluginDriver(_TokenDriver):
 
     name = "moodle-plugin"
     capabilities = (
-        _TokenDriver.capabilities | Capability.LINKS | Capability.REWRITES_TRAINING | Capability.REPORTS_BASIS
+        _TokenDriver.capabilities
+        | Capability.LINKS
+        | Capability.ALWAYS_LINKED
+        | Capability.REWRITES_TRAINING
+        | Capability.REPORTS_BASIS
     )
     upgrade_note = (
         (

@@ -13,6 +13,7 @@ from shared.lms.products.totara.plugin_client import (
     DELETIONS_PROTOCOL_VERSION,
     LINKS_PROTOCOL_VERSION,
     MAX_LIGHT_ROWS_PER_CALL,
+    STARTERS_PROTOCOL_VERSION,
     PluginClient,
     fetch_protocol_version,
     require_protocol,
@@ -77,6 +78,10 @@ class PluginAccountOperations:
     async def set_idnumbers(self, changes: Sequence[IdnumberChange]) -> list[OperationResult]:
         """Set accounts' own idnumbers, and whether HR Import may update them."""
         rows = [{"id": item.lms_id, "idnumber": item.idnumber, "hr_import": item.is_imported} for item in changes]
+        offered = [row for row, item in zip(rows, changes, strict=True) if item.offers_to_import]
+        if offered and await fetch_protocol_version(self._get_plugin("set idnumbers")) >= STARTERS_PROTOCOL_VERSION:
+            for row in offered:
+                row["offer"] = True
         return await self._send_rows("set_idnumbers", rows, "set idnumbers")
 
     async def list_jobs(self, idnumbers: Sequence[str]) -> list[ExistingJob]:
@@ -106,7 +111,10 @@ class PluginAccountOperations:
         rows = {}
         for index, item in enumerate(jobs):
             present = current.get((item.job.account, item.lms_id))
-            if present:
+            if item.copied_to:
+                copy = json.loads(item.snapshot) | {"userid": item.copied_to}
+                rows[index] = {"id": item.lms_id, "snapshot": json.dumps(copy)}
+            elif present:
                 rows[index] = {"id": item.lms_id, "snapshot": _merge_snapshots(item, present)}
             elif not item.only_fills:
                 rows[index] = {"id": item.lms_id, "snapshot": item.snapshot}

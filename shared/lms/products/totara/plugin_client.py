@@ -78,6 +78,7 @@ _ACCOUNT: Final = {
     "fields": _fields("shortname", "data", "data_type"),
 }
 _LINKED_ACCOUNT: Final = {**_ACCOUNT, **_fields("own_idnumber", "last_login", "learning_records")}
+_CHECKED_ACCOUNT: Final = {**_LINKED_ACCOUNT, "lost_bookings": _fields("id", "seminar", "day")}
 _JOB: Final = {
     **_fields("id", "user", "idnumber", "name", "start", "end"),
     **_fields("organisation", "position", "manager", "manager_job", "snapshot"),
@@ -114,6 +115,7 @@ OPERATIONS: Final[Mapping[str, Operation]] = {
     "remove_assignments": Operation("mutation", "assignments_input", _OUTCOMES),
     "linked_accounts": Operation("query", "accounts_input", {"items": _LINKED_ACCOUNT}, "accounts"),
     "linked_account_list": Operation("query", "list_input", {"items": _LINKED_ACCOUNT, **_PAGING}, "account_list"),
+    "accounts_with_bookings": Operation("query", "list_input", {"items": _CHECKED_ACCOUNT, **_PAGING}, "account_list"),
     "site_accounts": Operation("query", "list_input", {"items": _LINKED_ACCOUNT, **_PAGING}),
     "link_accounts": Operation("mutation", "links_input", _OUTCOMES),
     "unlink_accounts": Operation("mutation", "unlink_input", _OUTCOMES),

@@ -16,12 +16,13 @@ from shared.lms.products.totara.plugin_client import (
     CORRECTIONS_PROTOCOL_VERSION,
     LINKS_PROTOCOL_VERSION,
     MAX_ROWS_PER_CALL,
+    STARTERS_PROTOCOL_VERSION,
     PluginClient,
     PluginResponse,
     fetch_protocol_version,
     require_protocol,
 )
-from shared.lms.writer_port import Candidate, ObservedTraining
+from shared.lms.writer_port import Candidate, LostBooking, ObservedTraining
 
 _RECORDS_DECODER: Final = msgspec.json.Decoder(
     list[tuple[str, Literal["certification", "evidence"], str, str, str, Literal["bridge", "lms", ""], bool, str]]
@@ -33,8 +34,13 @@ _ASSIGNMENTS_DECODER: Final = msgspec.json.Decoder(list[tuple[str, str, str, Rem
 
 async def list_accounts(plugin: PluginClient, prefix: str, zone: ZoneInfo) -> AsyncIterator[Sequence[Candidate]]:
     """Yield pages of the accounts whose idnumber starts with ``prefix``. Raises ListingUnsupportedError."""
-    operation = "linked_account_list" if await _require_listing(plugin) >= LINKS_PROTOCOL_VERSION else "account_list"
-    async for page in _fetch_pages(plugin, operation, {"prefix": prefix}):
+    protocol = await _require_listing(plugin)
+    operation = "linked_account_list" if protocol >= LINKS_PROTOCOL_VERSION else "account_list"
+    selection: dict[str, Any] = {"prefix": prefix}
+    if protocol >= STARTERS_PROTOCOL_VERSION:
+        operation = "accounts_with_bookings"
+        selection["link"] = True  # those that HR Import or an earlier release created
+    async for page in _fetch_pages(plugin, operation, selection):
         yield [read_account(account, zone) for account in page["items"]]
 
 
@@ -48,12 +54,14 @@ async def list_site_accounts(plugin: PluginClient, zone: ZoneInfo) -> AsyncItera
 def read_account(account: Mapping[str, Any], zone: ZoneInfo) -> Candidate:
     """Convert an account in a response of any protocol version."""
     own_idnumber = account.get("own_idnumber")
+    bookings = account.get("lost_bookings", ())
     return replace(
         read_user(account, account["fields"], zone),
         own_idnumber=None if own_idnumber == account["idnumber"] else own_idnumber,
         is_imported=account["hr_import"],
         last_login=account.get("last_login"),
         learning_records=account.get("learning_records"),
+        lost_bookings=tuple(LostBooking(item["id"], item["seminar"], item["day"]) for item in bookings),
     )
 
 

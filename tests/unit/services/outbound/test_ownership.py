@@ -1,11 +1,13 @@
 """Each part of an account has one writer, and what the bridge wrote can be taken back."""
 
 from dataclasses import replace
+from datetime import date
 
 import pytest
 
 from services.outbound.model.accounts import AccountRow
-from services.outbound.rules.ownership import PARTS, keep_lms_values, list_lms_owned, plan_idnumber_change
+from services.outbound.rules.idnumbers import decide_idnumber
+from services.outbound.rules.ownership import PARTS, keep_lms_values, list_lms_owned
 from services.outbound.rules.reversal import AccountReversal, build_restored, decide_reversal
 from shared.config import TrustConfig
 from shared.events import Person
@@ -48,7 +50,9 @@ def test_parts_that_the_lms_owns(owners, account, expected):
 )
 def test_idnumber_of_an_imported_account_is_rewritten_only_by_a_takeover(owner, account, is_rewritten):
     expected = IdnumberChange("17", "999-9000001", is_imported=False) if is_rewritten else None
-    assert plan_idnumber_change(make_trust(idnumber=owner), account) == expected
+    row = AccountRow("9000001", 1, Person("9000001", "employee"), account)
+    change = decide_idnumber(make_trust(idnumber=owner), row, date(2026, 3, 10))
+    assert (change and change.after) == expected
 
 
 @pytest.mark.parametrize(

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from msgspec.structs import replace
 
 from services.people.derivation import transitions
-from services.people.derivation.result import DerivedPerson, with_cause
+from services.people.derivation.result import DerivationRules, DerivedPerson, with_cause
 from services.people.derivation.transitions import event_for_change, with_revision
 from services.people.domain import derive_person
 from shared import events
@@ -501,3 +501,16 @@ def test_future_leaving_date_is_published_whichever_slice_has_it(
     derived = derive_on(TODAY, *facts).person
     assert (derived.state, derived.termination_date) == ("employee", termination_date)
     assert derived.leaving == (leaving and events.Leaving(*leaving))
+
+
+@pytest.mark.parametrize("day", [TODAY, DAY_AFTER], ids=["before leaving", "during the break"])
+@pytest.mark.parametrize(("days", "limit", "is_short"), [(3, 14, True), (14, 14, True), (15, 14, False), (3, 0, False)])
+def test_return_is_published_only_after_a_short_break(day, days, limit, is_short):
+    back = LAST_DAY + timedelta(days=days)
+    facts = [
+        person(end=LAST_DAY),
+        person("EX_EMP", DAY_AFTER, end=back - timedelta(days=1), left=LAST_DAY),
+        person("EMP", back, hire_date=back.isoformat()),
+    ]
+    derived = derive_person("9000001", facts, day, rules=DerivationRules(short_break_days=limit)).person
+    assert derived.returns_on == (back.isoformat() if is_short else "")

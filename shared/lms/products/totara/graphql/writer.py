@@ -10,6 +10,7 @@ from typing import Final
 import httpx2
 
 from shared.lms.account_settings import LinkSettings
+from shared.lms.linking_port import AccountLink
 from shared.lms.products.totara.client import TotaraClient
 from shared.lms.products.totara.graphql import checks
 from shared.lms.products.totara.graphql.index import AccountCache
@@ -80,8 +81,13 @@ class TotaraGraphql(PluginAccountOperations):
             await self._plugin.close()
 
     async def ensure_account(self, accounts: Sequence[Account]) -> list[OperationResult]:
-        """Create or update accounts."""
-        return await self._writes.put(accounts, create=True)
+        """Create or update accounts. With the plugin they are linked, so that their idnumbers may change."""
+        results = await self._writes.put(accounts, create=True)
+        saved = zip(accounts, results, strict=True)
+        links = [AccountLink(account.idnumber, result.lms_id) for account, result in saved if result.lms_id]
+        if links and await self.can_link():
+            await self.link_accounts(links)
+        return results
 
     async def update_account(self, accounts: Sequence[Account]) -> list[OperationResult]:
         """Update existing accounts."""

@@ -1,0 +1,153 @@
+"""Decides the idnumber that an account shows in an LMS that stores links. The link finds it whatever that is."""
+
+from dataclasses import replace
+from datetime import date
+from typing import Final
+
+from services.outbound.model.accounts import AccountRow
+from services.outbound.model.changes import Change
+from services.outbound.model.drift import LINKED_IDNUMBER, DifferenceCode, Drift, EditedValue
+from services.outbound.model.holds import Dependency, HoldKind
+from services.outbound.rules.ownership import keeps_idnumber
+from services.outbound.rules.updates import describe_renumbering, is_on_hold
+from shared.config import TrustConfig
+from shared.config.defaults import SITE_IDNUMBERS
+from shared.lms.linking_port import IdnumberChange
+from shared.lms.product import Capability
+from shared.lms.writer_port import Account, Candidate
+
+_NUMBERED_STATES: Final = ("applicant", "employee")
+
+
+def decide_idnumber(trust: TrustConfig, row: AccountRow, day: date) -> Change[IdnumberChange] | None:
+    """Return the change that an account's idnumber needs, unless it is on hold."""
+    current = row.seen
+    if current is None:
+        return None
+    change = _plan_takeover(trust, row, current)
+    if change:
+        return Change(row.person_id, "set_idnumbers", change, current)
+    if row.person.state not in _NUMBERED_STATES or row.is_leaver(day) or not current.lms_id:
+        return None
+    return _follow_convention(trust, row, current)
+
+
+def apply_idnumber_change(current: Account, change: IdnumberChange) -> Account:
+    """Return the account after the change."""
+    own_idnumber = None if change.idnumber == current.idnumber else change.idnumber
+    return replace(current, own_idnumber=own_idnumber, is_imported=change.is_imported, awaits_idnumber=False)
+
+
+def build_site_idnumber(trust: TrustConfig, row: AccountRow) -> str:
+    """Return a person's idnumber by the site's convention, or an empty text if there is none to follow."""
+    if row.convention is None or trust.accounts.owners.idnumber == "bridge":
+        return ""
+    return row.convention.pattern.build_idnumber(row.person)
+
+
+def awaits_idnumber(trust: TrustConfig, row: AccountRow) -> bool:
+    """Whether this is a starter's account that has yet to be given the site's idnumber."""
+    return _is_starter(trust, row) and not (row.seen and row.seen.own_idnumber)
+
+
+def get_site_idnumber(row: AccountRow) -> str | None:
+    """Return what a written account says about the site's convention. See ``IdnumberTally.add``."""
+    if row.seen is None:
+        return None
+    return row.seen.lms_idnumber if row.is_linked else row.seen.own_idnumber
+
+
+def find_idnumber_edit(trust: TrustConfig, row: AccountRow, observed: Candidate) -> Drift | None:
+    """Return the difference if someone has replaced the key in an account whose idnumber is the bridge's."""
+    if row.seen is None or row.seen.own_idnumber is not None or observed.own_idnumber is None:
+        return None
+    if may_keep(trust, row, observed.own_idnumber, is_imported=False):
+        return None
+    was_never_repaired = row.is_linked or Capability.ALWAYS_LINKED in trust.lms.accounts_capabilities
+    if was_never_repaired and not trust.has_default(SITE_IDNUMBERS):
+        return None
+    return _describe_edit(row.person_id, observed, row.seen.idnumber)
+
+
+def observe_idnumber(trust: TrustConfig, row: AccountRow, observed: Candidate | None) -> AccountRow:
+    """Return the row with the idnumber and the import's flag that the LMS shows, where they are the LMS's to change."""
+    last = row.seen
+    if last is None or observed is None:
+        return row
+    # Without the flag, the bridge starts to write what it has left alone. That must not follow from an upgrade.
+    is_imported = observed.is_imported or (last.is_imported and not trust.has_default(SITE_IDNUMBERS))
+    has_same_idnumber = observed.own_idnumber == last.own_idnumber
+    if has_same_idnumber and (is_imported == last.is_imported or last.own_idnumber is None):
+        return row
+    was_imported = last.is_imported and last.own_idnumber is not None
+    if not may_keep(trust, row, observed.lms_idnumber, is_imported=was_imported):
+        return row
+    seen = replace(last, own_idnumber=observed.own_idnumber, is_imported=is_imported)
+    return replace(row, seen=seen, is_refreshed=True)
+
+
+def may_keep(trust: TrustConfig, row: AccountRow, idnumber: str, *, is_imported: bool) -> bool:
+    """Whether an account keeps this idnumber in place of its key."""
+    return keeps_idnumber(trust, is_imported=is_imported) or idnumber == build_site_idnumber(trust, row) != ""
+
+
+def _plan_takeover(trust: TrustConfig, row: AccountRow, current: Account) -> IdnumberChange | None:
+    if current.own_idnumber is None:
+        return None
+    writes_by_import = Capability.IMPORTS in trust.lms.accounts_capabilities
+    if not may_keep(trust, row, current.own_idnumber, is_imported=current.is_imported):
+        return IdnumberChange(current.lms_id, current.idnumber, writes_by_import)
+    if writes_by_import and not (current.is_imported and current.own_idnumber):  # or the import would skip it
+        return IdnumberChange(current.lms_id, current.own_idnumber or current.idnumber, is_imported=True)
+    return None
+
+
+def _follow_convention(trust: TrustConfig, row: AccountRow, current: Account) -> Change[IdnumberChange] | None:
+    idnumber = build_site_idnumber(trust, row)
+    if not idnumber:
+        return None
+    is_imported = current.is_imported or Capability.IMPORTS in trust.lms.accounts_capabilities
+    has_stopped_import = trust.accounts.owners.suspended == "bridge"
+    offers = row.person.state == "employee" and not (is_imported or has_stopped_import)
+    change = IdnumberChange(current.lms_id, idnumber, is_imported, offers_to_import=offers)
+    if current.own_idnumber == idnumber:
+        is_due = offers and current.account_type == "TEMP" and not row.is_linked and _is_starter(trust, row)
+        return Change(row.person_id, "set_idnumbers", change, current, key=current.idnumber) if is_due else None
+    if awaits_idnumber(trust, row):
+        return Change(row.person_id, "set_idnumbers", change, current, key=current.idnumber)
+    return _propose_correction(row, current, change)
+
+
+def _propose_correction(row: AccountRow, current: Account, change: IdnumberChange) -> Change[IdnumberChange] | None:
+    """Other systems may rely on an established account's idnumber, so replacing it always needs approval."""
+    is_exception = current.own_idnumber is None or bool(row.convention and row.convention.is_general)
+    if not is_exception or row.person.state != "employee" or current.suspended:
+        return None
+    update = describe_renumbering(row.person_id, current.lms_idnumber, change.idnumber)
+    if is_on_hold(update, row.held_updates):
+        return None
+    return Change(
+        row.person_id,
+        "set_idnumbers",
+        change,
+        current,
+        key=current.idnumber,
+        overwrites=_describe_edit(row.person_id, current, change.idnumber),
+        depends_on=(Dependency(HoldKind.ACCOUNT_UPDATES, update),),
+    )
+
+
+def _is_starter(trust: TrustConfig, row: AccountRow) -> bool:
+    """Whether the account is new, an applicant's or a returning leaver's, in a trust that numbers those unasked."""
+    if row.convention is None or not trust.has_default(SITE_IDNUMBERS):
+        return False
+    current = row.seen
+    if current is None or current.awaits_idnumber or current.account_type == "TEMP":
+        return True
+    return current.suspended and row.closed_on is not None
+
+
+def _describe_edit(person_id: str, account: Account | Candidate, written: str) -> Drift:
+    edit = EditedValue("idnumber", account.lms_idnumber, written)
+    code = DifferenceCode.IDNUMBER_CHANGED
+    return Drift(person_id, code, reference=LINKED_IDNUMBER, lms_id=account.lms_id, values=(edit,))

@@ -1,0 +1,137 @@
+"""Accounts have the ID numbers by which the site's other writers find them, and the link finds them for the bridge."""
+
+import pytest
+
+from tests.acceptance.established import add_old_account, edit_person, establish, read_number, read_person
+from tests.acceptance.trust import FIRE, RESUSCITATION, account
+
+
+def list_held(trust):
+    if not any(hold["id"] == "account-updates" for hold in trust.run("approvals list", "--json")["holds"]):
+        return set()
+    changes = trust.run("approvals show", "account-updates", "--json")["changes"]
+    return {change["person_id"] for change in changes if change["state"] == "held"}
+
+
+def decide(trust, verdict, person):
+    checksum = trust.run("approvals show", "account-updates", "--json")["checksum"]
+    trust.run(
+        f"approvals {verdict}",
+        "account-updates",
+        "--checksum",
+        checksum,
+        "--only",
+        person,
+        "--why",
+        "checked",
+        "--json",
+    )
+
+
+def test_starters_get_the_employee_number_as_soon_as_they_have_one(trust):
+    establish(trust)
+    employee, applicant = trust.employ(), trust.esr.add_applicant(trust.first_day)
+    registered = trust.esr.add_employee(trust.ago(2))
+    blank = add_old_account(trust, registered, email=read_person(trust, registered)["office_email"])
+    trust.lms.edit_account(blank, idnumber="")
+    trust.esr.add(employee, FIRE, trust.ago(30))
+    trust.run_nights()
+    assert trust.lms.certified_on(read_number(trust, employee), "FIRE") == trust.ago(30)
+    assert trust.lms.account(blank).idnumber == read_number(trust, registered)
+    user = trust.lms.account(account(applicant)).id
+
+    trust.esr.hire(applicant)
+    trust.run_nights()
+    assert trust.lms.account(user).idnumber == read_number(trust, applicant)
+
+    trust.lms.complete(user, "RESUS", trust.ago(-1))
+    trust.run_nights(2)
+    assert trust.esr.days(applicant, RESUSCITATION) == [trust.ago(-1)]
+    assert (trust.people_needing_attention(), list_held(trust)) == (set(), set())
+
+
+@pytest.mark.parametrize(
+    ("defaults", "owner", "stays"), [("0.4", "lms", True), ("0.5", "auto", True), ("0.5", "bridge", False)]
+)
+def test_typed_idnumber_follows_its_owner_and_cuts_nobody_off(trust, defaults, owner, stays):
+    trust.settings |= {"defaults": defaults, "accounts": {"owners": {"idnumber": owner}}}
+    person = trust.employ()
+    trust.run_nights()
+    user = trust.lms.account(account(person)).id
+
+    trust.lms.edit_account(user, idnumber="typed")
+    trust.lms.complete(user, "RESUS", trust.ago(-1))
+    edit_person(trust, person, last_name="Renamed")
+    trust.run_nights(2)
+
+    edited = trust.lms.account(user)
+    assert (edited.idnumber, edited.last_name) == ("typed" if stays else account(person), "Renamed")
+    assert trust.esr.days(person, RESUSCITATION) == [trust.ago(-1)]
+    assert trust.people_needing_attention() == set()
+
+
+@pytest.mark.parametrize("defaults", ["0.4", "0.5"])
+def test_existing_trust_corrects_its_accounts_through_the_hold(trust, defaults):
+    mistyped, *_ = establish(trust, defaults="0.4")
+    approved, rejected = trust.esr.add_employee(trust.ago(2)), trust.employ()
+    trust.run_nights()
+    assert list_held(trust) == {approved, rejected}
+    trust.lms.edit_account(read_number(trust, mistyped), idnumber="typed")
+    trust.settings["defaults"] = defaults
+    edit_person(trust, rejected, last_name="Renamed")
+    trust.run_nights()
+    assert list_held(trust) == {approved, rejected, mistyped}
+    users = [trust.lms.account(idnumber).id for idnumber in (account(approved), "typed", account(rejected))]
+
+    decide(trust, "approve", approved)
+    decide(trust, "approve", mistyped)
+    decide(trust, "reject", rejected)
+    trust.run_nights(2)
+
+    idnumbers = [trust.lms.account(user).idnumber for user in users]
+    assert idnumbers == [read_number(trust, approved), read_number(trust, mistyped), account(rejected)]
+    assert trust.lms.account(users[2]).last_name == "Renamed"
+    assert (trust.people_needing_attention(), list_held(trust)) == (set(), set())
+
+
+def test_upload_before_the_hire_leaves_one_account_unless_its_own_was_used(trust):
+    establish(trust)
+    early, eager = people = [trust.esr.add_applicant(trust.first_day) for _ in range(2)]
+    trust.run_nights()
+    first = [trust.lms.account(account(person)).id for person in people]
+    second = []
+    for person in people:
+        trust.esr.hire(person)
+        login = {"username": read_number(trust, person), "email": read_person(trust, person)["office_email"]}
+        second.append(add_old_account(trust, person, **login))
+    trust.lms.complete(second[1], "RESUS", trust.ago(-1))
+    trust.run_nights()
+
+    kept = trust.lms.account(first[0])
+    assert (kept.idnumber, kept.username) == (read_number(trust, early),) * 2
+    assert [trust.lms.account(user).suspended for user in second] == [True, False]
+    assert [(item["person_id"], item["reason"]) for item in trust.run("accounts matches")] == [
+        (eager, "second-account")
+    ]
+
+    trust.run("accounts link", eager, second[1], "--why", "she uses it")
+    trust.run_nights(3)
+    assert trust.esr.days(eager, RESUSCITATION) == [trust.ago(-1)]
+    assert trust.run("accounts waiting") == []
+
+
+def test_plan_shows_the_convention_and_its_exceptions(trust):
+    trust.settings["mode"] = "plan"
+    odd, *_ = establish(trust)
+    trust.lms.edit_account(read_number(trust, odd), idnumber="typed", email=read_person(trust, odd)["office_email"])
+    starter = trust.employ()
+    trust.run_nights()
+
+    plan = trust.run("plan", "--json", code=None)
+    assert "is the employee number in 2 of 3" in str(plan)
+    assert "'unmatched-idnumber': 1" in str(plan)
+
+    trust.run("apply", "--stage", "accounts", "--why", "agreed", "--json", code=None)
+    assert trust.lms.account(read_number(trust, starter))
+    assert trust.lms.account("typed")
+    assert list_held(trust) == {odd}
