@@ -12,6 +12,7 @@ import uvicorn
 from sandbox.catalogue import NATIONAL
 from sandbox.moodle import http as moodle_http
 from sandbox.moodle.site import TOKEN, SandboxMoodle
+from sandbox.own_feeds import ORGANISATION_FRAMEWORK, POSITION_FRAMEWORK
 from sandbox.totara import http as totara_http
 from sandbox.totara.site import SandboxTotara
 from sandbox.totara.state import TotaraSettings
@@ -72,8 +73,8 @@ def create_totara_site(state: Path) -> SandboxTotara:
         totara.define_field("accounttype", "menu", ACCOUNT_TYPES)
         totara.define_field("dob", "date")
         totara.define_field("nino", "text")
-        totara.add_framework("organisation", "ORGS")
-        totara.add_framework("position", "POSTS")
+        totara.add_framework("organisation", ORGANISATION_FRAMEWORK)
+        totara.add_framework("position", POSITION_FRAMEWORK)
     return totara
 
 

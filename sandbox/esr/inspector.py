@@ -1,14 +1,15 @@
-"""A read-only view of the simulated ESR's state, for tests."""
+"""A read-only view of the simulated ESR's state."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from datetime import date
 from pathlib import Path
 
 from sandbox import database
 from sandbox.esr.confirmations import FileConfirmation
 from sandbox.esr.feed_responses import FeedResponses
 from sandbox.esr.file_log import FileLog, StoredResult
-from sandbox.esr.format import END_OF_TIME
+from sandbox.esr.format import END_OF_TIME, format_day
 from sandbox.esr.ledger import Ledger, RecordValues
 
 
@@ -48,6 +49,13 @@ class EsrInspector:
         """Return a person's competences in the order they were entered."""
         with self._ledger() as ledger:
             return ledger.list_for_person("CMA", person_id)
+
+    def records_on(self, kind: str, day: date) -> list[RecordValues]:
+        """Return every record of one type. Of people and assignments, return the slices in effect on ``day``."""
+        with self._ledger() as ledger:
+            records = ledger.list_records(kind)
+        text = format_day(day)
+        return [row for row in records if row.get("effective_start", text) <= text <= row.get("effective_end", text)]
 
     def competences(self) -> dict[str, str]:
         """Return a mapping of competence IDs to names."""

@@ -130,10 +130,10 @@ class SandboxTotara(TotaraCompletionEditor):
 
     # HR Import
 
-    def run_hr_import(self, files: Path) -> None:
+    def run_hr_import(self, files: Path, settings: TotaraSettings | None = None) -> None:
         """Import the files in ``<files>/csv/ready``, as the scheduled task does. The results are in ``log``."""
         with database.transaction(self._path) as db:
             if (files / "csv" / "ready" / "user.csv").exists():
                 import_offers.note_user_feed(db, self.settings)
-            totara_import.run(db, self.settings, files, self._now())
+            totara_import.run(db, settings or self.settings, files, self._now())
             import_offers.accept_logged(db, self._now())

@@ -242,6 +242,15 @@ class RealSite(RealProduct, Site):
     def run_cron(self, days_ahead: int = 0) -> None:
         self.act("run_cron", days_ahead=days_ahead)
 
+    def run_whole_cron(self):
+        output = self.act("run_whole_cron")
+        assert "update_certification_task" in output, output
+        failures = [line for line in output.splitlines() if "task failed" in line]
+        assert not failures, failures
+
+    def check_completions(self):
+        return json.loads(self.act("check_completions"))
+
     def record(self, idnumber, certification):
         rows = self.select(
             f"SELECT c.*, pc.timedue FROM {{certif_completion}} c {_OF_PERSON} {_IN_CERTIFICATION} "

@@ -4,11 +4,14 @@ import hashlib
 import json
 from collections.abc import Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 from itertools import count
 from pathlib import Path
 
 from sandbox import database
+from sandbox.own_feeds import ORGANISATION_FRAMEWORK, POSITION_FRAMEWORK
 from sandbox.totara import bookings, state
+from sandbox.totara.certifications.state import get_record
 from sandbox.totara.http import create_app
 from sandbox.totara.site import SandboxTotara
 from shared.common.clock import Clock, SystemClock
@@ -109,11 +112,10 @@ class SimulatedSite(Site):
         ]
 
     def import_files(self, folder, *, all_records=False, erases=False):
-        settings, lines_before = self.totara.settings, len(self.totara.log())
-        earlier, settings.all_records = settings.all_records, all_records
-        settings.empty_erases = erases
-        self.totara.run_hr_import(folder)
-        settings.all_records = earlier
+        self.totara.add_framework("organisation", ORGANISATION_FRAMEWORK)
+        self.totara.add_framework("position", POSITION_FRAMEWORK)
+        lines_before = len(self.totara.log())
+        self.totara.run_hr_import(folder, replace(self.totara.settings, all_records=all_records, empty_erases=erases))
         errors = [line["info"] for line in self.totara.log()[lines_before:] if line["logtype"] == "error"]
         return [error for error in errors if not error.startswith("No file to import")]
 
@@ -256,6 +258,11 @@ class SimulatedSite(Site):
 
     def run_cron(self, days_ahead=0):
         self.totara.cron(int(self._clock.now().timestamp()) + days_ahead * 86_400)
+
+    def check_completions(self):
+        with self._transaction() as db:
+            records = [get_record(db, row["userid"], row["certifid"]) for row in state.find(db, "certif_completion")]
+        return [repr(record) for record in records if not record.is_consistent]
 
     def record(self, idnumber, certification):
         account = self.account(idnumber)

@@ -1,6 +1,5 @@
 """What a story can do on a Totara site. It acts as a learner or an administrator, and reads the site's own database."""
 
-import csv
 import tempfile
 from abc import ABC, abstractmethod
 from collections.abc import Collection, Mapping, Sequence
@@ -9,6 +8,7 @@ from datetime import UTC, date, datetime, time
 from pathlib import Path
 from typing import Any, Literal
 
+from sandbox.own_feeds import write_feed
 from sandbox.totara.certifications.assignments import GroupKind
 from sandbox.totara.users import as_stored
 from shared.common.clock import LONDON
@@ -130,12 +130,7 @@ class Site(ABC):
         optionally others such as ``customfield_<name>``. They are always applied, unless they have a ``timemodified``.
         """
         with tempfile.TemporaryDirectory() as folder:
-            ready = Path(folder, "csv", "ready")
-            ready.mkdir(parents=True)
-            with (ready / "user.csv").open("w", encoding="utf-8", newline="") as file:
-                writer = csv.DictWriter(file, list({**rows[0], "timemodified": ""}))
-                writer.writeheader()
-                writer.writerows({"timemodified": "0", **row} for row in rows)
+            write_feed(Path(folder), "user", rows)
             return self.import_files(Path(folder), all_records=True)
 
     def edit_account(self, idnumber: Person, /, **values: str | bool) -> None:
@@ -223,7 +218,7 @@ class Site(ABC):
 
     @abstractmethod
     def import_files(self, folder: Path, *, all_records: bool = False, erases: bool = False) -> list[str]:
-        """Run HR Import on ``user.csv`` and ``jobassignment.csv`` in ``csv/ready``. Return the errors that it logs.
+        """Run HR Import on the files in ``csv/ready``. Return the errors that it logs.
 
         Its delete action is to suspend. ``all_records`` is the setting "source contains all records".
         With ``erases``, empty cells erase.
@@ -335,6 +330,14 @@ class Site(ABC):
     @abstractmethod
     def run_cron(self, days_ahead: int = 0) -> None:
         """Assign groups, open windows and expire certifications. A real site needs ``faketime`` for ``days_ahead``."""
+
+    def run_whole_cron(self) -> None:
+        """Run every enabled task of a real Totara, and fail if one does. Other sites have only ``run_cron``."""
+        self.run_cron()
+
+    def check_completions(self) -> list[str]:
+        """Return the problems that Totara's completion checker finds in certifications."""
+        raise NotImplementedError
 
     @abstractmethod
     def record(self, idnumber: Person, certification: str) -> SiteRecord | None: ...

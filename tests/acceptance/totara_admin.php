@@ -98,13 +98,11 @@ final class admin_actions {
     }
 
     public function add_hierarchy_item() {
-        global $CFG, $DB, $USER;
+        global $CFG, $USER;
         require_once($CFG->dirroot . '/totara/hierarchy/lib.php');
-        $table = hierarchy::get_short_prefix($this->input['kind']) . '_framework';
         $values = ['fullname' => $this->input['idnumber'], 'idnumber' => $this->input['idnumber'], 'visible' => 1,
             'timecreated' => time(), 'timemodified' => time(), 'usermodified' => $USER->id];
-        $framework = ['sortorder' => 1, 'hidecustomfields' => 0, 'showitemfullname' => 1, 'showdepthfullname' => 1];
-        $frameworkid = $DB->get_field($table, 'MIN(id)', []) ?: $DB->insert_record($table, $values + $framework);
+        $frameworkid = self::find_framework(hierarchy::get_short_prefix($this->input['kind']));
         hierarchy::load_hierarchy($this->input['kind'])->add_hierarchy_item((object) $values, 0, $frameworkid);
     }
 
@@ -116,7 +114,9 @@ final class admin_actions {
         set_config('csvdateformat', 'd/m/Y');
         set_config('fileaccess', FILE_ACCESS_DIRECTORY, 'totara_sync');
         set_config('filesdir', $this->input['folder'], 'totara_sync');
-        foreach (['user' => 2, 'jobassignment' => 1] as $name => $deleteaction) { // Users are suspended.
+        self::find_framework('org');
+        self::find_framework('pos');
+        foreach (['org' => 0, 'pos' => 0, 'user' => 2, 'jobassignment' => 1] as $name => $deleteaction) { // Users are suspended.
             $path = "{$this->input['folder']}/csv/ready/$name.csv";
             if (!file_exists($path)) {
                 continue;
@@ -217,6 +217,8 @@ final class admin_actions {
         ['kind' => $kind, 'name' => $name] = $this->input;
         if ($kind === 'staff') {
             $id = self::add_staff_audience($name);
+        } else if ($kind === 'post-holders') {
+            $id = self::add_position_audience(explode(',', $name));
         } else if ($kind === 'audience') {
             $id = self::find_audience($name);
         } else {
@@ -367,6 +369,23 @@ final class admin_actions {
         (new \totara_certification\task\update_certification_task())->execute();
     }
 
+    /** Runs every enabled task, whatever its schedule. HR Import is left to import_files(), which has the files. */
+    public function run_whole_cron() {
+        global $CFG, $DB;
+        require_once($CFG->libdir . '/cronlib.php');
+        $DB->set_field_select('task_scheduled', 'lastruntime', time() - 1, 'lastruntime >= ?', [time()]);
+        $DB->set_field('task_scheduled', 'nextruntime', time() - MINSECS);
+        $DB->set_field_select('task_scheduled', 'nextruntime', time() + DAYSECS, "classname LIKE '%totara_sync%'");
+        unset_config('scheduledtaskreset'); // Cron stops if the caches were purged after its clock's time.
+        $this->run_cron(); // A live site runs these many times a day, so one pass's order must not delay them.
+        cron_run();
+    }
+
+    public function check_completions() {
+        [$records] = certif_get_all_completions_with_errors();
+        echo json_encode(array_column($records, 'problem'));
+    }
+
     public function complete() {
         global $DB;
         if (!$DB->record_exists('prog_user_assignment', ['programid' => $this->program->id, 'userid' => $this->user->id])) {
@@ -488,6 +507,26 @@ final class admin_actions {
         return array_filter($rows, function($row) use ($day) {
             return self::to_day($row->timecompleted) === $day;
         });
+    }
+
+    private static function find_framework(string $prefix): int {
+        global $DB, $USER;
+        $key = ['idnumber' => ['org' => 'ORGS', 'pos' => 'POSTS'][$prefix]];
+        $values = ['fullname' => $key['idnumber'], 'visible' => 1, 'sortorder' => 1, 'hidecustomfields' => 0,
+            'timecreated' => time(), 'timemodified' => time(), 'usermodified' => $USER->id];
+        return $DB->get_field("{$prefix}_framework", 'id', $key) ?: $DB->insert_record("{$prefix}_framework", $key + $values);
+    }
+
+    /** Adds a dynamic audience of those with a job in any of these positions. */
+    private static function add_position_audience(array $idnumbers): int {
+        global $DB;
+        $audience = $DB->get_record('cohort', ['id' => self::find_audience(uniqid('Posts'), cohort::TYPE_DYNAMIC)]);
+        $setid = cohort_rule_create_ruleset($audience->draftcollectionid);
+        $operator = ['equal' => COHORT_RULES_OP_IN_ISEQUALTO];
+        $generator = \totara_cohort\testing\generator::instance();
+        $generator->create_cohort_rule_params($setid, 'alljobassign', 'posidnumbers', $operator, $idnumbers);
+        cohort_rules_approve_changes($audience);
+        return $audience->id;
     }
 
     private static function find_audience(string $name, int $type = cohort::TYPE_STATIC): int {

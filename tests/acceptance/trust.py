@@ -3,6 +3,7 @@
 import csv
 import json
 import socket
+import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
@@ -12,6 +13,7 @@ from pathlib import Path
 import yaml
 
 from sandbox.esr.format import LAYOUTS, parse_day
+from sandbox.own_feeds import write_own_feeds
 from shared.common.clock import LONDON, FixedClock
 from tests.acceptance.esr import ScriptedEsr
 from tests.acceptance.sites import Site, open_simulated_site, open_site, wants_real_site
@@ -187,6 +189,12 @@ class Trust:
             self.esr.write_changes(self._from_esr, now.date(), with_faults=False)
         else:
             self.esr.write_full(self._from_esr, now.date())
+
+    def run_own_feeds(self, *, users: bool = False) -> list[str]:
+        """Run the trust's own HR Import on today's jobs in ESR, and with ``users`` its employees. Return the errors."""
+        with tempfile.TemporaryDirectory() as folder:
+            write_own_feeds(self.esr.inspect(), Path(folder), self.clock.today(), users=users)
+            return self.lms.import_files(Path(folder), all_records=True)
 
     def _save_settings(self, sections: list[dict[str, object]]) -> None:
         settings = {"trusts": sections} | ({"console": self.console_settings} if self.console_settings else {})

@@ -8,8 +8,11 @@ from sandbox.totara import state
 from sandbox.totara.administration import BUILT_IN_USERS
 from sandbox.totara.certifications import state as certs
 
-GroupKind = Literal["staff", "audience", "organisation", "position"]
-"""``staff`` is a dynamic audience of all open accounts, except the members of the audience that the group names."""
+GroupKind = Literal["staff", "audience", "organisation", "position", "post-holders"]
+"""``staff`` is a dynamic audience of all open accounts, except the members of the audience that the group names.
+
+``post-holders`` is a dynamic audience of those with a job in any of some positions, named in a comma-separated list.
+"""
 
 UNASSIGNED_EVENT: Final = "program_unassigned"
 
@@ -21,6 +24,10 @@ _CONDITIONS: Final[Mapping[str, str]] = {
     "audience": f"id in ({_MEMBERS})",
     "organisation": "id in (select userid from job join item on item.id = organisation where item.idnumber = :name)",
     "position": "id in (select userid from job join item on item.id = position where item.idnumber = :name)",
+    "post-holders": (
+        "id in (select userid from job where position in "
+        "(select id from item where instr(',' || :name || ',', ',' || idnumber || ',')))"
+    ),
 }
 
 

@@ -2,7 +2,7 @@
 
 import re
 import sqlite3
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Callable
 from typing import Final
 
@@ -27,14 +27,17 @@ class _FileContext:
         self.settings = settings
         self.fields = state.get_field_definitions(db)
         self.existing = {row["idnumber"]: row for row in state.find(db, "user", deleted=0) if row["idnumber"]}
-        self.users = state.find(db, "user", deleted=0)
+        self._holders: defaultdict[tuple[str, str], set[str]] = defaultdict(set)
+        for user in state.find(db, "user", deleted=0):
+            for column in ("username", "email"):
+                self._holders[column, user[column].lower()].add(user["idnumber"])
         self.value_counts = {
             column: Counter(row.get(column, "").lower() if column != "idnumber" else row["idnumber"] for row in rows)
             for column in ("idnumber", "username", "email", *(f"customfield_{name}" for name in self.fields))
         }
 
     def is_used_by_other(self, column: str, value: str, idnumber: str) -> bool:
-        return any(user[column].lower() == value.lower() and user["idnumber"] != idnumber for user in self.users)
+        return bool(self._holders[column, value.lower()] - {idnumber})
 
 
 def filter_valid_rows(db: sqlite3.Connection, settings: TotaraSettings, journal: ImportLog, rows: Rows) -> Rows:

@@ -31,6 +31,8 @@ class _SkippedError(Exception):
 
 def import_jobs(db: sqlite3.Connection, settings: TotaraSettings, journal: ImportLog, rows: Rows, now: int) -> None:
     """Apply a file."""
+    if settings.all_records:
+        _remove_missing(db, journal, rows)
     pending = [row for row in _filter_valid_rows(journal, rows) if not _is_unchanged(db, settings, row)]
     while pending:
         ready = [row for row in pending if not _is_manager_pending(settings, row, pending)]
@@ -39,7 +41,16 @@ def import_jobs(db: sqlite3.Connection, settings: TotaraSettings, journal: Impor
                 _apply(db, settings, journal, row, now)
             except _SkippedError as error:
                 journal.error("create/update", f"{error.cause}Skipped {_describe(row)}{error.why}.")
-        pending = [row for row in pending if row not in ready] if ready else []
+        pending = [row for row in pending if _is_manager_pending(settings, row, pending)] if ready else []
+
+
+def _remove_missing(db: sqlite3.Connection, journal: ImportLog, rows: Rows) -> None:
+    """Remove the imported jobs that have no row, which includes those of a user whose ID number has changed."""
+    named = {(row["useridnumber"], row["idnumber"]) for row in rows if row["useridnumber"]}
+    query = "select userid, job.idnumber, user.idnumber as useridnumber from job join user on user.id = userid"
+    for job in db.execute(query).fetchall():
+        if (job["useridnumber"], job["idnumber"]) not in named:
+            _remove(db, journal, job["userid"], dict(job))
 
 
 def _filter_valid_rows(journal: ImportLog, rows: Rows) -> Rows:
