@@ -28,7 +28,7 @@ def test_hr_import_keeps_its_accounts_until_the_trust_takes_them_over(trust):
         trust.run_nights()
         assert [trust.lms.account(user) for user in users.values()] == before
     assert (trust.lms.certified_on(users[stayer], "FIRE"), trust.lms.jobs(users[stayer])) == (day, [])
-    assert trust.people_needing_attention() == set()
+    assert trust.people_needing_attention() == {leaver}  # the feed has left them open
 
     trust.settings["accounts"]["owners"] = {"idnumber": "bridge"}
     trust.run_nights()

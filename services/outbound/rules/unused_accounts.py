@@ -21,7 +21,7 @@ def is_unused_copy(other: Candidate, desired: Account, idnumber: str) -> bool:
     An HR import goes by the idnumber. An upload or a directory goes by the user name, and would otherwise make a third.
     """
     is_nobodys = other.idnumber == idnumber and other.own_idnumber is None
-    is_unused = other.last_login == "" and other.learning_records == 0
+    is_unused = (other.suspended or other.last_login == "") and other.learning_records == 0
     has_same_names = all(
         normalise_name(getattr(other, name)) == normalise_name(getattr(desired, name))
         for name in ("first_name", "last_name")
