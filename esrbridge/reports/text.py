@@ -11,7 +11,7 @@ from rich.table import Table
 from esrbridge.reports.batches import merge_batches
 from esrbridge.reports.next_steps import FILE_STATUSES_BY_ISSUE_KIND, format_file_steps, next_step
 from esrbridge.reports.report import needs_attention
-from shared.accounting import WORDS
+from shared.accounting import WORDS, Fate
 from shared.codes import AccountCode
 from shared.common.counts import format_count
 from shared.contracts.issues import ADVANCE_KINDS, IssueKind
@@ -22,6 +22,12 @@ NAME_WIDTH: Final = 40
 
 MAX_DEAD_LETTERS_SHOWN: Final = 10
 MAX_FILES_WITH_STEPS: Final = 3
+
+_PASSING_REASONS: Final = {
+    "unmapped": Fate.IGNORED_UNMAPPED_CERTIFICATION.reason,
+    "held_by_esr": Fate.IGNORED_HELD_BY_ESR.reason,
+}
+"""A line keeps these outcomes when their cause has gone, so the status counts today's decisions instead."""
 
 # States whose own names would puzzle a trust manager. A noun has its plural after a slash.
 _PEOPLE_WORDS: Final = {
@@ -52,12 +58,7 @@ def print_report(report: dict[str, Any], screen: Console, target: str) -> None:
         screen.print()
         screen.print(_state_table(trust))
         screen.print()
-        for file in trust["files"]:
-            if file["status"] not in ("complete", "discarded"):
-                cause = f"{file['code']}: {file['reason']}" if file["code"] else "the next run continues with it"
-                screen.print(f"  {file['name']}: {file['status']}, {cause}", style="yellow")
-            for reason, number in file["reasons"].items():
-                screen.print(f"  {file['name']}: {number} {reason}", style="cyan")
+        _print_unused_lines(trust, screen)
         if trust.get("mode") == "plan":
             screen.print("  Plan mode: no account, training or completion is written until you apply its stage.")
             _print_next_step(f"esrbridge plan {shlex.quote(target)} --trust {vpd}", screen)
@@ -76,6 +77,20 @@ def print_report(report: dict[str, Any], screen: Console, target: str) -> None:
     if report["waiting_for"]:
         advice = f"`esrbridge doctor {target}` shows the cause."
         screen.print(f"Waiting for an unavailable system or file: {report['waiting_for']}. {advice}", style="yellow")
+
+
+def _print_unused_lines(trust: dict[str, Any], screen: Console) -> None:
+    """Print the unfinished files, and why records are waiting or not used."""
+    for file in trust["files"]:
+        if file["status"] not in ("complete", "discarded"):
+            cause = f"{file['code']}: {file['reason']}" if file["code"] else "the next run continues with it"
+            screen.print(f"  {file['name']}: {file['status']}, {cause}", style="yellow")
+        for reason, number in file["reasons"].items():
+            if reason not in _PASSING_REASONS.values():
+                screen.print(f"  {file['name']}: {format_count(number, 'line')}: {reason}", style="cyan")
+    for verdict, reason in _PASSING_REASONS.items():
+        if number := trust["decisions"].get(verdict):
+            screen.print(f"  {format_count(number, 'completion')}: {reason}", style="cyan")
 
 
 def _print_trust_summary(trusts: dict[str, dict[str, Any]], screen: Console, target: str) -> None:

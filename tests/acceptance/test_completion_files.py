@@ -1,6 +1,7 @@
 """What ESR ends up with when an LMS delivers its completions as files."""
 
 from tests.acceptance.trust import FIRE
+from tests.support.file_reports import printed
 
 HEADINGS = "reference,user_idnumber,certification_idnumber,completed_at"
 
@@ -29,6 +30,8 @@ def test_a_completion_in_other_capitals_is_sent_once_it_is_mapped(trust):
     trust.run_nights()
     put_file(trust, "completions.csv", HEADINGS, f"C5,{trust.account(person)},fire,{trust.ago(20)}")
     trust.run_nights()
+    assert "1 completion: the certification is not mapped" in printed(t901=trust.report["trusts"][trust.vpd])
     trust.apply_mappings(mappings=mappings)
     trust.run_nights(3)
+    assert "not mapped" not in " ".join(printed(t901=trust.report["trusts"][trust.vpd]).split())
     assert trust.esr.days(person, FIRE) == [trust.ago(20)]

@@ -15,7 +15,7 @@ NO_ISSUES: dict[str, Any] = {
     "files": [{**FILE, "accounted": {"applied": 1, "unchanged": 1, "dead_lettered": 1}}],
     "late_steps": [], "absent": [], "needs_somebody": [], "dead_letters": {}, "dead_letter_list": [], "findings": [],
     "people": {}, "accounts": {}, "operator": {}, "certifications": {}, "evidence": {}, "completions": {},
-    "acknowledged": [],
+    "acknowledged": [], "decisions": {},
 }  # fmt: skip
 
 
