@@ -31,6 +31,7 @@ from services.competency.versioning import mappings as versions
 from shared.accounting import Fate
 from shared.common.clock import Clock
 from shared.config import BridgeConfig
+from shared.config.defaults import SHORT_RECORDS_END
 from shared.config.mappings import MappingSet, mappings_from_config, mappings_from_json
 from shared.db.facts import FactStore
 from shared.db.unit_of_work import UnitOfWork
@@ -56,6 +57,7 @@ class DecisionDeriver:
         self._config = config
         self._facts = facts
         self._clock = clock
+        self._ending_short_records = {trust.vpd for trust in config.trusts if trust.has_default(SHORT_RECORDS_END)}
         built_in = list_profiles()
         self.with_own_profile = {trust.vpd for trust in config.trusts if trust.profile not in built_in}
         """The trusts whose ESR may not know our references, so that ``outbound`` needs to see its records."""
@@ -119,7 +121,16 @@ class DecisionDeriver:
                 continue
             earlier = all_decisions(stored)
             confirmed = {entry.decision.key: entry.confirmed_day for entry in stored.values() if entry.answer}
-            decided = decide(known, person_facts, catalogues[key[0]], earlier, day, list_refusals(stored), confirmed)
+            decided = decide(
+                known,
+                person_facts,
+                catalogues[key[0]],
+                earlier,
+                day,
+                list_refusals(stored),
+                confirmed,
+                ends_short_records=key[0] in self._ending_short_records,
+            )
             keep_arrivals(decided, earlier)
             changes.holdings[key] = compute_holdings(catalogues[key[0]], decided, known.recalls)
             withdraws = mappings[key[0]].on_removal == "withdraw"

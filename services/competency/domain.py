@@ -17,6 +17,7 @@ from services.competency.translation.achievements import Achievement, PersonCont
 from services.competency.translation.basis_policy import apply_basis_rules
 from services.competency.translation.catalogue import Catalogue, Definition, version_family
 from services.competency.translation.certification_status import certification_statuses, flag_outdated_current_records
+from services.competency.translation.copies import mark_left_over
 from services.competency.translation.corrections import apply_corrections, decide_removals
 from services.competency.translation.decision import IGNORED_OUTCOMES, PARKED_OUTCOMES, Decision, PreviousDecisions
 from services.competency.translation.disagreements import flag_disagreements
@@ -60,13 +61,15 @@ def decide(
     day: date = date.min,
     refusals: Mapping[str, str] | None = None,
     confirmed: Mapping[str, str] | None = None,
+    *,
+    ends_short_records: bool = False,
 ) -> dict[tuple[str, str], Decision]:
     """Decide what each of one person's facts means.
 
     ``known`` is the person's state from ``people``. ``before`` holds all earlier decisions, including removed ones. An
     achievement that expired before the business ``day`` is not written to the LMS as a certification. ``refusals``
     identifies, by decision key, the last item sent to ESR if ESR refused its content. ``confirmed`` has the day of
-    the training in each that ESR loaded.
+    the training in each that ESR loaded. ``ends_short_records`` is the default ``SHORT_RECORDS_END``.
     """
     person = known if isinstance(known, PersonState) else PersonState("employee" if known else "")
     all_facts = respell_certifications(facts, catalogue, before)
@@ -79,7 +82,8 @@ def decide(
     imports = shared_imports.read_imports(all_facts, person, catalogue, before)
     shared_days = shared_imports.list_shared_days(imports, before)
     identities = lineage.assign_identities(lms.live)
-    context = PersonContext(person, catalogue, lineage, own, identities, day, shared_days, refusals or {})
+    lms_expiries = {record.certification_day: record.last_expiry for record in lms.live} if ends_short_records else {}
+    context = PersonContext(person, catalogue, lineage, own, identities, day, shared_days, refusals or {}, lms_expiries)
     parsed = [
         parse_achievement(fact, msgspec.convert(fact.data, Element), context)
         for fact in list_elements(all_facts, catalogue, lineage)
@@ -108,6 +112,7 @@ def decide(
             track_newer_records(decision, before, newest)
             for decision in deduplicate_for_esr(completions, before, catalogue)
         ]
+        completions = [mark_left_over(decision, certifications.statuses) for decision in completions]
         decided += flag_outdated_current_records(completions, lms, certifications.statuses, day)
     decided += decide_removals(lms, context, before)
     decisions = {decision.identity: decision for decision in decided}

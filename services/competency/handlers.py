@@ -64,7 +64,9 @@ _HAS_DUE: Final = any_of(
     has_rows("competency.again"),
 )
 _HAS_REVIEWS: Final = any_of(
-    has_rows("competency.people", "review_on <= :today"), has_rows("competency.requirement_state", "next_on <= :today")
+    has_rows("competency.people", "review_on <= :today"),
+    has_rows("competency.upgrade_queue"),
+    has_rows("competency.requirement_state", "next_on <= :today"),
 )
 HAS_DAILY_WORK: Final = any_of(_HAS_DUE, _HAS_REVIEWS, has_old_counters(store.SCHEMA), lms_assignments.HAS_OLD_HISTORY)
 

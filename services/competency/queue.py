@@ -57,6 +57,7 @@ async def enqueue_people(connection: AsyncConnection, keys: Iterable[PersonKey])
 
 async def enqueue_reviews(connection: AsyncConnection, day: date) -> None:
     """Queue the people whose decisions may have changed by ``day`` without a new fact."""
+    await connection.execute(_ENQUEUE_UPGRADED)
     keys = [(row.vpd, row.person_id) for row in await connection.execute(_DUE_REVIEWS, {"day": day})]
     if keys:
         await enqueue_people(connection, keys)
@@ -128,6 +129,11 @@ _ENQUEUE: Final = text(
 )
 
 _ENQUEUE_PEOPLE: Final = build_bulk_insert(REDERIVE_QUEUE, ("vpd", "person_id"), on_conflict="ignore")
+
+_ENQUEUE_UPGRADED: Final = text(
+    "WITH taken AS (DELETE FROM competency.upgrade_queue RETURNING vpd, person_id) "
+    "INSERT INTO competency.again (vpd, person_id) SELECT * FROM taken ORDER BY 1, 2 ON CONFLICT DO NOTHING"
+)
 
 # The day is cleared when the person is derived, so that the queue is always locked before the people.
 _DUE_REVIEWS: Final = text("SELECT vpd, person_id FROM competency.people WHERE review_on <= :day")

@@ -22,6 +22,7 @@ from services.competency.schema import (
     SHARED_UPDATES,
     STAFF,
     SUPERSEDED_RECORDS,
+    UPGRADE_QUEUE,
     UPLOADS,
 )
 from shared.db.conditions import one_of
@@ -99,6 +100,9 @@ PERSONAL_DATA: Final = (
         "a queue entry to recalculate the person's training",
         "for a few seconds",
         by_person(REDERIVE_QUEUE),
+    ),
+    PersonalDataTable(
+        UPGRADE_QUEUE, "a note to recalculate the person's training", "until an upgrade ends", by_person(UPGRADE_QUEUE)
     ),
     PersonalDataTable(
         SHARED_UPDATES,

@@ -58,9 +58,16 @@ SHORT_BREAKS: Final = ChangedDefault(
     concerns=lambda trust: trust.accounts.suspend_on_termination and trust.accounts.reactivate_on_rehire,
 )
 
+SHORT_RECORDS_END: Final = ChangedDefault(
+    "short-records-end",
+    "0.5",
+    "Training that arrives from ESR with a Date To far short of its period follows on_removal after that day.",
+)
+
 CHANGED_DEFAULTS: Final[tuple[ChangedDefault, ...]] = (
     SITE_IDNUMBERS,
     SHORT_BREAKS,
+    SHORT_RECORDS_END,
 )
 
 

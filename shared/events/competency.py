@@ -132,6 +132,8 @@ class TrainingHistoryChanged(Event, frozen=True, kw_only=True):
     conflicts: tuple[TrainingConflict, ...] = ()
     esr_records: tuple[EsrRecord, ...] | None = None
     """ESR's records of each competence that the LMS has had to send. None under a built-in profile."""
+    left_over: tuple[LmsCompletion, ...] = ()
+    """The copies that the LMS still shows after ESR ended, corrected or removed them, with the LMS's own expiry."""
 
 
 class UnseenRecordDeleted(Event, frozen=True, kw_only=True):

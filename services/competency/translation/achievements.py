@@ -18,10 +18,10 @@ from services.competency.translation.acceptance import (
 from services.competency.translation.catalogue import Catalogue, Definition, version_family
 from services.competency.translation.decision import Decision, Verdict
 from services.competency.translation.lineage import Lineage
-from services.competency.translation.lms_records import LmsRecord
+from services.competency.translation.lms_records import CertificationDay, LmsRecord
 from services.competency.translation.provenance import NO_PROVENANCE, Provenance
 from services.competency.translation.training_records import Element
-from services.competency.translation.validity import determine_validity
+from services.competency.translation.validity import EARLY_RENEWAL_DAYS, determine_validity
 from shared.config.mappings import MappingRow
 from shared.facts import Fact
 from shared.lms.files.plausible import is_in_future
@@ -43,6 +43,8 @@ class PersonContext:
     """The competence and day of the training that the person's other records share."""
     refusals: Mapping[str, str]
     """The last item sent to ESR, by decision key, if ESR refused its content."""
+    lms_expiries: Mapping[CertificationDay, date | None]
+    """The expiry that the LMS shows for each completion. Empty unless the trust has ``SHORT_RECORDS_END``."""
 
     def is_refused(self, sent: Decision) -> bool:
         """Whether ESR refused a completion as the competence that it has now."""
@@ -111,6 +113,8 @@ class Achievement(msgspec.Struct, frozen=True, gc=False):
     is_outdated_copy: bool = False
     """Whether the LMS has since removed that completion, or given it another date, or it was recalled."""
     is_recalled: bool = False
+    outlasting_expiry: str = ""
+    """The LMS's expiry, if *Date To* is far short of both that and ESR's own period."""
 
     @property
     def is_accepted(self) -> bool:
@@ -134,12 +138,12 @@ class Achievement(msgspec.Struct, frozen=True, gc=False):
         return certified if certified != self.day and not self.is_copy else None
 
     def find_written_expiry(self) -> str:
-        """Return the expiry with which it was written to the LMS, if ESR has since set an earlier *Date To*."""
+        """Return the expiry with which it stands in the LMS, if ESR has an earlier *Date To*."""
         day, ends_on = self.day.isoformat(), self.element.date_to
         if ends_on is None or not self.previous:
             return ""
         written = [
-            copy.expires_on or date.max.isoformat()
+            max(copy.expires_on or date.max.isoformat(), self.outlasting_expiry)
             for decision in self.previous.values()
             for copy in decision.provenance.copies
             if copy.certification and copy.day == day
@@ -195,7 +199,22 @@ def build_achievement(
     achieved = Achievement(
         fact, element, definition, day, expiry, basis, rows, accepted, previous, is_copy, is_outdated_copy
     )
+    if outlasting := _find_outlasting_expiry(achieved, context):
+        achieved = replace(achieved, outlasting_expiry=outlasting.isoformat())
     return apply_recalls(achieved, context)
+
+
+def _find_outlasting_expiry(achieved: Achievement, context: PersonContext) -> date | None:
+    """A record that was already short when it was written has ended early too. Periods that merely differ have not."""
+    ends_on = achieved.element.date_to
+    if ends_on is None or not context.lms_expiries:
+        return None
+    shown = [context.lms_expiries.get((row.certification, achieved.day)) for row in achieved.rows]
+    in_lms = min(filter(None, shown), default=ends_on)
+    if (in_lms - ends_on).days <= EARLY_RENEWAL_DAYS:
+        return None
+    by_period = context.catalogue.esr_expiry(achieved.definition, achieved.day).day or ends_on
+    return in_lms if (by_period - ends_on).days > EARLY_RENEWAL_DAYS else None
 
 
 def apply_recalls(achieved: Achievement, context: PersonContext) -> Achievement:

@@ -1,5 +1,6 @@
 """Tracks the LMS's copies of an ESR achievement, and finds those that a correction has made wrong. No I/O."""
 
+from collections.abc import Mapping
 from datetime import date, timedelta
 from typing import Final
 
@@ -7,6 +8,7 @@ from msgspec.structs import replace
 
 from services.competency.renewal.esr_expiry import Expiry
 from services.competency.translation.achievements import Achievement, PersonContext
+from services.competency.translation.certification_status import NO_STATUS, CertificationStatus
 from services.competency.translation.decision import Decision
 from services.competency.translation.provenance import NO_PROVENANCE, LmsCopy, Provenance
 from shared.events import ConflictCode, TrainingCopy
@@ -58,6 +60,17 @@ def record_provenance(decision: Decision, achieved: Achievement, validity: Expir
         valid_until=valid_until if valid_until != decision.expires_on else "",
     )
     return replace(decision, provenance=provenance)
+
+
+def mark_left_over(completion: Decision, statuses: Mapping[str, CertificationStatus]) -> Decision:
+    """Mark a copy that no achievement stands behind any more. The LMS may still count it."""
+    provenance = completion.provenance
+    if (
+        not provenance.is_copy
+        or date.fromisoformat(provenance.day) in statuses.get(completion.certification, NO_STATUS).days
+    ):
+        return completion
+    return replace(completion, provenance=replace(provenance, is_left_over=True))
 
 
 def _describe_recalled_echo(achieved: Achievement) -> str:

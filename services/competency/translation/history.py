@@ -15,6 +15,7 @@ class TrainingHistory(msgspec.Struct, frozen=True, gc=False):
     removed: tuple[LmsCompletion, ...] = ()
     conflicts: tuple[TrainingConflict, ...] = ()
     esr_records: tuple[EsrRecord, ...] | None = None
+    left_over: tuple[LmsCompletion, ...] = ()
 
 
 def list_sent_competences(decisions: Iterable[Decision]) -> set[str]:
@@ -31,6 +32,7 @@ def summarise_history(decisions: Iterable[Decision], sent_competences: Collectio
     """Return the history for a person's active decisions, with ESR's records of ``sent_competences``."""
     completions: dict[tuple[str, str], LmsCompletion] = {}
     removed: set[LmsCompletion] = set()
+    left_over: set[LmsCompletion] = set()
     conflicts: set[TrainingConflict] = set()
     records: set[EsrRecord] = set()
     for decision in decisions:
@@ -46,6 +48,8 @@ def summarise_history(decisions: Iterable[Decision], sent_competences: Collectio
             code, message = provenance.conflict
             day = decision.achieved_on or provenance.day
             conflicts.add(TrainingConflict(code, decision.key, name, decision.competence_id, day, message))
+        if provenance.is_left_over:
+            left_over.add(LmsCompletion(name, provenance.day, provenance.lms_expiry))
         if not provenance.day or provenance.is_copy:
             continue
         if decision.verdict != "withdrawn":
@@ -59,4 +63,5 @@ def summarise_history(decisions: Iterable[Decision], sent_competences: Collectio
         tuple(sorted(removed)),
         tuple(sorted(conflicts)),
         tuple(sorted(records)) if sent_competences else None,
+        tuple(sorted(left_over)),
     )

@@ -66,6 +66,8 @@ class Provenance(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     """Whether the trust sends nothing with this basis at all."""
     is_doubted_late: bool = False
     """Whether it was published before it was doubted, so that ESR may have got it without an approval."""
+    is_left_over: bool = False
+    """Whether it is a copy of training that ESR has since ended, corrected or removed."""
     is_mapped: bool = False
     ignores_case: bool = False
     """Whether an unmapped completion may take a mapping with other capitals. Those of earlier releases may not."""

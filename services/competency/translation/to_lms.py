@@ -193,11 +193,11 @@ def _is_ended(
 
     ESR also ends a record when it is renewed. Its copy is then history, and stays.
     """
-    written_expiry = achieved.find_written_expiry()
-    if before is None or not written_expiry or not context.has_expired(achieved.expiry):
+    if before is None or not context.has_expired(achieved.expiry):
         return False
-    was_ended = (before.why, before.expires_on) == ("ended", decision.expires_on)
-    return was_ended or (written_expiry >= context.day.isoformat() and not is_renewed)
+    if (before.why, before.achieved_on, before.expires_on) == ("ended", decision.achieved_on, decision.expires_on):
+        return True
+    return achieved.find_written_expiry() >= context.day.isoformat() and not is_renewed
 
 
 def _is_final(before: Decision, decision: Decision, validity: Expiry) -> bool:

@@ -174,6 +174,7 @@ TRAINING_HISTORY: Final = _define_table(
     Column("completions", JSONB, nullable=False, comment="the LMS's own completions"),
     Column("removed", JSONB, nullable=False, comment="own completions that the LMS removed or re-dated"),
     Column("conflicts", JSONB, nullable=False),
+    _defaulted("left_over", JSONB, "[]"),
     Index("training_history_conflicts", "vpd", "person_id", postgresql_where=text("conflicts <> '[]'")),
 )
 """Each person's latest ``TrainingHistoryChanged``."""

@@ -207,3 +207,16 @@ def test_confidential_values_wait_until_their_field_is_hidden(trust, driver):
     trust.run_nights()
 
     assert sorted(trust.lms.fields(account(person))) == ["dob", "ninumber"]
+
+
+def test_expiry_that_esr_shortens_is_moodles_too_so_nothing_is_left_to_report(trust):
+    person, end = trust.employ(), trust.ago(-2)
+    element = trust.esr.add(person, FIRE, trust.ago(400))
+    trust.run_nights()
+
+    trust.esr.edit(element, date_to=end)
+    trust.run_nights()
+    assert trust.lms.record(account(person), "FIRE").expires_on == end
+
+    trust.run_nights()
+    assert trust.people_needing_attention() == set()

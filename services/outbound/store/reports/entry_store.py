@@ -140,8 +140,11 @@ SELECT d.vpd, 'delivery', left(md5(concat_ws('/', d.person_id, d.key, c.certific
 FROM (SELECT * FROM outbound.deliveries WHERE vpd {_OF_TRUSTS} AND {UNWANTED_IN_LMS}) d
 CROSS JOIN LATERAL jsonb_to_recordset({UNWANTED_COPIES}) AS c(certification text, completed_on text)
 CROSS JOIN LATERAL (SELECT COALESCE(NULLIF(c.certification, ''), d.key) AS reference) r
-WHERE COALESCE(CAST(NULLIF(d.content->>'expires_on', '') AS date) - CAST(d.content->>'achieved_on' AS date)
+WHERE (COALESCE(CAST(NULLIF(d.content->>'expires_on', '') AS date) - CAST(d.content->>'achieved_on' AS date)
         + CAST(NULLIF(c.completed_on, '') AS date) >= :day, true)
+    OR EXISTS (SELECT FROM outbound.training_history h, jsonb_array_elements(h.left_over) shown
+        WHERE h.vpd = d.vpd AND h.person_id = d.person_id AND shown->>'certification' = c.certification
+        AND shown->>'completed_on' = c.completed_on AND CAST(NULLIF(shown->>'expires_on', '') AS date) >= :day))
     AND NOT {IS_HANDED_OVER}
     AND NOT EXISTS (SELECT FROM outbound.deliveries n WHERE n.vpd = d.vpd AND n.person_id = d.person_id
         AND {IS_LIVE.format(row="n")} AND n.kind = 'certification' AND n.content->>'certification' = c.certification
@@ -155,7 +158,8 @@ WHERE COALESCE(CAST(NULLIF(d.content->>'expires_on', '') AS date) - CAST(d.conte
 """
 """Copies that stayed, unless they have expired, are outdated or still wanted, or were seen to be gone.
 
-A copy is taken to be valid for as long as the delivery's latest content.
+A copy is taken to be valid for as long as the delivery's latest content, or longer if the LMS says so. Totara
+calculates its own expiry, so it does not follow one that ESR has shortened.
 """
 
 _IS_WORKLIST_MATTER: Final = f"""EXISTS (
