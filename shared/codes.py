@@ -80,7 +80,10 @@ class LmsCode(Code):
     L102 = (
         "L102",
         "the user's ID number is not in the format '<trust>-<person ID>' for this trust",
-        "Check the account's ID number in the LMS, or discard the record if the person is not in ESR.",
+        (
+            "Check the account's ID number in the LMS, or discard the record if the person is not in ESR. For employee "
+            "numbers, see docs/lms-files.md."
+        ),
     )
     L103 = (
         "L103",
@@ -98,7 +101,7 @@ class LmsCode(Code):
     L105 = (
         "L105",
         "a field is unknown, is not text, or conflicts with another field",
-        "Send each field in docs/lms-files.md as text, with either user_idnumber or person_id. Then try again.",
+        "Send each field in docs/lms-files.md as text, with one of user_idnumber, person_id and employee_number.",
     )
     L106 = (
         "L106",
@@ -130,6 +133,16 @@ class LmsCode(Code):
             "Check the year and correct the date, then replay the record. If the bridge read it from the LMS, correct "
             "it there and discard the record."
         ),
+    )
+    L111 = (
+        "L111",
+        "the value is not an employee number",
+        "Correct it in the LMS and send the row again. Then discard the record.",
+    )
+    L112 = (
+        "L112",
+        "the employee number may be another trust's, because the site is shared",
+        "Export the account's key instead. If the person is this trust's, you can replay the record.",
     )
     L201 = (
         "L201",

@@ -17,6 +17,8 @@ from services.competency.closing.reports import save_reports
 from services.competency.comparison.comparer import FullFileComparer
 from services.competency.compliance import store as compliance
 from services.competency.deriver import DecisionDeriver, Mappings
+from services.competency.employee_numbers.joining import join_batch, join_waiting
+from services.competency.employee_numbers.store import HAS_NEW_HOLDERS, remember_changes
 from services.competency.lms_assignments import store as lms_assignments
 from services.competency.mappings.commands import MappingCommands
 from services.competency.record_parsing import (
@@ -45,6 +47,7 @@ from shared.events import Cause
 from shared.events.terms import NO_CAUSE
 from shared.facts import Fact
 from shared.messaging.message import Message
+from shared.platform.erasure.screening import ERASED_OUTCOME
 from shared.records import Batch, Record
 
 if TYPE_CHECKING:
@@ -62,6 +65,7 @@ _HAS_DUE: Final = any_of(
     has_rows("competency.shared_updates"),
     has_rows("competency.mapping_state", "next_on <= :today"),
     has_rows("competency.again"),
+    HAS_NEW_HOLDERS,
 )
 _HAS_REVIEWS: Final = any_of(
     has_rows("competency.people", "review_on <= :today"),
@@ -97,6 +101,7 @@ class CompetencyHandlers:
         batch = records.sort_out(messages, partial(parse_fact, today=self._work.clock.today()), parse_deletion)
         drop_repeated_definitions(batch)
         add_named_deletions(batch)
+        erased = await join_batch(self._work, batch)
         stored = await self._facts.commit(self._work.engine, batch, queue.enqueue_people, store.remember_names)
         for vpd in sorted({fact.vpd for _, fact in batch.facts if fact.entity == "competence"}):
             await self.mapping_commands.draft_successors(vpd)
@@ -105,6 +110,8 @@ class CompetencyHandlers:
                 uow.set_record_outcome(record.message, result.fate)
             for record, _ in batch.deletions:
                 uow.set_record_outcome(record.message, Fate.APPLIED)
+            for record in erased:
+                uow.set_record_outcome(record.message, ERASED_OUTCOME)
             changed_facts = await select_changed_facts(uow.connection, self._work.ledger, batch, stored)
             mappings = await self.deriver.lock_mappings(uow, _trusts(batch))
             await self.deriver.derive_people(
@@ -139,6 +146,7 @@ class CompetencyHandlers:
         if people:
             async with self._work.engine.begin() as connection:
                 await store.upsert_people(connection, people)
+                await remember_changes(connection, [item for item in received if isinstance(item, events.PersonEvent)])
                 await compliance.upsert_staff(connection, {key: event.person for key, event in people.items()})
         if confirmations := esr_confirmations.filter_confirmations(received):
             async with self._work.engine.begin() as connection:
@@ -175,7 +183,9 @@ class CompetencyHandlers:
             self._to_configure.clear()
         today = self._work.clock.today()
         async with self._work.reading() as connection:
-            holds = await check_conditions(connection, (_HAS_DUE, _HAS_REVIEWS), self._work.clock.now())
+            holds = await check_conditions(
+                connection, (_HAS_DUE, _HAS_REVIEWS, HAS_NEW_HOLDERS), self._work.clock.now()
+            )
         is_new_day = self._reviewed_on != today
         has_reviews = is_new_day and holds[_HAS_REVIEWS]
         if has_reviews:
@@ -185,6 +195,7 @@ class CompetencyHandlers:
             self._to_configure |= self.mapping_commands.with_refused_edit
         if not (has_reviews or holds[_HAS_DUE]):
             return configured
+        joined = await join_waiting(self._work, self.deriver) if holds[HAS_NEW_HOLDERS] else 0
         await self._queue_shared_updates()
         async with self._work.reading() as connection:
             trusts = [
@@ -198,7 +209,7 @@ class CompetencyHandlers:
                 mappings = await self.deriver.lock_mappings(uow, {vpd for vpd, _ in waiting})
                 taken = await queue.claim(uow.connection, waiting)
                 await self.deriver.derive_people(uow, mappings, dict.fromkeys(taken, NO_CAUSE))
-        return configured + len(trusts) + len(waiting)
+        return configured + joined + len(trusts) + len(waiting)
 
     async def prune(self, vpd: str) -> None:
         """Delete data that a trust no longer needs."""

@@ -20,6 +20,7 @@ from sqlalchemy import (
 )
 from sqlalchemy.dialects.postgresql import ARRAY, JSONB
 
+from shared.common.number_references import PREFIX
 from shared.db import tables
 
 SCHEMA: Final = "competency"
@@ -33,6 +34,8 @@ Index(
     FACTS.c.vpd,
     postgresql_where=text("entity = 'competency_element' AND data ->> 'competency_type' = 'REQUIREMENT'"),
 )
+AWAITS_HOLDER: Final = f"starts_with(owner, '{PREFIX}')"
+Index("facts_by_number", FACTS.c.vpd, FACTS.c.owner, postgresql_where=text(AWAITS_HOLDER))
 DELETIONS: Final = tables.deletions(METADATA)
 NIGHTS: Final = tables.nights(METADATA)
 NIGHT_RUNS: Final = tables.night_runs(METADATA)
@@ -209,6 +212,15 @@ UNMAPPED_COMPETENCES: Final = Table(
     Column("name", Text, primary_key=True, comment="a competence of which it was told once that no mapping covers it"),
 )
 
+NUMBER_HASH: Final = "md5(ltrim(employee_number, '0'))"
+
+FORMER_NUMBERS: Final = Table(
+    "former_numbers",
+    METADATA,
+    *(Column(name, Text, primary_key=True) for name in ("vpd", "digest", "person_id", "erased_as")),
+)
+"""Hashes of replaced employee numbers. An erased person's have no ``person_id``, but its hash in ``erased_as``."""
+
 STAFF: Final = Table(
     "staff",
     METADATA,
@@ -231,6 +243,7 @@ STAFF: Final = Table(
     Column("starts_on", Date),
     Column("organisation_ids", ARRAY(Text)),
     Column("expected_traits", ARRAY(Text), nullable=False, server_default="{}"),
+    Index("staff_by_number", text(NUMBER_HASH)),
 )
 
 ORGANISATIONS: Final = Table(

@@ -5,6 +5,7 @@ from typing import Final
 from sqlalchemy import ColumnElement, select
 
 from services.competency import store
+from services.competency.employee_numbers.store import mark_erased
 from services.competency.lms_assignments.store import HISTORY_DAYS
 from services.competency.schema import (
     ANSWERS,
@@ -13,6 +14,7 @@ from services.competency.schema import (
     DIFFERENCES,
     EXEMPTIONS,
     FACTS,
+    FORMER_NUMBERS,
     HOLDINGS,
     LMS_ASSIGNMENTS,
     MONTH_PEOPLE,
@@ -58,6 +60,9 @@ PERSONAL_DATA: Final = (
     ),
     PersonalDataTable(
         STAFF, "details that determine which training the person needs", KEPT_WHILE_CURRENT, _matches_person
+    ),
+    PersonalDataTable(
+        FORMER_NUMBERS, "hashes of earlier employee numbers", KEPT_INDEFINITELY, by_person(FORMER_NUMBERS)
     ),
     PersonalDataTable(
         HOLDINGS, "the person's achievements and their expiry dates", KEPT_WHILE_CURRENT, by_person(HOLDINGS)
@@ -123,4 +128,5 @@ async def erase_people(uow: UnitOfWork, subject: DataSubject, delete_rows: Delet
     )
     for version in await uow.connection.scalars(parked):
         uow.set_outcome(subject.vpd, version["file"], version["line"], ERASED_OUTCOME)
+    await mark_erased(uow.connection, subject)
     await delete_rows(subject)

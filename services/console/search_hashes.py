@@ -12,6 +12,7 @@ from typing import Any, Final
 
 import msgspec
 
+from shared.common.number_references import list_spellings
 from shared.esr.specification.layout import ANSWER_STREAM, FEED_STREAM
 from shared.messaging.message import Message
 
@@ -62,7 +63,7 @@ def _iter_staff_numbers(data: Any, depth: int) -> Iterator[str]:  # noqa: ANN401
     if isinstance(data, Mapping) and depth:
         for name, value in data.items():
             if name in STAFF_NUMBER_FIELDS and isinstance(value, str) and value.strip():
-                yield value
+                yield from list_spellings(value) or (value,)
             else:
                 yield from _iter_staff_numbers(value, depth - 1)
     elif isinstance(data, list) and depth:

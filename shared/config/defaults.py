@@ -61,7 +61,7 @@ SHORT_BREAKS: Final = ChangedDefault(
 SHORT_RECORDS_END: Final = ChangedDefault(
     "short-records-end",
     "0.5",
-    "Training that arrives from ESR with a Date To far short of its period follows on_removal after that day.",
+    "training that arrives with a Date To far short of its period follows on_removal then (docs/corrections.md)",
 )
 
 CHANGED_DEFAULTS: Final[tuple[ChangedDefault, ...]] = (

@@ -4,7 +4,7 @@ A report that merely stops showing a completion removes nothing: that is also wh
 LMS look like. Only an explicit removal or withdrawal does.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from datetime import date, timedelta
 from typing import Final
@@ -20,6 +20,9 @@ CertificationDay = tuple[str, date]
 
 REJECTED: Final = "rejected"
 """The key that marks the fact of a removal or withdrawal which an operator has rejected."""
+
+NAMED_AS: Final = "named_as"
+"""The key that tells apart a person's report rows under each employee number, and under their account's key."""
 
 _NO_ORDER: Final = (-1, -1)
 
@@ -77,6 +80,7 @@ def read_lms_records(facts: Iterable[Fact], today: date | None = None) -> LmsRec
     if not by_key and not rows:
         return records
     rows.sort(key=lambda pair: pair[0].version.order)
+    rows = list(_skip_renamed(rows))
     records.rows.extend((fact.version, row) for fact, row in rows if row.status != "removed")
     _undo_rejected_withdrawals(by_key)
     records.removed.extend(_merge_rows(by_key, rows, today))
@@ -101,6 +105,17 @@ def find_removal_facts(facts: Iterable[Fact], day: CertificationDay) -> list[Fac
         for record in (*records.removed, *records.withdrawals)
         if (record.completion.certification_idnumber.lower(), record.day) == (day[0].lower(), day[1])
     ]
+
+
+def _skip_renamed(rows: Iterable[tuple[Fact, ReportRow]]) -> Iterator[tuple[Fact, ReportRow]]:
+    """Leave out that a row has gone if the report has it under another ID number, as after an applicant's hire."""
+    names: dict[str, str] = {}
+    for fact, row in rows:
+        name = fact.data.get(NAMED_AS, "")
+        if row.status not in ("gone", "history", "removed"):
+            names[row.certification_idnumber] = name
+        if row.status != "gone" or names.get(row.certification_idnumber, name) == name:
+            yield fact, row
 
 
 def _undo_rejected_withdrawals(by_key: dict[str, LmsRecord]) -> None:

@@ -13,6 +13,7 @@ from services.console import store
 from services.console.schema import ACTIONS, AUDIT_EVENTS, EDITS, ITEMS, LETTERS, SCHEMA, STAFF
 from services.console.search_hashes import hash_staff_number
 from shared.accounting import MAX_REVISION, LineFate
+from shared.common.number_references import list_spellings
 from shared.db.conditions import one_of
 from shared.db.ledger import OutcomeLedger
 from shared.messaging.message import Message
@@ -53,6 +54,8 @@ def _is_about(message: Message, person_ids: Collection[str], numbers: Collection
     """The hashes alone cannot tell, because one person's ID may be another's employee number."""
     fields = rules.read_fields(message)
     if rules.get_owner(message.vpd, message.type, fields).strip().lower() in person_ids:
+        return True
+    if not list_spellings(fields.get("user_idnumber", "")).isdisjoint(numbers):
         return True
     return not message.type.startswith("non_staff.") and any(fields.get(name) in numbers for name in _NUMBER_FIELDS)
 

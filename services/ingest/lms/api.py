@@ -51,7 +51,9 @@ _BODY: Final[dict[str, Any]] = {
                             "items": {
                                 "type": "object",
                                 "required": [name for name in MANDATORY if name != "user_idnumber"],
-                                "properties": dict.fromkeys((*FIELDS, WITHDRAWN, "person_id"), _TEXT),
+                                "properties": dict.fromkeys(
+                                    (*FIELDS, WITHDRAWN, "person_id", "employee_number"), _TEXT
+                                ),
                             },
                         }
                     },

@@ -13,6 +13,7 @@ import msgspec
 from services.ingest.domain import HTTP_BATCH_PREFIX
 from services.ingest.lms.neighbours import is_neighbours_account
 from shared.codes import LmsCode
+from shared.common.number_references import make_reference
 from shared.formats.parsing.dates import MonthFirstDetector
 from shared.formats.parsing.text import BYTE_ORDER_MARKS, decode_text
 from shared.lms.files import FIELDS, WITHDRAWN, LmsProfile, RowParser, native_profile
@@ -22,7 +23,7 @@ MAX_BATCH_RECORDS: Final = 5000
 
 _MAX_FIELD_NAME_CHARS: Final = 64
 _MAX_REFERENCE_CHARS: Final = 255
-_FIELD_NAMES: Final = frozenset({*FIELDS, WITHDRAWN, "person_id"})
+_FIELD_NAMES: Final = frozenset({*FIELDS, WITHDRAWN, "person_id", "employee_number"})
 
 
 class BatchFault(msgspec.Struct, frozen=True):
@@ -148,18 +149,30 @@ def _read_item(parser: RowParser, vpd: str, index: int, item: object) -> tuple[d
         if value is not None and (name not in _FIELD_NAMES or not isinstance(value, str))
     ]
     values = {name: value for name, value in item.items() if name in _FIELD_NAMES and isinstance(value, str)}
-    person_id = values.pop("person_id", "").strip()
-    if person_id and values.get("user_idnumber", "").strip():
-        text = "provide user_idnumber or person_id, not both"
-        faults.append(BatchFault(index, "person_id", LmsCode.L105, text))
-    elif person_id:
-        values["user_idnumber"] = f"{vpd}-{person_id}"
+    faults += _name_person(values, vpd, index)
     fields, errors = parser.parse(values)
-    reported = {"user_idnumber" if fault.field == "person_id" else fault.field for fault in faults}
+    reported = {"user_idnumber" if fault.field in ("person_id", "employee_number") else fault.field for fault in faults}
     faults += [
         BatchFault(index, error.field, error.code, error.text) for error in errors if error.field not in reported
     ]
     return fields, faults
+
+
+def _name_person(values: dict[str, str], vpd: str, index: int) -> list[BatchFault]:
+    """Replace an item's person ID or employee number by ``user_idnumber``."""
+    person_id = values.pop("person_id", "").strip()
+    number = values.pop("employee_number", "").strip()
+    idnumber = values.get("user_idnumber", "").strip()
+    if person_id and idnumber:
+        return [BatchFault(index, "person_id", LmsCode.L105, "provide user_idnumber or person_id, not both")]
+    if number and (person_id or idnumber):
+        return [BatchFault(index, "employee_number", LmsCode.L105, "provide employee_number or an ID, not both")]
+    reference = make_reference(number)
+    if number and not reference:
+        return [BatchFault(index, "employee_number", LmsCode.L111, LmsCode.L111.meaning)]
+    if person_id or reference:
+        values["user_idnumber"] = f"{vpd}-{person_id or reference}"
+    return []
 
 
 def to_csv_bytes(columns: Sequence[str], items: Sequence[Mapping[str, str]]) -> bytes:

@@ -12,6 +12,9 @@ from services.ingest.domain import original_name
 from services.ingest.lms.neighbours import is_neighbours_account
 from services.ingest.source import FileCheckResult, FileOffset, PersonMention, ReportRowKey, SnapshotReport, SourceLine
 from shared.accounting import Fate
+from shared.codes import LmsCode
+from shared.common.number_references import PREFIX, hide_number
+from shared.esr.faults import Fault
 from shared.lms.files import (
     HISTORY,
     REMOVED,
@@ -89,12 +92,15 @@ class LmsFileSource:
                 # Its faults are that trust's to fix. It has no key, so it takes no part in comparing reports.
                 yield SourceLine(row.line, kind, {}, after, ignored=Fate.IGNORED_NOT_USED)
                 continue
+            faults = row.faults
+            if self._neighbours and PREFIX in row.fields.get("user_idnumber", ""):
+                faults += (Fault(LmsCode.L112, row.line, "user_idnumber", LmsCode.L112.meaning),)
             yield SourceLine(
                 line=row.line,
                 type=kind,
                 fields=row.fields,
                 after=after,
-                faults=row.faults,
+                faults=faults,
                 ignored=Fate.IGNORED_NOT_USED if row.ignored else None,
                 key=_row_key(profile, row.fields) if _is_report(profile) else None,
             )
@@ -122,7 +128,7 @@ def _row_key(profile: LmsProfile, fields: Mapping[str, str]) -> ReportRowKey | N
     A report's history may hold one completion with more than one expiry. In a status file, a completion and its removal
     share a key, so that a completion that is removed and then entered again does not count as unchanged.
     """
-    parts = [fields.get("user_idnumber", ""), fields.get("certification_idnumber", "")]
+    parts = [hide_number(fields.get("user_idnumber", "")), fields.get("certification_idnumber", "")]
     if profile.subject == SUBJECTS["standings"] and fields.get("status") in (HISTORY, REMOVED):
         parts.append(fields.get("completed_at", "")[: len("YYYY-MM-DD")])
     elif fields.get("status") == HISTORY:

@@ -10,7 +10,7 @@ from shared.codes import LmsCode
 from shared.common.atomic_files import MOST_BYTES
 from shared.formats.parsing.code_pages import CODE_PAGE_NAMES, WINDOWS
 from shared.formats.parsing.dates import is_serial
-from shared.formats.parsing.headings import HeadingMatch, Headings, column_letters
+from shared.formats.parsing.headings import HeadingMatch, Headings, column_letters, fold_heading
 from shared.formats.parsing.rows import Row, TextFormat, UnreadableFileError, detect_code_page, read_rows
 from shared.formats.parsing.titles import MAX_FOOTNOTE_CELLS, find_data_among_titles, is_footnote
 from shared.formats.parsing.utf16 import as_utf_8
@@ -79,6 +79,10 @@ class Table:
     def unknown_columns(self) -> dict[int, str]:
         """The headings of the columns that are not read, by index."""
         return {index: heading for index, heading in enumerate(self._head.cells) if index not in self._known}
+
+    def uses_alias(self, name: str) -> bool:
+        """Whether a column was found under one of its other headings."""
+        return fold_heading(self._head.cells[self.columns[name]]) != fold_heading(name)
 
     def name_columns(self, indexes: Sequence[int]) -> str:
         """Return the columns' letters and headings, for a message."""

@@ -32,7 +32,10 @@ STATUS_PROFILE_NAME: Final = "totara-standings"
 """The name of the profile for statuses from the Totara plugin."""
 
 Requirement = Literal["value", "column", "nothing"]
-PersonForm = Literal["vpd-person_id", "person_id"]
+PersonForm = Literal["vpd-person_id", "person_id", "employee_number"]
+
+NUMBER_HEADINGS: Final = ("employee_number", "Employee No")
+"""A file may have one of these columns in place of ``user_idnumber``."""
 
 _ENCODINGS: Final = ("utf-8", "iso-8859-1", "windows-1252")
 """Encodings in which line endings are unambiguous single bytes, so lines can be split before decoding."""
@@ -65,6 +68,11 @@ class Field:
     derived: bool = False
     needed: Requirement = "column"
     aliases: tuple[str, ...] = ()
+
+    @property
+    def may_be_number(self) -> bool:
+        """Whether ``NUMBER_HEADINGS`` may replace its column. A profile with its own headings says what they hold."""
+        return self.name == self.header == "user_idnumber" and not self.aliases
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,7 +108,7 @@ class LmsProfile:
             Heading(
                 column.header,
                 column.needed != "nothing",
-                column.aliases,
+                NUMBER_HEADINGS if column.may_be_number else column.aliases,
                 rejects_similar=column.name not in PLACEMENT_FIELDS,
                 is_date=column.name in self.subject.times,
             )

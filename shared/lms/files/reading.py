@@ -1,6 +1,7 @@
 """Reads rows as completions with normalised field names and validation errors."""
 
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from datetime import date
 from pathlib import Path
 
@@ -113,9 +114,11 @@ def read_completions(
     ``position`` counts completions from 1. Raises UnreadableFileError if the structure is invalid after all; OSError
     propagates.
     """
-    parser = create_row_parser(profile, vpd, today)
     with path.open("rb") as file:
         table = open_table(file, profile.headings, profile)
+        if any(field.may_be_number and table.uses_alias(field.header) for field in profile.fields):
+            profile = replace(profile, person="employee_number")
+        parser = create_row_parser(profile, vpd, today)
         column_indexes = [
             (field.name, table.columns[field.header]) for field in profile.fields if field.header in table.columns
         ]

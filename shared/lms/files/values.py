@@ -1,11 +1,13 @@
 """Parses the values in a completion file's rows: text, person IDs and dates."""
 
 import hashlib
+import re
 from collections.abc import Iterator, Mapping
 from datetime import date
 from typing import Final
 
 from shared.codes import Code, LmsCode
+from shared.common.number_references import make_reference
 from shared.esr.faults import RecordCode
 from shared.formats.parsing.cell_errors import CELL_ERROR, restore_whole_number
 from shared.formats.parsing.unicode import normalise_typography
@@ -17,6 +19,9 @@ from shared.lms.files.times import create_date_parsers
 
 _WITHDRAWN_VALUES: Final = {"yes": "yes", "true": "yes", "1": "yes", "no": "", "false": "", "0": ""}
 """Accepted values of ``withdrawn``, in any case. The field is dropped if the completion is not withdrawn."""
+
+_KEY: Final = re.compile(r"[0-9]{3,4}-(N-.+|[0-9]{4,})")
+"""An account's key, which people without an employee number have. No assignment number has so long a suffix."""
 
 _DERIVED_FROM: Final = ("user_idnumber", "certification_idnumber", "completed_at")
 
@@ -108,6 +113,12 @@ class RowParser:
         if self._profile.person == "person_id":
             idnumber = restore_whole_number(idnumber)
             fields["user_idnumber"] = f"{self._vpd}-{idnumber}" if self._vpd else idnumber
+            return
+        if self._profile.person == "employee_number" and not _KEY.fullmatch(idnumber):
+            if reference := make_reference(idnumber):
+                fields["user_idnumber"] = f"{self._vpd}-{reference}"
+            else:
+                errors.append(FieldError(LmsCode.L111, "user_idnumber", f"user_idnumber: {LmsCode.L111.meaning}"))
             return
         vpd, _, person_id = idnumber.partition("-")
         if not person_id or (vpd != self._vpd if self._vpd else not vpd):

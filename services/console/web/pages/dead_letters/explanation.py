@@ -10,6 +10,7 @@ import msgspec
 from services.console.dead_letters import wording
 from services.console.dead_letters.validation import RecordFinding
 from shared.codes import LmsCode
+from shared.common.number_references import PREFIX
 from shared.esr.faults import RecordCode
 from shared.events import NON_STAFF_PREFIX
 from shared.formats.cstf import format_competence_name
@@ -107,6 +108,8 @@ def _find_person_id(message: Message, fields: Mapping[str, str]) -> str:
     if message.type.startswith("non_staff.") and "reference" in fields:
         return NON_STAFF_PREFIX + fields["reference"]
     idnumber, prefix = fields.get("user_idnumber", ""), f"{message.vpd}-"
+    if PREFIX in idnumber:
+        return ""
     # Without the prefix it is another system's number, which may equal an unrelated person's ID.
     return fields.get("person_id", "").strip() or (idnumber.removeprefix(prefix) if idnumber.startswith(prefix) else "")
 

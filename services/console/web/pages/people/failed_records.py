@@ -10,6 +10,7 @@ from services.console.dead_letters.views import decode_fields
 from services.console.schema import LETTERS, STAFF
 from services.console.search_hashes import hash_staff_number
 from services.console.web.pages.people.reasons import FailedRecord
+from shared.common.number_references import list_spellings
 from shared.contracts.people import PersonProfile
 
 MAX_FAILED_RECORDS: Final = 100
@@ -32,7 +33,7 @@ async def load_failed_records(connection: AsyncConnection, vpd: str, person: Per
         fields = decode_fields(store.decode_current(row))
         owner = str(fields.get("person_id") or fields.get("user_idnumber") or "").strip().removeprefix(f"{vpd}-")
         # One person's employee number can be another's person ID.
-        if owner and owner not in person.person_ids:
+        if owner and owner not in person.person_ids and person.employee_number not in list_spellings(owner):
             continue
         references = frozenset(str(fields[name]) for name in _TRAINING_FIELDS if fields.get(name))
         failed.append(FailedRecord(row.id, row.code, any(name in fields for name in _TRAINING_FIELDS), references))

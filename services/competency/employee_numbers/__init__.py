@@ -1,0 +1,1 @@
+"""Gives training to the people whom an LMS names by employee number."""
