@@ -1210,8 +1210,8 @@ class IssueKind(StrEnum):
     ACCOUNT_UPDATES = Declaration(
         "account-updates",
         since="0.4.0",
-        meaning="one field would be changed or emptied in unusually many accounts",
-        advice="Check ESR's last file and any change to the settings. Then approve or reject the updates.",
+        meaning="one field would be changed or emptied in unusually many accounts, or ID numbers do not match ESR's",
+        advice="Look at the values. For many, check ESR's last file and the settings. Then approve or reject them.",
         page="guards",
         command=Command("approvals list"),
         alert=Alert("AccountUpdatesHeld", after="15m"),
@@ -1220,6 +1220,9 @@ class IssueKind(StrEnum):
         [A mass update](approvals.md#surges) of accounts is on hold. Their other fields are kept up to date. See the
         values with `esrbridge approvals show TARGET account-updates --reveal`. If they are wrong, reject them, and
         correct ESR, the profile or `accounts.fields`.
+
+        The group `idnumber unmatched` has [accounts that your own import cannot
+        match](own-import.md#correct-existing-accounts). They may have no job and no training until you approve.
         """,
     )
     JOB_UPDATES = Declaration(

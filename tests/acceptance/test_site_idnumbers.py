@@ -135,3 +135,36 @@ def test_plan_shows_the_convention_and_its_exceptions(trust):
     assert trust.lms.account(read_number(trust, starter))
     assert trust.lms.account("typed")
     assert list_held(trust) == {odd}
+
+    trust.run("rollback", "--stage", "accounts", "--why", "not yet", "--json", code=None)
+    assert trust.lms.account(read_number(trust, starter)).suspended
+
+
+def test_restore_from_before_the_hire_is_repaired(trust):
+    establish(trust)
+    applicant = trust.esr.add_applicant(trust.first_day)
+    trust.run_nights()
+    backup = trust.lms.back_up()
+    trust.esr.hire(applicant)
+    lost = trust.employ()
+    trust.run_nights()
+
+    trust.lms.restore(backup)
+    trust.run_nights()
+
+    assert all(trust.lms.account(read_number(trust, person)) for person in (applicant, lost))
+    assert (trust.people_needing_attention(), list_held(trust)) == (set(), set())
+
+
+def test_corrected_idnumber_can_be_put_back(trust):
+    person, *_ = establish(trust)
+    trust.run_nights()
+    trust.lms.edit_account(read_number(trust, person), idnumber="typed")
+    trust.run_nights()
+    decide(trust, "approve", person)
+    trust.run_nights()
+    assert trust.lms.account("typed") is None
+
+    trust.run("reconciliation undo", person, "--why", "payroll needs it")
+    trust.run_nights(2)
+    assert trust.lms.account("typed")

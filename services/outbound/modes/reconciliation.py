@@ -57,6 +57,8 @@ _NEEDS_FRESH_READ: Final = (
 )
 """Learners and administrators work during the read, so the LMS's feed can be ahead of it."""
 
+_OBSERVED_VALUES: Final = ("own_idnumber", "is_imported", "awaits_idnumber")
+
 _CONDITIONS: Final = (
     pending.HAS_DIFFERENCES,
     pending.HAS_ACCEPTANCES,
@@ -256,7 +258,7 @@ class Reconciler(SyncWorker):
         for row in rows:
             tally.add(row.person, get_site_idnumber(row))
             if row.seen and row.is_refreshed:
-                changed[row.person_id] = {"own_idnumber": row.seen.own_idnumber, "is_imported": row.seen.is_imported}
+                changed[row.person_id] = {name: getattr(row.seen, name) for name in _OBSERVED_VALUES}
         if changed:
             async with self._work.engine.begin() as connection:
                 await account_store.apply(connection, self._vpd, Transition.OBSERVE, changed)

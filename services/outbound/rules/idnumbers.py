@@ -83,7 +83,12 @@ def observe_idnumber(trust: TrustConfig, row: AccountRow, observed: Candidate | 
     if not may_keep(trust, row, observed.lms_idnumber, is_imported=was_imported):
         return row
     seen = replace(last, own_idnumber=observed.own_idnumber, is_imported=is_imported)
-    return replace(row, seen=seen, is_refreshed=True)
+    # A restore brings back the key, and a merge in the LMS moves the link to an account that may have no idnumber.
+    is_merged = observed.lms_id != last.lms_id and not observed.lms_idnumber
+    is_restored = observed.own_idnumber is None and not row.drift
+    if (is_merged or is_restored) and last.own_idnumber == build_site_idnumber(trust, row):
+        seen = replace(seen, awaits_idnumber=True)
+    return replace(row, seen=replace(seen, lms_id=observed.lms_id), is_refreshed=True)
 
 
 def may_keep(trust: TrustConfig, row: AccountRow, idnumber: str, *, is_imported: bool) -> bool:

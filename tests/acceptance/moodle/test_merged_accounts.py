@@ -1,5 +1,6 @@
 """An administrator merges two accounts in Moodle, and keeps the older one."""
 
+from tests.acceptance.established import establish, read_number
 from tests.acceptance.trust import FIRE, account
 
 
@@ -21,6 +22,19 @@ def test_account_that_a_merge_closed_gives_up_its_address(trust):
     trust.lms.merge_accounts(newer.id, older_id)
 
     assert_is_merged(trust, person, older_id, newer)
+
+
+def test_account_that_a_merge_closed_gives_up_the_employee_number(trust):
+    establish(trust)
+    older_id = trust.lms.add_account("", username=f"old{trust.vpd}", email=f"old{trust.vpd}@home.example")
+    person = trust.employ()
+    trust.run_nights()
+    newer = trust.lms.account(read_number(trust, person))
+
+    trust.lms.merge_accounts(newer.id, older_id)
+
+    assert_is_merged(trust, person, older_id, newer)
+    assert trust.lms.account(older_id).idnumber == newer.idnumber
 
 
 def test_accounts_of_two_records_are_merged_in_moodle_and_in_the_bridge(trust):
