@@ -4,6 +4,7 @@ All state is in one SQLite file. ``settings`` holds the administrator's options 
 """
 
 import secrets
+import sqlite3
 import threading
 import time
 from collections import deque
@@ -50,6 +51,9 @@ class SandboxTotara(TotaraCompletionEditor):
                 "totara_job_delete_job_assignment": self._delete_job,
             },
         )
+
+    def _follow_assignment(self, db: sqlite3.Connection, userid: int, certifid: int, now: int) -> None:
+        self.plugin.follow_assignment(db, userid, certifid, now)
 
     # The API
 

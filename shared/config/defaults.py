@@ -64,9 +64,18 @@ SHORT_RECORDS_END: Final = ChangedDefault(
     "training that arrives with a Date To far short of its period follows on_removal then (docs/corrections.md)",
 )
 
+TOTARA_RENEWALS: Final = ChangedDefault(
+    "totara-renewals",
+    "0.5",
+    "with plugin 7.0, a class or course before the renewal window, even a past one, renews the certification in Totara "
+    "and ESR, and ESR's expired training is not overdue for someone who was never assigned (docs/lms-totara.md)",
+    concerns=lambda trust: trust.lms.learning_driver == "totara-plugin",
+)
+
 CHANGED_DEFAULTS: Final[tuple[ChangedDefault, ...]] = (
     SITE_IDNUMBERS,
     SHORT_BREAKS,
+    TOTARA_RENEWALS,
     SHORT_RECORDS_END,
 )
 

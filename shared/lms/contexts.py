@@ -62,6 +62,8 @@ class WriterContext(Generic[SettingsT]):
     """Whether the trust has job assignments written, which a driver may need more rights for."""
     clients: dict[str, object] = field(default_factory=dict)
     """The clients that the trust's writers share, under names that their product chooses."""
+    renews: bool = False
+    """Whether the trust needs a plugin that counts training which the LMS ignores."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,3 +83,5 @@ class ReaderContext(Generic[SettingsT]):
     """False while a release that ignores a completion's basis runs. The plugin reports it afterwards."""
     assignments: AssignmentStore | None = None
     """None if assignments are not to be read."""
+    renews: bool = False
+    """Whether a plugin that must be asked is to count training which the LMS ignores."""

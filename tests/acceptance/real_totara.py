@@ -144,6 +144,9 @@ class RealSite(RealProduct, Site):
     def delete_account(self, idnumber, days_ago=0):
         self.act("delete_account", user=idnumber, seconds=days_ago * 86_400)
 
+    def study(self, idnumber, certification, day, route):
+        self.act("study", user=idnumber, certification=certification, time=to_timestamp(day), route=route)
+
     def complete_course(self, idnumber, certification, day, route):
         self.act("complete_course", user=idnumber, certification=certification, time=to_timestamp(day), route=route)
 

@@ -143,9 +143,12 @@ class SimulatedSite(Site):
             timemodified=self.totara._now() - days_ago * 86_400,
         )
 
+    def study(self, idnumber, certification, day, route):
+        self.totara.learner_studies(self._username(idnumber), certification, to_timestamp(day), route)
+
     def complete_course(self, idnumber, certification, day, route):
-        if self.totara.learner_completes(self._username(idnumber), certification, to_timestamp(day)):
-            self.totara.set_course_route(self._username(idnumber), certification, route)
+        self.assign(idnumber, certification)
+        self.study(idnumber, certification, day, route)
 
     def edit_course(self, idnumber, certification, *, is_rpl):
         self.totara.set_course_route(self._username(idnumber), certification, "rpl" if is_rpl else "manager")

@@ -150,6 +150,14 @@ class Site(ABC):
         """
         self._complete(idnumber, certification, to_timestamp(when))
 
+    def study(self, idnumber: Person, certification: str, day: date, route: str) -> None:
+        """In Totara, work in the certification's only course, without being assigned by that.
+
+        ``route`` is one of ``complete_course``, ``first-half`` or ``second-half``. A course first used with ``class``
+        or ``no-show`` is a seminar instead, and using those for the same day corrects its register.
+        """
+        raise NotImplementedError
+
     @abstractmethod
     def complete_course(self, idnumber: Person, certification: str, day: date, route: str) -> None:
         """Assign someone, and complete the certification's only course.

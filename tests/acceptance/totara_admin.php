@@ -417,9 +417,13 @@ final class admin_actions {
     }
 
     public function complete_course() {
-        $course = new test_course($this->program->idnumber);
-        $course->add_to($this->program->id);
         $this->assign();
+        $this->study();
+    }
+
+    public function study() {
+        $course = new test_course($this->program->idnumber, isset(test_course::REGISTER[$this->input['route']]) ? 0 : 2);
+        $course->add_to($this->program->id);
         $course->complete($this->user, $this->input['time'], $this->input['route']);
     }
 

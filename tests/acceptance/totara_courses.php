@@ -7,6 +7,8 @@ foreach (['course/lib', 'course/modlib', 'lib/completionlib', 'lib/csvlib.class'
 
 // phpcs:ignore PSR1.Classes.ClassDeclaration.MissingNamespace
 final class test_course {
+    public const REGISTER = ['class' => 100, 'no-show' => 80];
+
     private const RPL_TEXT = 'Exempt on medical grounds';
 
     public $course;
@@ -20,13 +22,20 @@ final class test_course {
         $this->course = create_course((object) ['fullname' => $name, 'shortname' => $name, 'idnumber' => $name,
             'enablecompletion' => 1, 'category' => $DB->get_field('course_categories', 'MIN(id)', ['issystem' => 0])]);
         for ($number = 0; $number < $activities; $number++) {
-            $module = add_moduleinfo((object) ['modulename' => 'label',
-                'module' => $DB->get_field('modules', 'id', ['name' => 'label']),
-                'section' => 0, 'visible' => 1, 'intro' => 'Part', 'introformat' => FORMAT_HTML, 'cmidnumber' => '',
-                'completion' => COMPLETION_TRACKING_MANUAL, 'completionview' => 0, 'completionexpected' => 0], $this->course);
-            $DB->insert_record('course_completion_criteria', ['course' => $this->course->id, 'module' => 'label',
-                'criteriatype' => COMPLETION_CRITERIA_TYPE_ACTIVITY, 'moduleinstance' => $module->coursemodule]);
+            $this->add_activity('label', ['completion' => COMPLETION_TRACKING_MANUAL]);
         }
+    }
+
+    /** Adds an activity that the course's completion requires, and returns the id of its instance. */
+    public function add_activity(string $name, array $settings): int {
+        global $DB;
+        $module = add_moduleinfo((object) ($settings + ['modulename' => $name, 'name' => $name,
+            'module' => $DB->get_field('modules', 'id', ['name' => $name]),
+            'section' => 0, 'visible' => 1, 'intro' => 'Part', 'introformat' => FORMAT_HTML, 'cmidnumber' => '',
+            'completion' => COMPLETION_TRACKING_AUTOMATIC, 'completionview' => 0, 'completionexpected' => 0]), $this->course);
+        $DB->insert_record('course_completion_criteria', ['course' => $this->course->id, 'module' => $name,
+            'criteriatype' => COMPLETION_CRITERIA_TYPE_ACTIVITY, 'moduleinstance' => $module->coursemodule]);
+        return $module->instance;
     }
 
     /** Makes it the content of both paths of a certification that has none. */
@@ -51,6 +60,8 @@ final class test_course {
         $key = ['userid' => $user->id, 'course' => $this->course->id];
         if ($route === 'upload') {
             $this->upload($user, $time);
+        } else if (isset(self::REGISTER[$route])) {
+            $this->mark_register($user, $time, self::REGISTER[$route]);
         } else if ($route === 'rpl' || $route === 'manager') {
             $completion = new completion_completion($key);
             $completion->rpl = $route === 'rpl' ? self::RPL_TEXT : '';
@@ -58,6 +69,9 @@ final class test_course {
         } else {
             $criteria = $DB->get_records('course_completion_criteria', ['course' => $this->course->id], 'id');
             foreach (array_keys($criteria) as $index => $id) {
+                if ($route === ($index ? 'first-half' : 'second-half')) {
+                    continue;
+                }
                 $criterion = new completion_criteria_completion($key + ['criteriaid' => $id]);
                 $criterion->rpl = $route === 'activity-rpl' && $index === 0 ? self::RPL_TEXT : null;
                 $criterion->mark_complete($time);
@@ -72,6 +86,30 @@ final class test_course {
         $completion->rpl = $isrpl ? self::RPL_TEXT : null;
         if (!\core_completion\helper::write_course_completion($completion, 'Completion manually edited')) {
             cli_error('Totara rejected the change. See the course completion log.');
+        }
+    }
+
+    /** Books the user on the class that ends at this time, and takes its attendance. */
+    private function mark_register(stdClass $user, int $time, int $status) {
+        global $DB;
+        $seminarid = $DB->get_field('facetoface', 'id', ['course' => $this->course->id]) ?: $this->add_activity('facetoface', [
+            'completionstatusrequired' => '{"100":1}', 'multiplesessions' => 1, 'approvaltype' => 0,
+        ]);
+        $sql = 'SELECT e.id FROM {facetoface_sessions} e JOIN {facetoface_sessions_dates} d ON d.sessionid = e.id
+                 WHERE e.facetoface = ? AND d.timefinish = ?';
+        if (!$eventid = $DB->get_field_sql($sql, [$seminarid, $time])) {
+            $eventid = $DB->insert_record('facetoface_sessions', ['facetoface' => $seminarid, 'capacity' => 999]);
+            $dates = ['timestart' => $time - HOURSECS, 'timefinish' => $time, 'sessiontimezone' => '99'];
+            $DB->insert_record('facetoface_sessions_dates', ['sessionid' => $eventid] + $dates);
+        }
+        $event = new \mod_facetoface\seminar_event($eventid);
+        $signup = \mod_facetoface\signup::create($user->id, $event);
+        if (!$signup->exists()) {
+            $signup->save();
+            \mod_facetoface\signup_status::create($signup, new \mod_facetoface\signup\state\booked($signup))->save();
+        }
+        if (!\mod_facetoface\signup_helper::process_attendance($event, [$signup->get_id() => $status])) {
+            cli_error('Totara rejected the attendance.');
         }
     }
 

@@ -92,7 +92,7 @@ final class completions {
         });
     }
 
-    private static function load_libraries(): void {
+    public static function load_libraries(): void {
         global $CFG;
         require_once($CFG->dirroot . '/totara/certification/lib.php');
         require_once($CFG->dirroot . '/totara/program/lib.php');
@@ -136,11 +136,19 @@ final class completions {
             return [];
         }
         [$in, $params] = $DB->get_in_or_equal(array_unique($idnumbers));
+        return array_column(self::select_programs("p.idnumber $in", $params), null, 'idnumber');
+    }
+
+    /**
+     * Returns certifications with their terms, the oldest last.
+     */
+    public static function select_programs(string $where, array $params = []): array {
+        global $DB;
         $visible = tenant::program_condition('p.id');
         $sql = "SELECT p.id, p.idnumber, p.certifid, c.recertifydatetype, c.activeperiod, c.minimumactiveperiod,
                        c.windowperiod
-                  FROM {prog} p JOIN {certif} c ON c.id = p.certifid WHERE p.idnumber $in AND $visible ORDER BY p.id DESC";
-        return array_column($DB->get_records_sql($sql, $params), null, 'idnumber');
+                  FROM {prog} p JOIN {certif} c ON c.id = p.certifid WHERE $where AND $visible ORDER BY p.id DESC";
+        return $DB->get_records_sql($sql, $params);
     }
 
     /**
@@ -157,7 +165,7 @@ final class completions {
             self::assign($rows);
         }
         $writer = new record_writer();
-        $outcomes = $changes = [];
+        $outcomes = $changes = $due = [];
         foreach (record::load($rows) as $index => $record) {
             $row = $rows[$index];
             $decision = $record->decide($row);
@@ -173,9 +181,13 @@ final class completions {
                 'priortimedue' => (int) ($record->progress->timedue ?? 0),
             ];
             $writer->write($row, $record, $decision);
+            if ($decision->islatest && $record->current && $decision->completion->timewindowopens <= time()) {
+                $due[$row->user->id][] = $row->program->id;
+            }
         }
         $writer->flush();
         self::compare_users(array_intersect_key($rows, $changes), $changes);
+        brought_training::protect_work($due);
         return $outcomes;
     }
 

@@ -9,6 +9,9 @@ defined('MOODLE_INTERNAL') || die();
  * The basis of each course that some users have completed. An RPL's text may be medical, so it never leaves this class.
  */
 final class course_results {
+    /** Totara's status of a course that was begun. Those of completed courses are higher. */
+    public const IN_PROGRESS = 25;
+
     /** Totara's types of completion criteria. */
     private const SELF_COMPLETION = 1;
     private const ACTIVITY = 4;
@@ -93,6 +96,35 @@ final class course_results {
     }
 
     /**
+     * Returns all that the users have done, by user id and course id.
+     *
+     * @return course_work[][]
+     */
+    public function load_work(array $userids): array {
+        global $DB;
+        $this->load_archived($userids);
+        $archived = $work = [];
+        foreach ($DB->get_recordset_list('course_completion_history', 'userid', $userids) as $row) {
+            // One that was never current was put straight into the history, as an upload does by default.
+            $logged = $this->logged[$row->userid][$row->courseid][clock::day((int) $row->timecompleted)] ?? null;
+            $archived[$row->userid][$row->courseid][] = new basis($logged->name ?? basis::UPLOAD, (int) $row->timecompleted);
+        }
+        $classes = seminars::load_classes($userids);
+        $criteria = $classes ? seminars::load_criteria(array_keys($classes)) : [];
+        foreach ($userids as $userid) {
+            $courses = ($this->current[$userid] ?? []) + ($archived[$userid] ?? []) + ($classes[$userid] ?? []);
+            foreach (array_keys($courses) as $courseid) {
+                $course = $work[$userid][$courseid] = new course_work();
+                $course->current = $this->current[$userid][$courseid] ?? null;
+                $course->archived = $archived[$userid][$courseid] ?? [];
+                $course->classes = $classes[$userid][$courseid] ?? [];
+                $course->criteria = $criteria[$userid][$courseid] ?? [];
+            }
+        }
+        return $work;
+    }
+
+    /**
      * Returns the courses that are complete now, and were by the day of a time.
      *
      * @return basis[] by course id
@@ -171,7 +203,7 @@ final class course_results {
         return new basis($name, $row->timecompleted);
     }
 
-    private static function aggregate(array $parts, ?int $method): basis {
+    public static function aggregate(array $parts, ?int $method): ?basis {
         return basis::require_some($parts, $method === self::ANY_CRITERION ? 1 : count($parts));
     }
 

@@ -22,6 +22,12 @@ final class course_sets {
     public const OR_NEXT = 2;
     public const AND_NEXT = 3;
 
+    /** Selects the programid and courseid of every course in a program. */
+    public const COURSES_SQL = "SELECT DISTINCT s.programid, COALESCE(c.courseid, k.iteminstance) AS courseid
+              FROM {prog_courseset} s
+         LEFT JOIN {prog_courseset_course} c ON c.coursesetid = s.id
+         LEFT JOIN {comp_criteria} k ON k.competencyid = s.competencyid AND k.itemtype = 'coursecompletion'";
+
     private $sets;
 
     /**
@@ -59,6 +65,10 @@ final class course_sets {
      */
     public function __construct(array $sets) {
         $this->sets = $sets;
+    }
+
+    public function list_courses(): array {
+        return array_unique(array_merge([], ...array_column($this->sets, 'courseids')));
     }
 
     /**

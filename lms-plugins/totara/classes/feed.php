@@ -17,7 +17,7 @@ final class feed {
     /**
      * Returns the next changes, including removals.
      *
-     * @param array $input cursor (empty on the first call), prefix of users' keys, limit, with_basis
+     * @param array $input cursor (empty on the first call), prefix of users' keys, limit, with_basis, renew
      * @return array items, cursor for the next call, more, and restarted: the cursor was unknown or has expired
      */
     public static function read_changes(array $input): array {
@@ -47,7 +47,10 @@ final class feed {
         $deadline = microtime(true) + comparison::SECONDS_PER_CALL;
         while ($cursor->compareduserid !== cursor::ALL_COMPARED && microtime(true) < $deadline) {
             $userids = self::select_users($prefix, $cursor->compareduserid);
-            comparison::run($userids, [], true);
+            $days = comparison::run($userids, [], true);
+            if (!empty($input['renew'])) {
+                self::renew($days, $prefix);
+            }
             $cursor->compareduserid = count($userids) < comparison::USERS_PER_BATCH ? cursor::ALL_COMPARED : end($userids);
         }
         $rows = [];
@@ -67,6 +70,21 @@ final class feed {
             'more' => $more,
             'restarted' => $cursor->restarted,
         ];
+    }
+
+    /**
+     * Brings the records of the trust's users up to date. Those who no longer have its prefix are left alone.
+     */
+    private static function renew(array $days, string $prefix): void {
+        global $DB;
+        if (!$days) {
+            return;
+        }
+        [$in, $ids] = $DB->get_in_or_equal(array_keys($days));
+        [$hasprefix, $params] = people::prefix_condition($prefix);
+        $userids = $DB->get_fieldset_sql("SELECT u.id FROM {user} u WHERE u.id $in AND $hasprefix", array_merge($ids, $params));
+        brought_training::unmark_expired($userids);
+        comparison::run(renewals::update(array_intersect_key($days, array_flip($userids))));
     }
 
     /**

@@ -93,6 +93,26 @@ final class record {
     }
 
     /**
+     * Decides as decide() does for the user's own newer training, or returns null if that cannot renew this record.
+     */
+    public function decide_renewal(\stdClass $row): ?\stdClass {
+        if (!$this->current || !$this->progress || certif_get_completion_errors($this->current, $this->progress)) {
+            return null;
+        }
+        if ($this->get_state() == CERTIFCOMPLETIONSTATE_ASSIGNED || $this->current->timecompleted >= $row->time) {
+            return null;
+        }
+        $completion = self::build_completion($row, $this->get_last_expiry());
+        if (!$completion || $completion->timeexpires <= time()) {
+            return null;
+        }
+        foreach (['timewindowopens', 'timeexpires', 'baselinetimeexpires'] as $name) { // Time that someone granted stays.
+            $completion->$name = max($completion->$name, (int) $this->current->$name);
+        }
+        return self::make_decision(operations::outcome('certified'), $completion);
+    }
+
+    /**
      * Follows a decision in memory, for a preview.
      */
     public function assume(\stdClass $decision, bool $assigns): void {
@@ -154,7 +174,7 @@ final class record {
     private static function calculate_expiry(\stdClass $terms, int $time, int $lastexpiry): int {
         $isearly = $lastexpiry && $time < get_timewindowopens($lastexpiry, $terms->windowperiod);
         if ($isearly && $terms->recertifydatetype == CERTIFRECERT_EXPIRY) {
-            // Totara would keep the last expiry. Its own learners cannot renew this early, but ESR's can.
+            // Totara would keep the last expiry. It never renews this early itself.
             return max($lastexpiry, get_timeexpires($time, $terms->activeperiod));
         }
         $base = get_certiftimebase(

@@ -41,7 +41,7 @@ final class withdrawal {
     /**
      * Deletes the day's rows. Returns false, and changes nothing, if Totara rejects the record that would be current.
      */
-    private static function delete(\stdClass $row, \stdClass $stored): bool {
+    public static function delete(\stdClass $row, \stdClass $stored): bool {
         global $DB;
         $history = $DB->get_records_select('certif_completion_history', 'certifid = ? AND userid = ? AND timecompleted > 0',
             [$row->program->certifid, $row->user->id], 'timecompleted DESC, timeexpires DESC');

@@ -15,7 +15,12 @@ $observers = [
     ],
     [
         'eventname' => '\totara_program\event\program_assigned',
-        'callback' => '\local_esrbridge\observer::unmark_expired_completion',
+        'callback' => '\local_esrbridge\observer::before_assignment',
         'priority' => 9999, // Before Totara's own observer restores the completion.
+    ],
+    [
+        'eventname' => '\totara_program\event\program_assigned',
+        'callback' => '\local_esrbridge\observer::after_assignment',
+        'priority' => -9999,
     ],
 ];

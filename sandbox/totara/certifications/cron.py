@@ -1,4 +1,4 @@
-"""The scheduled tasks for certifications, in Totara's order: assign, repair, open windows, expire."""
+"""The scheduled task for certifications, in Totara's order: repair, open windows, expire."""
 
 import sqlite3
 from dataclasses import replace
@@ -6,7 +6,6 @@ from typing import Final
 
 from sandbox.totara import state
 from sandbox.totara.certifications import state as certs
-from sandbox.totara.certifications.assignments import update_assignments
 from sandbox.totara.certifications.state import CertificationRecord
 
 #: Skip users while they are suspended or deleted.
@@ -18,7 +17,6 @@ _ACTIVE: Final = (
 
 def run(db: sqlite3.Connection, now: int) -> None:
     """Run the hourly task at ``now``. A record past both its window and its expiry goes through both at once."""
-    update_assignments(db, now)
     _repair(db, now)
     for row in db.execute(_ACTIVE.format("opens"), (certs.CERTIFIED, now)).fetchall():
         open_window(db, row["userid"], row["certifid"], now)
@@ -37,7 +35,7 @@ def _repair(db: sqlite3.Connection, now: int) -> None:
         certs.put_record(db, row["userid"], row["certifid"], CertificationRecord(due=due), now)
 
 
-def open_window(db: sqlite3.Connection, userid: int, certifid: int, now: int) -> None:
+def open_window(db: sqlite3.Connection, userid: int, certifid: int, now: int, *, resets_course: bool = True) -> None:
     """Open the renewal window: copy the record to the history and mark the programme incomplete.
 
     The record's ``timemodified`` is not changed.
@@ -51,6 +49,8 @@ def open_window(db: sqlite3.Connection, userid: int, certifid: int, now: int) ->
     certs.delete_history(db, row)
     state.insert(db, "certif_history", row)
     key = (userid, certifid)
+    if resets_course:
+        db.execute("update course_work set is_archived = 1 where userid = ? and certifid = ?", key)
     db.execute("update certif_completion set state = ? where userid = ? and certifid = ?", (certs.WINDOW_OPEN, *key))
     certs.put_programme(db, userid, certifid, replace(current, state=certs.WINDOW_OPEN), now)
 

@@ -4,7 +4,9 @@ Totara's API has no certifications: completions arrive through the upload form a
 """
 
 import json
-from collections.abc import Sequence
+import sqlite3
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import asdict, replace
 from pathlib import Path
 from typing import Any, Final, Literal
@@ -12,12 +14,11 @@ from typing import Any, Final, Literal
 from sandbox import database
 from sandbox.totara import state
 from sandbox.totara.administration import TotaraSite
-from sandbox.totara.certifications import assignments, report, upload
+from sandbox.totara.certifications import assignments, courses, report, upload
 from sandbox.totara.certifications import cron as hourly_step
 from sandbox.totara.certifications import state as certs
 from sandbox.totara.certifications import upload_file as files
-from sandbox.totara.certifications.rules import METHODS, calculate_renewal
-from sandbox.totara.certifications.state import CertificationRecord
+from sandbox.totara.certifications.rules import METHODS
 from sandbox.totara.certifications.upload_file import UploadSettings
 from shared.common.atomic_files import write_atomically
 from shared.common.json_types import Json
@@ -55,7 +56,7 @@ class TotaraCertifications(TotaraSite):
 
     def assign(self, username: str, certification: str, due: int = 0) -> None:
         """Assign a user, restoring any earlier record."""
-        with database.transaction(self._path) as db:
+        with self._assigning(self._now()) as db:
             assignments.add_individual(db, *self._key(db, username, certification), self._now(), due)
 
     def unassign(self, username: str, certification: str) -> None:
@@ -120,26 +121,46 @@ class TotaraCertifications(TotaraSite):
         with database.transaction(self._path) as db:
             key = self._key(db, username, certification)
             certs.assign(db, *key, now)
-            current = certs.get_record(db, *key)
-            if current.state == certs.CERTIFIED:
-                return False
-            terms = certs.get_terms(db, key[1], self.settings.zone)
-            expires, opens = calculate_renewal(terms, now, current.expires, current.due)
-            certs.put_record(db, *key, CertificationRecord(certs.CERTIFIED, now, opens, expires, expires, expires), now)
-            certs.record_event(db, now, certs.COMPLETED_EVENT, *key)
-        return True
+            return courses.certify(db, *key, now, self.settings.zone)
+
+    def learner_studies(self, username: str, certification: str, at: int, route: str) -> None:
+        """Simulate work in a certification's course, to which the learner need not be assigned."""
+        with database.transaction(self._path) as db:
+            key = self._key(db, username, certification)
+            courses.record_work(db, *key, at, route)
+            courses.certify_if_complete(db, *key, self.settings.zone)
 
     # The clock
 
     def cron(self, now: int | None = None) -> None:
         """Run the tasks that assign people, open windows and expire certifications."""
+        now = self._now() if now is None else now
+        with self._assigning(now) as db:
+            assignments.update_assignments(db, now)
         with database.transaction(self._path) as db:
-            hourly_step.run(db, self._now() if now is None else now)
+            hourly_step.run(db, now)
 
     def update_assignments(self) -> None:
         """Run only the task that assigns and unassigns the people of groups."""
-        with database.transaction(self._path) as db:
+        with self._assigning(self._now()) as db:
             assignments.update_assignments(db, self._now())
+
+    @contextmanager
+    def _assigning(self, now: int) -> Iterator[sqlite3.Connection]:
+        """Open a transaction, and then follow up the new assignments of those who have begun the course."""
+        with database.transaction(self._path) as db:
+            (last_id,) = db.execute("select coalesce(max(id), 0) from certif_assignment").fetchone()
+            yield db
+            query = (
+                "select distinct userid, certifid from certif_assignment a join course_work using (userid, certifid) "
+                "where a.id > ?"
+            )
+            for userid, certifid in db.execute(query, (last_id,)).fetchall():
+                self._follow_assignment(db, userid, certifid, now)
+                courses.certify_if_complete(db, userid, certifid, self.settings.zone)
+
+    def _follow_assignment(self, db: sqlite3.Connection, userid: int, certifid: int, now: int) -> None:
+        """Run the observers of plugins."""
 
     # The upload
 

@@ -3,6 +3,7 @@
 import sqlite3
 import time
 from dataclasses import dataclass
+from datetime import timedelta
 from typing import Any, Final
 from zoneinfo import ZoneInfo
 
@@ -28,6 +29,10 @@ create table if not exists certif_by_group (
 create table if not exists certif_individual_due (assignmentid integer primary key, time integer not null);
 create table if not exists certif_visit (assignmentid integer primary key, time integer not null);
 create table if not exists certif_shared_course (certifid integer not null, otherid integer not null);
+create table if not exists course_work (
+    id integer primary key autoincrement, userid integer not null, certifid integer not null, time integer not null,
+    route text not null, completes integer not null, is_archived integer not null default 0);
+create index if not exists course_work_user on course_work (userid, certifid);
 create table if not exists certif_exception (
     id integer primary key autoincrement, userid integer not null, certifid integer not null);
 alter table certif_exception add column is_dismissed integer not null default 0;
@@ -191,7 +196,7 @@ def assign(db: sqlite3.Connection, userid: int, certifid: int, now: int, due: in
         state.insert(db, "certif_exception", {"userid": userid, "certifid": certifid})
     new = find_unassigned_record(db, userid, certifid) or CertificationRecord(due=due)
     is_first = not state.find(db, "prog_completion", userid=userid, certifid=certifid)
-    if is_first and new.has_dates and new.expires <= now:
+    if is_first and new.has_dates and (new.expires <= now or _has_newer_course(db, userid, certifid, new)):
         new = CertificationRecord(due=due)  # only the plugin writes such a row, and its observer unmarks it
     elif new.state != WINDOW_OPEN:  # an open window has its copy in the history
         delete_history(db, history_row(userid, certifid, new, now))
@@ -199,6 +204,19 @@ def assign(db: sqlite3.Connection, userid: int, certifid: int, now: int, due: in
     put_record(db, userid, certifid, new, now)
     record_event(db, now, "program_assigned", userid, certifid)
     return True
+
+
+def find_course_completion(db: sqlite3.Connection, userid: int, certifid: int) -> int:
+    """Return when a user completed the certification's course, or 0 if it is not complete now."""
+    rows = state.find(db, "course_work", userid=userid, certifid=certifid, completes=1, is_archived=0)
+    return max((int(row["time"]) for row in rows), default=0)
+
+
+def _has_newer_course(db: sqlite3.Connection, userid: int, certifid: int, brought: CertificationRecord) -> bool:
+    completed_at = find_course_completion(db, userid, certifid)
+    if completed_at < brought.completed + timedelta(days=1).total_seconds():
+        return False
+    return not state.find(db, "course_work", userid=userid, certifid=certifid, time=completed_at, route="no-show")
 
 
 def find_unassigned_record(db: sqlite3.Connection, userid: int, certifid: int) -> CertificationRecord | None:

@@ -1,5 +1,6 @@
 """The plugin's installation and its operations."""
 
+import sqlite3
 from collections import Counter
 from collections.abc import Callable, Mapping
 from functools import partial
@@ -16,6 +17,7 @@ from sandbox.totara.engine import RefusedError
 from sandbox.totara.plugin import feed, jobs, links, listing, own_assignments, requirements, tables
 from sandbox.totara.plugin.comparison import Comparison
 from sandbox.totara.plugin.records import RecordingOptions
+from sandbox.totara.plugin.renewals import OwnWork
 from sandbox.totara.plugin.writes import UserWriter, build_outcome
 from sandbox.totara.state import TotaraSettings
 from shared.common.json_types import Json
@@ -76,6 +78,10 @@ class SandboxPlugin:
                 db.execute(f"delete from plugin_{table}")  # noqa: S608
         self._install()
 
+    def follow_assignment(self, db: sqlite3.Connection, userid: int, certifid: int, now: int) -> None:
+        """Observe that Totara has assigned a user."""
+        OwnWork(Comparison(db, SiteCalendar(self._settings.zone), now), userid, certifid).protect()
+
     def _install(self) -> None:
         with database.transaction(self._path) as db:
             if not db.execute("select 1 from plugin_token").fetchone():
@@ -119,6 +125,8 @@ class SandboxPlugin:
             raise RefusedError(REFUSED)
         if self._settings.plugin_protocol < _FIRST_PROTOCOL.get(operation, 1):
             raise RefusedError(f"There is no such operation: {operation}")
+        if "renew" in arguments.get("input", {}) and self._settings.plugin_protocol < 7:
+            raise RefusedError('Field "renew" is not defined')
         with database.transaction(self._path) as db:
             reports_extensions = self._settings.plugin_protocol < 4
             comparison = Comparison(db, SiteCalendar(self._settings.zone), self._now(), reports_extensions)

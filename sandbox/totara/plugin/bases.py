@@ -11,8 +11,9 @@ from sandbox.totara.certifications.state import COURSE_EVENT
 from shared.common.json_types import Json
 
 _PRIOR_LEARNING: Final = "prior-learning"
-_BASES: Final = {
+BASES: Final = {
     "activity": "attempt",
+    "class": "attendance",
     "manager": "sign-off",
     "upload": "upload",
     "rpl": _PRIOR_LEARNING,
@@ -26,7 +27,7 @@ def update_bases(db: sqlite3.Connection, calendar: SiteCalendar, userid: int, re
     """Store the basis of each of a user's feed rows. A row whose basis changes gets a new, higher id."""
     courses: dict[tuple[int, str], str] = {}
     for event in state.find(db, "cert_event", userid=userid, name=COURSE_EVENT):
-        courses[event["certifid"], calendar.to_day(event["time"])] = _BASES[event["text"]]
+        courses[event["certifid"], calendar.to_day(event["time"])] = BASES[event["text"]]
     if not courses:
         return
     for row in state.find(db, "plugin_status", userid=userid):

@@ -7,7 +7,9 @@ from typing import Final, NamedTuple
 from sandbox.plugin_feed import get_newest_token, is_known_token
 from sandbox.totara import state
 from sandbox.totara.plugin.comparison import Comparison
+from sandbox.totara.plugin.renewals import unmark_expired
 from sandbox.totara.plugin.tables import PRESENT
+from sandbox.totara.plugin.writes import UserWriter
 from shared.common.json_types import Json
 
 MAX_ROWS_PER_PAGE: Final = 2000
@@ -41,6 +43,8 @@ def read_page(comparison: Comparison, params: Json, *, with_removals: bool) -> J
     if not cursor.is_paging:
         for user in state.find(db, "plugin_user"):
             comparison.compare_user(user)
+        if params.get("renew"):
+            _renew(comparison, params.get("prefix") or "")
     if token and not is_known:
         cursor = cursor._replace(relisted_before=time.time_ns())
     limit = min(params.get("limit") or MAX_ROWS_PER_PAGE, MAX_ROWS_PER_PAGE)
@@ -77,6 +81,15 @@ def read_page(comparison: Comparison, params: Json, *, with_removals: bool) -> J
         "more": has_more,
         "restarted": bool(token) and not is_known,
     }
+
+
+def _renew(comparison: Comparison, prefix: str) -> None:
+    unmark_expired(comparison, prefix)
+    query = (
+        "select distinct u.*, certifid from plugin_user u join course_work w on w.userid = u.id where instr(key, ?) = 1"
+    )
+    for user in comparison.db.execute(query, (prefix,)).fetchall():
+        UserWriter(comparison, user).renew(user["certifid"])
 
 
 def _is_relisted(comparison: Comparison, row: sqlite3.Row, before: int) -> bool:

@@ -1,7 +1,7 @@
 """One user's record in one certification, as the plugin writes it."""
 
 import sqlite3
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from sandbox.site_calendar import SiteCalendar
 from sandbox.totara import state
@@ -52,6 +52,20 @@ class UserRecord:
             return self._check(self._build(self._calendar.to_midnight(day), options))
         except UnusableSettingsError:
             return Decision("refused", "certification-unusable")
+
+    def build_renewal(self, completed: int) -> CertificationRecord | None:
+        """Return the record for the user's own newer training, or None if that cannot renew theirs."""
+        if not self._has_current or self.latest.state == certs.ASSIGNED or not self.latest.is_consistent:
+            return None
+        try:
+            new = self._build(completed, RecordingOptions(assigns=False, counts_early_renewals=True))
+        except UnusableSettingsError:
+            return None
+        if new.expires <= self._now or not new.is_consistent:
+            return None
+        expires = max(new.expires, self.latest.expires)
+        baseline = max(new.baseline, self.latest.baseline)
+        return replace(new, baseline=baseline, expires=expires, due=expires, opens=max(new.opens, self.latest.opens))
 
     def store(self, new: CertificationRecord) -> None:
         """Store a completion as the current record, as the one to restore, or as an earlier one."""

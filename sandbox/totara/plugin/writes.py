@@ -12,6 +12,7 @@ from sandbox.totara.certifications.upload_file import UploadSettings
 from sandbox.totara.plugin.comparison import BridgeChange, Comparison
 from sandbox.totara.plugin.listing import EVIDENCE_PREFIX
 from sandbox.totara.plugin.records import RecordingOptions, UserRecord
+from sandbox.totara.plugin.renewals import REVOKED, OwnWork
 from sandbox.totara.plugin.tables import INFERRED, PRESENT, remove_own_assignment
 from shared.common.json_types import Json
 
@@ -19,7 +20,7 @@ UserCertification = tuple[int, int]
 
 
 class UserWriter:
-    """Writes one user's training. Each public method takes an input row and returns its outcome."""
+    """Writes one user's training. A method that takes an input row returns its outcome."""
 
     def __init__(self, comparison: Comparison, user: sqlite3.Row) -> None:
         self._comparison = comparison
@@ -37,6 +38,8 @@ class UserWriter:
         self._comparison.compare_user(self._user)
         outcome = self.store_completion(row, options)
         self._comparison.compare_user(self._user, BridgeChange(key[1], row["completed_on"], before))
+        if outcome["outcome"] == "certified":
+            OwnWork(self._comparison, *key).protect()
         return outcome
 
     def store_completion(self, row: Json, options: RecordingOptions) -> Json:
@@ -65,16 +68,7 @@ class UserWriter:
             return build_outcome("absent")
         self._comparison.compare_user(self._user)
         (written,) = state.find(self._db, "plugin_day", userid=key[0], certifid=key[1], day=day)
-        self._db.executemany("delete from certif_history where id = ?", [(copy["id"],) for copy in copies])
-        rows = [
-            item for item in state.find(self._db, "certif_history", userid=key[0], certifid=key[1]) if item["completed"]
-        ]
-        previous = max(rows, key=lambda item: (item["completed"], item["expires"]), default=None)
-        was_newest = previous is None or previous["completed"] < written["completed"]
-        if is_current or (current.state == certs.EXPIRED and was_newest):
-            self._reinstate(key, previous, written)
-        elif any(copy["unassigned"] for copy in copies):
-            self._mark_previous(key, previous, written["prior_state"])
+        self._delete_day(key, written)
         self._comparison.compare_user(self._user, BridgeChange(key[1], day, current))
         self._remove_assignment(key)
         return build_outcome("withdrawn")
@@ -118,6 +112,30 @@ class UserWriter:
             "delete from plugin_evidence where userid = ? and reference = ?", (self._user["id"], row["reference"])
         )
         return build_outcome("withdrawn" if items else "absent")
+
+    def renew(self, certifid: int) -> None:
+        """Follow the user's own work in a certification, including corrections to a register."""
+        key = (self._user["id"], certifid)
+        work = OwnWork(self._comparison, *key)
+        if revoked := work.find_revoked_day():
+            self._delete_day(key, revoked)
+            state.update(self._db, "plugin_day", revoked["id"], {"prior_state": REVOKED})
+            self._comparison.compare_user(self._user)
+        if work.renew():
+            self._comparison.compare_user(self._user)
+
+    def _delete_day(self, key: UserCertification, written: sqlite3.Row) -> None:
+        current, copies = certs.get_record(self._db, *key), self._find_history(key, written["day"])
+        self._db.executemany("delete from certif_history where id = ?", [(copy["id"],) for copy in copies])
+        rows = [
+            item for item in state.find(self._db, "certif_history", userid=key[0], certifid=key[1]) if item["completed"]
+        ]
+        previous = max(rows, key=lambda item: (item["completed"], item["expires"]), default=None)
+        was_newest = previous is None or previous["completed"] < written["completed"]
+        if written["is_current"] or (current.state == certs.EXPIRED and was_newest):
+            self._reinstate(key, previous, written)
+        elif any(copy["unassigned"] for copy in copies):
+            self._mark_previous(key, previous, written["prior_state"])
 
     def _assign_silently(self, key: UserCertification) -> None:
         if certs.assign(self._db, *key, self._now):

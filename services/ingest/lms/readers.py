@@ -16,6 +16,7 @@ from services.ingest.arrival.accept import ArchivePathResolver
 from services.ingest.lms import finding_store
 from services.ingest.lms.reader_store import DatabaseReaderStore
 from shared.config import TrustConfig
+from shared.config.defaults import TOTARA_RENEWALS
 from shared.config.secret_file import create_secret_reader
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import ConfigurationError, LmsMisconfiguredError, LmsUnavailableError
@@ -110,6 +111,7 @@ class FeedPoller:
             is_live=trust.mode == "live",
             reads_basis=self._reads_basis,
             assignments=self._assignment_stores.get(trust.vpd),
+            renews=trust.has_default(TOTARA_RENEWALS),
         )
         # Closing the transport only drops its connections. It keeps its rate limit and is reused for the next poll.
         async with self._acquire(self._feed.get_lock(trust.vpd, trust.lms)) as is_held, aclosing(transport):

@@ -8,6 +8,7 @@ from typing import Any
 
 from shared.common.clock import Clock
 from shared.config import TrustConfig
+from shared.config.defaults import TOTARA_RENEWALS
 from shared.config.secret_file import create_secret_reader
 from shared.lms.contexts import WriterContext, WriterRecords
 from shared.lms.registry import get_driver
@@ -59,6 +60,7 @@ async def create_drivers(trust: TrustConfig, files: Path, clock: Clock, records:
         open_secret=partial(open_checked_secret, trust.vpd),
         transport=transport,
         syncs_jobs=trust.syncs_jobs,
+        renews=trust.has_default(TOTARA_RENEWALS),
     )
     # Settings validation has already checked that each driver supports its assigned role.
     writers: dict[str, Any] = {name: await get_driver(name).create_writer(context) for name in sorted(lms.drivers)}

@@ -22,6 +22,7 @@ from shared.lms.products.totara.plugin_client import (
     MAX_LIGHT_ROWS_PER_CALL,
     MAX_ROWS_PER_CALL,
     MIN_PROTOCOL_VERSION,
+    STARTERS_PROTOCOL_VERSION,
     PluginCall,
     PluginClient,
     fetch_protocol_version,
@@ -70,6 +71,7 @@ class TotaraPlugin:
 
     ``zone`` is the site's configured time zone. ``capabilities`` are those that the trust's other drivers need.
     ``assigns`` is ``lms.plugin.assign``. If it is None, people are assigned only by a plugin that cannot avoid it.
+    A plugin that counts no early training is out of date only with ``renews``.
     """
 
     lists_lms_completions = True
@@ -82,7 +84,9 @@ class TotaraPlugin:
         *,
         assigns: bool | None = None,
         vpd: str = "",
+        renews: bool = False,
     ) -> None:
+        self._renews = renews
         self._assigns = assigns
         self._prefix = f"{vpd}-" if vpd else ""
         self._capabilities = capabilities
@@ -114,6 +118,8 @@ class TotaraPlugin:
         site = await self._plugin.describe_site()
         version = f"plugin {site['plugin']} (protocol {site['protocol']}), Totara {site['totara']}"
         missing = [limit for protocol, limit in _ADDED_BY_PROTOCOL.items() if site["protocol"] < protocol]
+        if self._renews and site["protocol"] < STARTERS_PROTOCOL_VERSION:
+            missing.insert(0, "count training before an assignment or a renewal window")
         limits = f"which cannot {', or '.join(missing)}" if missing else ""
         if site["protocol"] < HEALTH_PROTOCOL_VERSION:
             return PluginDescription(version, limits)

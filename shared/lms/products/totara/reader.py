@@ -10,6 +10,7 @@ from shared.lms.contexts import ReaderContext
 from shared.lms.products.totara.plugin_client import (
     ASSIGNMENTS_PROTOCOL_VERSION,
     CORRECTIONS_PROTOCOL_VERSION,
+    STARTERS_PROTOCOL_VERSION,
     PluginCall,
     PluginResponse,
     create_plugin_client,
@@ -31,6 +32,7 @@ class StatusReader:
         self._store = context.store
         self._assignments = context.assignments
         self._reads_basis = context.reads_basis
+        self._renews = context.renews and context.is_live and context.reads_basis
         secret = context.open_secret(context.settings.plugin_secret)
         self._plugin = create_plugin_client(context.settings, secret, context.transport)
         self._page_count = 0
@@ -40,7 +42,7 @@ class StatusReader:
         """Save all changes since the stored cursor, the list of certifications and, once a day, the assignments."""
         self._page_count = 0
         protocol = int((await self._plugin.describe_site(refresh=True))["protocol"])
-        fetch_page = partial(self._fetch_page, self._choose_operation(protocol))
+        fetch_page = partial(self._fetch_page, protocol)
         await read_status_feed(self._store, fetch_page, partial(self._list_certifications, protocol))
         if self._assignments and protocol >= ASSIGNMENTS_PROTOCOL_VERSION:
             await read_assignments(self._assignments, partial(self._plugin.request, "requirement_list"))
@@ -55,10 +57,13 @@ class StatusReader:
             return "changes_with_basis"
         return "changes" if protocol >= CORRECTIONS_PROTOCOL_VERSION else "standings"
 
-    async def _fetch_page(self, operation: str, cursor: str) -> StatusPage:
+    async def _fetch_page(self, protocol: int, cursor: str) -> StatusPage:
+        operation = self._choose_operation(protocol)
         params: dict[str, object] = {"cursor": cursor, "prefix": f"{self._vpd}-"}
         if operation == "changes_with_basis":
             params["with_basis"] = True
+        if self._renews and protocol >= STARTERS_PROTOCOL_VERSION:
+            params["renew"] = True
         if self._page_count:
             page = await self._plugin.request(operation, params)
         else:  # most polls have a single page, and this saves them a request

@@ -30,7 +30,9 @@ def create_plugin_writer(context: Context) -> TotaraPlugin:
     if context.syncs_jobs and context.routing.jobs == GraphqlDriver.name:
         capabilities += JOB_CAPABILITIES
     client, settings = get_writer_client(context), context.settings
-    return TotaraPlugin(client, settings.time_zone, capabilities, assigns=settings.plugin.assign, vpd=context.vpd)
+    return TotaraPlugin(
+        client, settings.time_zone, capabilities, assigns=settings.plugin.assign, vpd=context.vpd, renews=context.renews
+    )
 
 
 def get_writer_client(context: Context) -> PluginClient:

@@ -265,3 +265,10 @@ async def test_deleted_accounts_need_plugin_5(site: SandboxTotara, driver: Totar
         site.settings.plugin = is_installed
         with pytest.raises(ListingUnsupportedError, match="nstall"):
             await new_graphql(site, plugin=plugin).find_deleted_accounts(["4"])
+
+
+@pytest.mark.parametrize("renews", [False, True])
+async def test_plugin_6_is_old_only_under_the_new_defaults(site: SandboxTotara, renews: bool) -> None:
+    site.settings.plugin_protocol = 6
+    driver = TotaraPlugin(new_plugin(site), "Europe/London", renews=renews)
+    assert (bool((await driver.describe_plugin()).limits), await driver.check()) == (renews, [])

@@ -1,0 +1,242 @@
+<?php
+// Part of ESR Bridge for Totara, free software under the GNU GPL, version 3 or later. See the file LICENSE.
+
+namespace local_esrbridge;
+
+defined('MOODLE_INTERNAL') || die();
+
+/**
+ * Certifies users from their own courses where Totara would not, because they were certified when they did them.
+ *
+ * Such a day has the origin "lms", so that it reaches ESR, and a prior state, which no other day of that origin has.
+ */
+final class renewals {
+    /** Replaces the basis of a day that was removed with its attendance, so that the register can bring it back. */
+    private const REVOKED = 'revoked';
+
+    private $paths;
+    private $programs;
+
+    /** @var course_work[][] by user id and course id */
+    private $work;
+
+    /**
+     * Renews and corrects a batch of users who have just been compared. Returns the ids of those who changed.
+     *
+     * @param array $days by user id, certification id and day
+     */
+    public static function update(array $days): array {
+        $candidates = $changed = [];
+        foreach (self::load_last_work(array_keys($days)) as $work) {
+            $rule = new renewal_rule($days[$work->userid][$work->certifid] ?? []);
+            if ($rule->last && ($work->timeworked >= $rule->since || self::is_renewal($rule->last))) {
+                $candidates[] = $rule->last;
+            }
+        }
+        $renewals = $candidates ? new self(array_column($candidates, 'userid')) : null;
+        foreach ($candidates as $last) {
+            $own = $days[$last->userid][$last->certifid];
+            if ($renewals->revoke($last, $own)) {
+                $own = comparison::run([$last->userid])[$last->userid][$last->certifid];
+            }
+            if ($renewals->renew($own)) {
+                $changed[] = $last->userid;
+            }
+        }
+        return $changed;
+    }
+
+    public function __construct(array $userids) {
+        completions::load_libraries();
+        $userids = array_values(array_unique($userids));
+        $this->paths = course_sets::load_all();
+        $this->programs = array_column(completions::select_programs("p.idnumber <> ''"), null, 'certifid');
+        $this->work = (new course_results($userids))->load_work($userids);
+    }
+
+    /**
+     * Returns whether Totara would certify a newly assigned user from training that is newer than this day.
+     */
+    public function has_newer_first_completion(\stdClass $day): bool {
+        $rule = new renewal_rule([$day]);
+        $basis = $this->find_current_basis($day, course_sets::PRIMARY_PATH);
+        return $basis && $basis->time >= $rule->since && $this->find($rule);
+    }
+
+    /**
+     * Returns the basis on which a user's current courses complete a path, as Totara will see it, or null.
+     */
+    private function find_current_basis(\stdClass $day, int $path): ?basis {
+        $sets = $this->paths[$day->certifid][$path] ?? null;
+        return $sets ? $sets->find_basis($this->list_current($day->userid)) : null;
+    }
+
+    /**
+     * Records an assigned user's newer training, and returns whether there was any.
+     *
+     * @param \stdClass[] $days the user's days in one certification
+     */
+    public function renew(array $days): bool {
+        $rule = new renewal_rule($days);
+        $basis = $this->find($rule);
+        $row = $basis ? $this->build_row($rule->last, $basis->time) : null;
+        if (!$row || self::was_entered($row, $days)) {
+            return false;
+        }
+        [$record] = record::load([$row]);
+        $decision = $record->decide_renewal($row);
+        if (!$decision) {
+            return false;
+        }
+        $isdue = $record->get_state() != CERTIFCOMPLETIONSTATE_CERTIFIED;
+        if ($isdue && $this->find_current_basis($rule->last, $record->current->certifpath)) {
+            return false; // Totara's own task is about to certify them.
+        }
+        $days[] = self::write($row, $record, $decision, $basis);
+        $this->keep_progress($days);
+        return true;
+    }
+
+    /**
+     * Opens a window that is already due, if cron would reset unfinished work by opening it.
+     *
+     * @param \stdClass[] $days the user's days in one certification
+     */
+    public function keep_progress(array $days): void {
+        $rule = new renewal_rule($days);
+        $path = $this->paths[$rule->last->certifid][course_sets::RENEWAL_PATH] ?? null;
+        $row = $this->build_row($rule->last, $rule->last->timecompleted);
+        if (!$path || !$row) {
+            return;
+        }
+        $completed = array_intersect_key($this->list_current($row->user->id), array_flip($path->list_courses()));
+        $unused = array_filter($completed, function (basis $course) use ($rule) {
+            return $course->time >= $rule->unusedsince;
+        });
+        if (!$path->find_basis($unused)) { // Otherwise Totara would certify them again, from older work.
+            $resetids = array_keys(array_diff_key($completed, $unused));
+            window::open_if_started($row, array_diff($path->list_courses(), $resetids), $resetids);
+        }
+    }
+
+    /**
+     * Removes a renewal whose attendance has since been taken back, and returns whether it did.
+     */
+    private function revoke(\stdClass $last, array $days): bool {
+        global $DB;
+        $row = $this->build_row($last, $last->timecompleted);
+        if (!$row || !self::is_renewal($last)) {
+            return false;
+        }
+        $before = new renewal_rule(array_diff_key($days, [$row->day => true]));
+        $timerevoked = 0;
+        foreach ($this->list_work($last) as $course) {
+            $timerevoked = max($timerevoked, $course->find_revocation($before->since, $last->timecompleted));
+        }
+        if ($timerevoked < intdiv($last->noticedms, 1000) || $this->is_supported($last, $before)) {
+            return false;
+        }
+        return $DB->transaction(function () use ($DB, $row, $last) {
+            $key = ['userid' => $last->userid, 'certifid' => $last->certifid, 'timecompleted' => $last->timecompleted];
+            return withdrawal::delete($row, $last) && $DB->set_field(days::TABLE, 'basis', self::REVOKED, $key);
+        });
+    }
+
+    private function is_supported(\stdClass $day, renewal_rule $before): bool {
+        $basis = $this->find($before);
+        return $basis && $basis->is_on_day_of($day->timecompleted);
+    }
+
+    private function find(renewal_rule $rule): ?basis {
+        return $rule->last ? $rule->find($this->paths[$rule->last->certifid] ?? [], $this->list_work($rule->last)) : null;
+    }
+
+    private function list_work(\stdClass $day): array {
+        $work = [];
+        foreach ($this->paths[$day->certifid] ?? [] as $path) {
+            $work += array_intersect_key($this->work[$day->userid] ?? [], array_flip($path->list_courses()));
+        }
+        return $work;
+    }
+
+    private function list_current(int $userid): array {
+        return array_filter(array_map(function (course_work $course) {
+            return $course->current;
+        }, $this->work[$userid] ?? []));
+    }
+
+    private function build_row(\stdClass $day, int $time): ?\stdClass {
+        $program = $this->programs[$day->certifid] ?? null;
+        $user = (object) ['id' => $day->userid];
+        return $program ? (object) ['user' => $user, 'program' => $program, 'time' => $time, 'day' => clock::day($time)] : null;
+    }
+
+    private static function is_renewal(\stdClass $day): bool {
+        return $day->origin === 'lms' && $day->priorstate;
+    }
+
+    /**
+     * Returns whether the certification has had this day before. Someone then removed or re-dated it, and that stands.
+     */
+    private static function was_entered(\stdClass $row, array $days): bool {
+        global $DB;
+        foreach ($days as $day) {
+            if (clock::day($day->timecompleted) === $row->day) {
+                return $day->basis !== self::REVOKED;
+            }
+        }
+        $where = 'userid = ? AND programid = ? AND ' . $DB->sql_like('description', '?');
+        $pattern = "User certified%Completion date: %($row->time)</li>%";
+        return $DB->record_exists_select('prog_completion_log', $where, [$row->user->id, $row->program->id, $pattern]);
+    }
+
+    /**
+     * Stores the completion with its day, whose basis nothing else would show, and returns that day.
+     */
+    private static function write(\stdClass $row, record $record, \stdClass $decision, basis $basis): \stdClass {
+        global $DB;
+        $key = ['userid' => $row->user->id, 'certifid' => $row->program->certifid, 'timecompleted' => $row->time];
+        $day = (object) ($key + [
+            'timeexpires' => $decision->completion->baselinetimeexpires, 'currentid' => $record->current->id,
+            'priorstate' => $record->get_state(), 'priortimedue' => $record->progress->timedue,
+            'noticedms' => clock::milliseconds(), 'basis' => $basis->name,
+        ] + days::DEFAULTS);
+        $DB->transaction(function () use ($DB, $row, $record, $decision, $key, $day) {
+            $writer = new record_writer();
+            $writer->write($row, $record, $decision);
+            $writer->flush();
+            $where = 'userid = :userid AND certifid = :certifid AND basis = :basis AND timecompleted BETWEEN :first AND :last';
+            $period = ['first' => clock::midnight($row->day), 'last' => renewal_rule::end_day($row->time) - 1];
+            $DB->delete_records_select(days::TABLE, $where, $key + $period + ['basis' => self::REVOKED]);
+            $DB->insert_record(days::TABLE, $day);
+        });
+        return $day;
+    }
+
+    /**
+     * Returns when each user last completed a course or was marked present in each certification.
+     */
+    private static function load_last_work(array $userids): iterable {
+        global $DB;
+        if (!$userids) {
+            return [];
+        }
+        [$in, $params] = $DB->get_in_or_equal($userids);
+        $sql = "SELECT w.userid, p.certifid, MAX(w.timecompleted) AS timeworked
+                  FROM (SELECT userid, course, timecompleted FROM {course_completions} WHERE userid $in AND timecompleted > 0
+                         UNION ALL
+                        SELECT userid, courseid, timecompleted FROM {course_completion_history} WHERE userid $in
+                         UNION ALL
+                        SELECT b.userid, f.course, d.timefinish
+                          FROM {facetoface_signups} b
+                          JOIN {facetoface_signups_status} t ON t.signupid = b.id
+                          JOIN {facetoface_sessions} e ON e.id = b.sessionid
+                          JOIN {facetoface_sessions_dates} d ON d.sessionid = e.id
+                          JOIN {facetoface} f ON f.id = e.facetoface
+                         WHERE b.userid $in AND t.statuscode >= ?) w
+                  JOIN (" . course_sets::COURSES_SQL . ") c ON c.courseid = w.course
+                  JOIN {prog} p ON p.id = c.programid AND p.certifid > 0
+              GROUP BY w.userid, p.certifid";
+        return $DB->get_recordset_sql($sql, array_merge($params, $params, $params, [seminars::PARTLY_ATTENDED]));
+    }
+}

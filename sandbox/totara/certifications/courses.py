@@ -1,0 +1,50 @@
+"""Learners' work. Each certification has one course, on both paths, which is a seminar or has two activities."""
+
+import sqlite3
+from typing import Final
+
+from sandbox.totara import state
+from sandbox.totara.certifications import state as certs
+from sandbox.totara.certifications.rules import calculate_renewal
+from sandbox.totara.certifications.state import CertificationRecord
+
+CLASS: Final = "class"
+NO_SHOW: Final = "no-show"
+UPLOAD: Final = "upload"
+HALVES: Final = frozenset({"first-half", "second-half"})
+
+
+def record_work(db: sqlite3.Connection, userid: int, certifid: int, at: int, route: str) -> None:
+    """Record some work, or correct a class's register. A complete course keeps its date, except in an upload."""
+    key = {"userid": userid, "certifid": certifid}
+    current = state.find(db, "course_work", is_archived=0, **key)
+    is_whole = route != NO_SHOW and (route not in HALVES or {route, *(row["route"] for row in current)} >= HALVES)
+    completed_at = certs.find_course_completion(db, userid, certifid)
+    completes = is_whole and (not completed_at or (route == UPLOAD and at > completed_at))
+    entries = [row for row in state.find(db, "course_work", time=at, **key) if row["route"] in (CLASS, NO_SHOW)]
+    if entries and route in (CLASS, NO_SHOW):
+        values = {"route": route, "completes": completes or entries[0]["completes"]}
+        state.update(db, "course_work", entries[0]["id"], values)
+    else:
+        state.insert(db, "course_work", key | {"time": at, "route": route, "completes": completes})
+    if completes or route == CLASS:
+        certs.record_event(db, at, certs.COURSE_EVENT, userid, certifid, "activity" if route in HALVES else route)
+
+
+def certify_if_complete(db: sqlite3.Connection, userid: int, certifid: int, zone: str) -> None:
+    """Certify an assigned user from their course, as Totara does on its completion and on assignment."""
+    completed_at = certs.find_course_completion(db, userid, certifid)
+    if completed_at and not certs.get_record(db, userid, certifid).missing:
+        certify(db, userid, certifid, completed_at, zone)
+
+
+def certify(db: sqlite3.Connection, userid: int, certifid: int, at: int, zone: str) -> bool:
+    """Certify a user, unless they are certified and their window is not open."""
+    current = certs.get_record(db, userid, certifid)
+    if current.state == certs.CERTIFIED:
+        return False
+    expires, opens = calculate_renewal(certs.get_terms(db, certifid, zone), at, current.expires, current.due)
+    record = CertificationRecord(certs.CERTIFIED, at, opens, expires, expires, expires)
+    certs.put_record(db, userid, certifid, record, at)
+    certs.record_event(db, at, certs.COMPLETED_EVENT, userid, certifid)
+    return True

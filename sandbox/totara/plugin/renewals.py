@@ -1,0 +1,98 @@
+"""Counts the work that Totara ignores because its learner was certified."""
+
+import sqlite3
+import time
+from datetime import date
+from typing import Final
+
+from sandbox.totara import state
+from sandbox.totara.certifications import courses, cron
+from sandbox.totara.certifications import state as certs
+from sandbox.totara.plugin.bases import BASES
+from sandbox.totara.plugin.comparison import Comparison
+from sandbox.totara.plugin.records import UserRecord
+from sandbox.totara.plugin.renewal_rule import LastTraining
+from sandbox.totara.plugin.tables import PRESENT
+
+REVOKED: Final = "revoked"
+"""The ``prior_state`` of a day that was removed with its attendance, which the register can bring back."""
+
+
+def unmark_expired(comparison: Comparison, prefix: str) -> None:
+    """Unmark the bridge's expired completions of users who were never assigned."""
+    comparison.db.execute(
+        "update certif_history set unassigned = 0 where unassigned and expires <= ? "
+        "and id in (select historyid from plugin_day where origin = 'bridge') "
+        "and userid in (select id from plugin_user where instr(key, ?) = 1) "
+        "and (userid, certifid) not in (select userid, certifid from prog_completion)",
+        (comparison.now, prefix),
+    )
+
+
+class OwnWork:
+    """One user's work in one certification."""
+
+    def __init__(self, comparison: Comparison, userid: int, certifid: int) -> None:
+        self._db, self._calendar, self._now = comparison.db, comparison.calendar, comparison.now
+        self._key = (userid, certifid)
+        self._columns = {"userid": userid, "certifid": certifid}
+        self._work = state.find(self._db, "course_work", **self._columns)
+
+    def protect(self) -> None:
+        """Save the work from a completion of the bridge's that has become current with its window due."""
+        days = self._list_days() if self._work else []
+        if days and days[-1]["origin"] == "bridge" and self._is_window_due() and not self.renew():
+            self._keep_progress()
+
+    def find_revoked_day(self) -> sqlite3.Row | None:
+        """Return the last day if it is a renewal whose attendance has been taken back."""
+        absences = {row["time"] for row in self._work if row["route"] == courses.NO_SHOW}
+        renewals = [day for day in self._list_days()[-1:] if day["origin"] == "lms" and day["prior_state"]]
+        return next((day for day in renewals if day["completed"] in absences), None)
+
+    def renew(self) -> bool:
+        """Record an assigned user's newer training, and return whether there was any."""
+        completed = self._find_newer_training()
+        day = self._columns | {"day": self._calendar.to_day(completed)}
+        earlier = state.find(self._db, "plugin_day", **day)
+        if not completed or (earlier and earlier[0]["prior_state"] != REVOKED):
+            return False
+        if state.find(self._db, "cert_event", name=certs.COMPLETED_EVENT, time=completed, **self._columns):
+            return False  # someone has removed or re-dated that completion
+        record = UserRecord(self._db, self._calendar, *self._key, self._now)
+        new = record.build_renewal(completed)
+        if new is None:
+            return False
+        record.store(new)
+        self._db.executemany("delete from plugin_day where id = ?", [(row["id"],) for row in earlier])
+        values = {"origin": "lms", "completed": completed, "expires": new.baseline, "noticed": time.time_ns()}
+        prior = {"prior_state": record.latest.state, "prior_due": record.latest.due}
+        state.insert(self._db, "plugin_day", day | values | prior)
+        self._keep_progress()
+        return True
+
+    def _find_newer_training(self) -> int:
+        days = self._list_days()
+        if not days:
+            return 0
+        own_day = max((self._to_date(day["completed"]) for day in days if day["origin"] != "bridge"), default=None)
+        last = LastTraining(self._to_date(days[-1]["completed"]), self._to_date(days[-1]["expires"]), own_day)
+        done = [row for row in self._work if row["route"] != courses.NO_SHOW and row["time"] <= self._now]
+        whole = [row for row in done if row["completes"] or row["route"] == courses.CLASS]
+        newer = [row for row in whole if last.is_renewed_by(self._to_date(row["time"]), BASES.get(row["route"], ""))]
+        return max((int(row["time"]) for row in newer), default=0)
+
+    def _keep_progress(self) -> None:
+        has_started = any(row["route"] in courses.HALVES and not row["is_archived"] for row in self._work)
+        if has_started and self._is_window_due() and not certs.find_course_completion(self._db, *self._key):
+            cron.open_window(self._db, *self._key, self._now, resets_course=False)
+
+    def _is_window_due(self) -> bool:
+        current = certs.get_record(self._db, *self._key)
+        return current.state == certs.CERTIFIED and current.opens <= self._now
+
+    def _list_days(self) -> list[sqlite3.Row]:
+        return sorted(state.find(self._db, "plugin_day", state=PRESENT, **self._columns), key=lambda day: day["day"])
+
+    def _to_date(self, timestamp: int) -> date:
+        return date.fromisoformat(self._calendar.to_day(timestamp))

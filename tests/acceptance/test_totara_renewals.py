@@ -1,0 +1,66 @@
+"""Training that Totara ignores, because its learner was certified, reaches Totara's record and ESR alike."""
+
+from datetime import timedelta
+
+import pytest
+
+from tests.acceptance.trust import FIRE, RESUSCITATION
+
+
+def test_course_before_the_assignment_replaces_brought_training(trust):
+    person = trust.employ()
+    learner, brought = trust.account(person), trust.ago(100)
+    trust.esr.add(person, FIRE, brought)
+    trust.run_nights()
+    trust.lms.study(learner, "FIRE", trust.ago(1), "activity")
+    trust.lms.assign_group("FIRE")
+    trust.lms.run_cron()
+    trust.run_nights(2)
+    assert trust.lms.record(learner, "FIRE").expires_on == trust.valid_until(person, FIRE)
+    assert set(trust.esr.days(person, FIRE)) == {brought, trust.ago(1)}
+
+
+def test_early_class_renews_under_the_new_defaults_until_its_register_is_corrected(trust):
+    trust.settings["defaults"] = "0.4"
+    person = trust.employ()
+    learner, first, early = trust.account(person), trust.ago(300), trust.ago(3)
+    trust.run_nights()
+    trust.lms.complete_course(learner, "RESUS", first, "class")
+    trust.lms.study(learner, "RESUS", early, "class")
+    trust.run_nights()
+    assert trust.lms.certified_on(learner, "RESUS") == first
+
+    trust.settings["defaults"] = "0.5"
+    trust.run_nights(2)
+    assert trust.lms.certified_on(learner, "RESUS") == early
+    assert trust.lms.record(learner, "RESUS").expires_on == trust.valid_until(person, RESUSCITATION)
+
+    trust.lms.study(learner, "RESUS", early, "no-show")
+    trust.run_nights(2)
+    assert trust.lms.completions(learner, "RESUS") == set(trust.esr.days(person, RESUSCITATION)) == {first}
+    assert not trust.people_needing_attention()
+
+
+def test_a_plan_renews_nobody(trust):
+    trust.settings |= {"defaults": "0.5", "mode": "plan"}
+    learner = trust.account(trust.employ())
+    trust.lms.add_account(learner)
+    for day in (trust.ago(300), trust.ago(3)):
+        trust.lms.complete_course(learner, "RESUS", day, "class")
+    trust.run_nights()
+    assert trust.lms.certified_on(learner, "RESUS") == trust.ago(300)
+
+
+@pytest.mark.own_bridge
+def test_expired_training_is_not_overdue_for_someone_who_never_needed_it(trust):
+    trust.settings["defaults"] = "0.5"
+    person = trust.employ()
+    clerk, day = trust.account(person), trust.ago(355)
+    trust.esr.add(person, RESUSCITATION, day)
+    trust.run_nights(2)
+    assert trust.lms.unassigned_record(clerk, "RESUS")
+    trust.clock.set(trust.clock.now() + timedelta(days=15))
+    trust.lms.follow_clock(trust.clock.today())
+    trust.run_nights()
+    assert (trust.lms.unassigned_record(clerk, "RESUS"), trust.lms.completions(clerk, "RESUS")) == (None, {day})
+    assert (trust.received_by_esr(), trust.people_needing_attention()) == ([], set())
