@@ -366,6 +366,7 @@ final class admin_actions {
     public function run_cron() {
         totara_cohort_check_and_update_dynamic_cohort_members(null, new null_progress_trace());
         (new \totara_program\task\user_assignments_task())->execute();
+        (new \totara_program\task\completions_task())->execute();
         (new \totara_certification\task\update_certification_task())->execute();
     }
 

@@ -13,7 +13,7 @@ final class test_course {
 
     public $course;
 
-    /** Finds a course, or creates it with activities that must all be completed. */
+    /** Finds a course, or creates it with activities that must all be completed. With none, it has a seminar. */
     public function __construct(string $name, int $activities = 2) {
         global $DB;
         if ($this->course = $DB->get_record('course', ['idnumber' => $name])) {
@@ -21,13 +21,17 @@ final class test_course {
         }
         $this->course = create_course((object) ['fullname' => $name, 'shortname' => $name, 'idnumber' => $name,
             'enablecompletion' => 1, 'category' => $DB->get_field('course_categories', 'MIN(id)', ['issystem' => 0])]);
+        if (!$activities) {
+            $settings = ['completionstatusrequired' => '{"100":1}', 'multiplesessions' => 1, 'approvaltype' => 0];
+            $this->add_activity('facetoface', $settings);
+        }
         for ($number = 0; $number < $activities; $number++) {
             $this->add_activity('label', ['completion' => COMPLETION_TRACKING_MANUAL]);
         }
     }
 
-    /** Adds an activity that the course's completion requires, and returns the id of its instance. */
-    public function add_activity(string $name, array $settings): int {
+    /** Adds an activity that the course's completion requires. */
+    private function add_activity(string $name, array $settings) {
         global $DB;
         $module = add_moduleinfo((object) ($settings + ['modulename' => $name, 'name' => $name,
             'module' => $DB->get_field('modules', 'id', ['name' => $name]),
@@ -35,7 +39,6 @@ final class test_course {
             'completion' => COMPLETION_TRACKING_AUTOMATIC, 'completionview' => 0, 'completionexpected' => 0]), $this->course);
         $DB->insert_record('course_completion_criteria', ['course' => $this->course->id, 'module' => $name,
             'criteriatype' => COMPLETION_CRITERIA_TYPE_ACTIVITY, 'moduleinstance' => $module->coursemodule]);
-        return $module->instance;
     }
 
     /** Makes it the content of both paths of a certification that has none. */
@@ -92,13 +95,11 @@ final class test_course {
     /** Books the user on the class that ends at this time, and takes its attendance. */
     private function mark_register(stdClass $user, int $time, int $status) {
         global $DB;
-        $seminarid = $DB->get_field('facetoface', 'id', ['course' => $this->course->id]) ?: $this->add_activity('facetoface', [
-            'completionstatusrequired' => '{"100":1}', 'multiplesessions' => 1, 'approvaltype' => 0,
-        ]);
+        $seminarid = $DB->get_field('facetoface', 'id', ['course' => $this->course->id]);
         $sql = 'SELECT e.id FROM {facetoface_sessions} e JOIN {facetoface_sessions_dates} d ON d.sessionid = e.id
                  WHERE e.facetoface = ? AND d.timefinish = ?';
         if (!$eventid = $DB->get_field_sql($sql, [$seminarid, $time])) {
-            $eventid = $DB->insert_record('facetoface_sessions', ['facetoface' => $seminarid, 'capacity' => 999]);
+            $eventid = $DB->insert_record('facetoface_sessions', ['facetoface' => $seminarid, 'capacity' => 999, 'usermodified' => 0]);
             $dates = ['timestart' => $time - HOURSECS, 'timefinish' => $time, 'sessiontimezone' => '99'];
             $DB->insert_record('facetoface_sessions_dates', ['sessionid' => $eventid] + $dates);
         }

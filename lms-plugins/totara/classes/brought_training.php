@@ -26,13 +26,18 @@ final class brought_training {
      * Keeps a first assignment from restoring a completion that has expired, or that is older than the user's courses.
      *
      * Totara then treats them like anyone else: it gives them the assignment's due date, and certifies them if it can.
+     *
+     * @return bool whether newer courses are to certify the user
      */
-    public static function unmark_outdated(int $userid, int $programid): void {
+    public static function unmark_outdated(int $userid, int $programid): bool {
+        $issuperseded = false;
         foreach (self::select_marked('h.userid = ? AND p.id = ?', [$userid, $programid]) as $marked) {
-            if ($marked->timeexpires <= time() || self::is_superseded($marked, $programid)) {
+            $issuperseded = self::is_superseded($marked, $programid);
+            if ($issuperseded || $marked->timeexpires <= time()) {
                 self::unmark($marked);
             }
         }
+        return $issuperseded;
     }
 
     /**

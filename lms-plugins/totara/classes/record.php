@@ -94,8 +94,10 @@ final class record {
 
     /**
      * Decides as decide() does for the user's own newer training, or returns null if that cannot renew this record.
+     *
+     * @param bool $isfirst whether all earlier completions are the bridge's, which must not shorten this one
      */
-    public function decide_renewal(\stdClass $row): ?\stdClass {
+    public function decide_renewal(\stdClass $row, bool $isfirst): ?\stdClass {
         if (!$this->current || !$this->progress || certif_get_completion_errors($this->current, $this->progress)) {
             return null;
         }
@@ -103,6 +105,10 @@ final class record {
             return null;
         }
         $completion = self::build_completion($row, $this->get_last_expiry());
+        $fresh = $isfirst ? self::build_completion($row, 0, withdrawal::calculate_due_date($this->progress)) : null;
+        if ($completion && $fresh && $fresh->timeexpires > $completion->timeexpires) {
+            $completion = $fresh;
+        }
         if (!$completion || $completion->timeexpires <= time()) {
             return null;
         }
@@ -154,9 +160,9 @@ final class record {
     /**
      * Returns the row that certifies a user, or null if the certification's periods allow none.
      */
-    private static function build_completion(\stdClass $row, int $lastexpiry): ?\stdClass {
+    private static function build_completion(\stdClass $row, int $lastexpiry, int $due = 0): ?\stdClass {
         try {
-            $expires = self::calculate_expiry($row->program, $row->time, $lastexpiry);
+            $expires = self::calculate_expiry($row->program, $row->time, $lastexpiry, $due);
             $opens = get_timewindowopens($expires, $row->program->windowperiod);
         } catch (\Throwable $error) {
             return null;
@@ -171,7 +177,7 @@ final class record {
         ];
     }
 
-    private static function calculate_expiry(\stdClass $terms, int $time, int $lastexpiry): int {
+    private static function calculate_expiry(\stdClass $terms, int $time, int $lastexpiry, int $due): int {
         $isearly = $lastexpiry && $time < get_timewindowopens($lastexpiry, $terms->windowperiod);
         if ($isearly && $terms->recertifydatetype == CERTIFRECERT_EXPIRY) {
             // Totara would keep the last expiry. It never renews this early itself.
@@ -181,7 +187,7 @@ final class record {
             $terms->recertifydatetype,
             $lastexpiry,
             $time,
-            0,
+            $due,
             $terms->activeperiod,
             $terms->minimumactiveperiod,
             $terms->windowperiod

@@ -84,7 +84,7 @@ final class renewals {
             return false;
         }
         [$record] = record::load([$row]);
-        $decision = $record->decide_renewal($row);
+        $decision = $record->decide_renewal($row, !$rule->unusedsince);
         if (!$decision) {
             return false;
         }

@@ -123,7 +123,7 @@ final class withdrawal {
     /**
      * Returns the due date of the user's assignments. Left to cron, a past one would raise an exception and hide the training.
      */
-    private static function calculate_due_date(\stdClass $progress): int {
+    public static function calculate_due_date(\stdClass $progress): int {
         global $DB;
         $sql = 'SELECT * FROM {prog_assignment}
                  WHERE id IN (SELECT assignmentid FROM {prog_user_assignment} WHERE programid = ? AND userid = ?)';

@@ -31,8 +31,14 @@ def record_work(db: sqlite3.Connection, userid: int, certifid: int, at: int, rou
         certs.record_event(db, at, certs.COURSE_EVENT, userid, certifid, "activity" if route in HALVES else route)
 
 
+def certify_all_complete(db: sqlite3.Connection, zone: str) -> None:
+    """Run the daily task that certifies those whose course is complete."""
+    for userid, certifid in db.execute("select distinct userid, certifid from course_work").fetchall():
+        certify_if_complete(db, userid, certifid, zone)
+
+
 def certify_if_complete(db: sqlite3.Connection, userid: int, certifid: int, zone: str) -> None:
-    """Certify an assigned user from their course, as Totara does on its completion and on assignment."""
+    """Certify an assigned user from their course."""
     completed_at = certs.find_course_completion(db, userid, certifid)
     if completed_at and not certs.get_record(db, userid, certifid).missing:
         certify(db, userid, certifid, completed_at, zone)

@@ -133,11 +133,12 @@ class TotaraCertifications(TotaraSite):
     # The clock
 
     def cron(self, now: int | None = None) -> None:
-        """Run the tasks that assign people, open windows and expire certifications."""
+        """Run the tasks that assign and certify people, open windows and expire certifications."""
         now = self._now() if now is None else now
         with self._assigning(now) as db:
             assignments.update_assignments(db, now)
         with database.transaction(self._path) as db:
+            courses.certify_all_complete(db, self.settings.zone)
             hourly_step.run(db, now)
 
     def update_assignments(self) -> None:
@@ -157,7 +158,6 @@ class TotaraCertifications(TotaraSite):
             )
             for userid, certifid in db.execute(query, (last_id,)).fetchall():
                 self._follow_assignment(db, userid, certifid, now)
-                courses.certify_if_complete(db, userid, certifid, self.settings.zone)
 
     def _follow_assignment(self, db: sqlite3.Connection, userid: int, certifid: int, now: int) -> None:
         """Run the observers of plugins."""

@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from sandbox.site_calendar import SiteCalendar
 from sandbox.totara import state
 from sandbox.totara.certifications import state as certs
+from sandbox.totara.certifications.assignments import find_due_dates
 from sandbox.totara.certifications.rules import EXPIRY, UnusableSettingsError, calculate_renewal, shift_timestamp
 from sandbox.totara.certifications.state import CertificationRecord
 
@@ -53,7 +54,7 @@ class UserRecord:
         except UnusableSettingsError:
             return Decision("refused", "certification-unusable")
 
-    def build_renewal(self, completed: int) -> CertificationRecord | None:
+    def build_renewal(self, completed: int, *, is_first: bool) -> CertificationRecord | None:
         """Return the record for the user's own newer training, or None if that cannot renew theirs."""
         if not self._has_current or self.latest.state == certs.ASSIGNED or not self.latest.is_consistent:
             return None
@@ -61,6 +62,8 @@ class UserRecord:
             new = self._build(completed, RecordingOptions(assigns=False, counts_early_renewals=True))
         except UnusableSettingsError:
             return None
+        if is_first:  # the bridge's completions must not shorten it
+            new = max(new, self._build_first(completed), key=lambda record: record.expires)
         if new.expires <= self._now or not new.is_consistent:
             return None
         expires = max(new.expires, self.latest.expires)
@@ -92,6 +95,12 @@ class UserRecord:
         if self._has_current and self.latest.has_dates and new.opens <= self._now:
             return Decision("refused", "window-passed", new.expires)
         return Decision("certified", expires=new.expires, record=new)
+
+    def _build_first(self, completed: int) -> CertificationRecord:
+        userid, certifid = self._key
+        due = find_due_dates(self._db, certifid).get(userid, 0)
+        expires, opens = calculate_renewal(self._terms, completed, 0, due)
+        return CertificationRecord(certs.CERTIFIED, completed, opens, expires, expires, expires)
 
     def _build(self, completed: int, options: RecordingOptions) -> CertificationRecord:
         terms = self._terms

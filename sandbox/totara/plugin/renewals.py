@@ -39,9 +39,13 @@ class OwnWork:
         self._work = state.find(self._db, "course_work", **self._columns)
 
     def protect(self) -> None:
-        """Save the work from a completion of the bridge's that has become current with its window due."""
+        """Save the work from a completion of the bridge's that was set aside, or is current with its window due."""
         days = self._list_days() if self._work else []
-        if days and days[-1]["origin"] == "bridge" and self._is_window_due() and not self.renew():
+        if not days or days[-1]["origin"] != "bridge":
+            return
+        if certs.get_record(self._db, *self._key).state == certs.ASSIGNED:
+            courses.certify_if_complete(self._db, *self._key, self._calendar.zone)
+        elif self._is_window_due() and not self.renew():
             self._keep_progress()
 
     def find_revoked_day(self) -> sqlite3.Row | None:
@@ -60,7 +64,7 @@ class OwnWork:
         if state.find(self._db, "cert_event", name=certs.COMPLETED_EVENT, time=completed, **self._columns):
             return False  # someone has removed or re-dated that completion
         record = UserRecord(self._db, self._calendar, *self._key, self._now)
-        new = record.build_renewal(completed)
+        new = record.build_renewal(completed, is_first=all(row["origin"] == "bridge" for row in self._list_days()))
         if new is None:
             return False
         record.store(new)

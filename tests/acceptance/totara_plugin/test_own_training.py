@@ -43,19 +43,32 @@ async def test_newer_training_counts_in_any_order(rig, brought, route, basis):
     for person in orders:
         assert site.certified_on(person, "FIRE") == RECENT
         assert site.completions(person, "FIRE") == {brought, RECENT}
-    assert await poll(rig) == {}
+    assert (await poll(rig), site.check_completions()) == ({}, [])
 
 
-async def test_first_assignment_gives_the_dates_of_someone_who_brought_nothing(rig):
-    site = rig.site
-    site.add_certification("IG", renewal="expiry")
-    site.add_account(TWIN)
+@pytest.mark.parametrize("renewal", ["expiry", "fixed"])
+async def test_own_training_lasts_as_long_as_for_someone_who_brought_nothing(rig, renewal):
+    site, later = rig.site, "999-3"
+    site.add_certification("IG", renewal=renewal)
+    for person in (TWIN, later):
+        site.add_account(person)
     await rig.record(DUE, "IG")
+    await rig.record(VALID, "IG", later)
     for person in (LEARNER, TWIN):
         site.study(person, "IG", RECENT, "activity")
     site.assign_group("IG", due=days_ago(-60))
     site.run_cron()
-    assert site.record(LEARNER, "IG") == site.record(TWIN, "IG")
+    site.study(later, "IG", RECENT, "activity")
+    await poll(rig)
+    assert site.record(LEARNER, "IG") == site.record(later, "IG") == site.record(TWIN, "IG")
+    assert site.certified_on(LEARNER, "IG") == RECENT
+
+
+async def test_assignment_by_hand_leaves_no_gap_until_cron_runs(rig):
+    await rig.record(VALID)
+    rig.site.study(LEARNER, "FIRE", RECENT, "activity")
+    rig.site.assign(LEARNER, "FIRE")
+    assert rig.site.certified_on(LEARNER, "FIRE") == RECENT
 
 
 async def test_unfinished_work_outlasts_a_window_that_is_already_due(rig):
