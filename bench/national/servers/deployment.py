@@ -2,6 +2,7 @@
 
 import asyncio
 import itertools
+import json
 import os
 import re
 import secrets
@@ -41,6 +42,7 @@ START_SECONDS: Final = 600
 """Time allowed for a service to start on a busy machine."""
 
 _STATEMENT: Final = re.compile(r"LOG:  (?:statement|execute [^:]*): (.*)")
+_MIGRATE: Final = "import asyncio, json, shared.db.migrate as m; asyncio.run(m.migrate_at(*json.loads(input())))"
 
 _deployment_numbers = itertools.count(1)
 
@@ -127,7 +129,8 @@ class Deployment:
 
     def _launch(self, service: str, number: int, module: str, settings: Mapping[str, str]) -> str:
         name = f"{service}-{number}" if number > 1 else service
-        (self.ports[name],) = free_ports(1)
+        if name not in self.ports:
+            (self.ports[name],) = free_ports(1)
         environment = os.environ | self._environment(service, name) | dict(settings)
         command = ["-m", module, service] if module else ["-m", "esrbridge.cli", "serve", service]
         python = sys.executable
@@ -200,7 +203,11 @@ class Deployment:
 
 @contextmanager
 def deploy_bridge(
-    servers: Servers, trusts: Mapping[str, Mapping[str, Any]], settings: Mapping[str, Any] | None = None
+    servers: Servers,
+    trusts: Mapping[str, Mapping[str, Any]],
+    settings: Mapping[str, Any] | None = None,
+    *,
+    release: Path | None = None,
 ) -> Iterator[Deployment]:
     """Set up a bridge for these trusts and their LMSs without starting it; stop its processes on exit."""
     name = f"world_{next(_deployment_numbers)}"
@@ -208,14 +215,20 @@ def deploy_bridge(
     folder.mkdir()
     (folder / "lms-token").write_text(TOKEN)
     sections = [files.build_trust_section(vpd, dict(lms)) | dict(settings or {}) for vpd, lms in trusts.items()]
-    (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": sections}))
+    ports = dict(zip(SERVICES, free_ports(len(SERVICES)), strict=True))
+    peers = {service: f"http://127.0.0.1:{port}" for service, port in ports.items() if service != "console"}
+    (folder / "bridge.yaml").write_text(yaml.safe_dump({"console": {"services": peers}, "trusts": sections}))
     passwords = {service: secrets.token_urlsafe(18) for service in SERVICES}
     execute(servers.database.url, f"CREATE DATABASE {name}")
     url = servers.url(name)
-    asyncio.run(migrate_at(url, passwords))
+    if release:
+        command = [release / ".venv" / "bin" / "python", "-c", _MIGRATE]
+        subprocess.run(command, input=json.dumps([url, passwords]), text=True, cwd=release, check=True)
+    else:
+        asyncio.run(migrate_at(url, passwords))
     queues = Queues(servers.broker.url)
     queues.clear()
-    deployment = Deployment(servers, folder, name, url, passwords, queues, DatabaseClient(url))
+    deployment = Deployment(servers, folder, name, url, passwords, queues, DatabaseClient(url), ports, release=release)
     try:
         yield deployment
     finally:

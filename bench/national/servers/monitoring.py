@@ -62,6 +62,12 @@ def monitor_processes(pids: Mapping[str, int]) -> Iterator[ResourceUsage]:
         thread.join()
 
 
+def read_peak_mib(pid: int) -> int:
+    """Return the most resident memory that a process has ever had, which sampling could miss."""
+    status = Path(f"/proc/{pid}/status").read_text()
+    return round(int(status.partition("VmHWM:")[2].split()[0]) / 1024)
+
+
 def _mean(samples: list[float]) -> float:
     return sum(samples) / len(samples)
 
