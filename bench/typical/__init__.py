@@ -1,0 +1,1 @@
+"""The typical large trust goes live, and then its doctors rotate."""
