@@ -1,6 +1,6 @@
 """Record source for LMS completion files and certification reports, parsed using the trust's profiles."""
 
-from collections.abc import Container, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
 from fnmatch import fnmatchcase
 from pathlib import Path
@@ -44,7 +44,7 @@ class LmsFileSource:
         profile: LmsProfile,
         vpd: str,
         others: Mapping[str, LmsProfile] | None = None,
-        neighbours: Container[str] = (),
+        neighbours: Collection[str] = (),
     ) -> None:
         self._profile = profile
         self._vpd = vpd
