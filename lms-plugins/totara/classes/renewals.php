@@ -29,7 +29,7 @@ final class renewals {
         $candidates = $changed = [];
         foreach (self::load_last_work(array_keys($days)) as $work) {
             $rule = new renewal_rule($days[$work->userid][$work->certifid] ?? []);
-            if ($rule->last && ($work->timeworked >= $rule->since || self::is_renewal($rule->last))) {
+            if ($rule->last && ($work->timeworked >= $rule->since || ($work->wascorrected && self::is_renewal($rule->last)))) {
                 $candidates[] = $rule->last;
             }
         }
@@ -214,7 +214,7 @@ final class renewals {
     }
 
     /**
-     * Returns when each user last completed a course or was marked present in each certification.
+     * Returns when each user last completed a course or was marked present in each certification, and whether a mark changed.
      */
     private static function load_last_work(array $userids): iterable {
         global $DB;
@@ -222,12 +222,13 @@ final class renewals {
             return [];
         }
         [$in, $params] = $DB->get_in_or_equal($userids);
-        $sql = "SELECT w.userid, p.certifid, MAX(w.timecompleted) AS timeworked
-                  FROM (SELECT userid, course, timecompleted FROM {course_completions} WHERE userid $in AND timecompleted > 0
+        $sql = "SELECT w.userid, p.certifid, MAX(w.timecompleted) AS timeworked, MAX(w.superceded) AS wascorrected
+                  FROM (SELECT userid, course, timecompleted, 0 AS superceded
+                          FROM {course_completions} WHERE userid $in AND timecompleted > 0
                          UNION ALL
-                        SELECT userid, courseid, timecompleted FROM {course_completion_history} WHERE userid $in
+                        SELECT userid, courseid, timecompleted, 0 FROM {course_completion_history} WHERE userid $in
                          UNION ALL
-                        SELECT b.userid, f.course, d.timefinish
+                        SELECT b.userid, f.course, d.timefinish, t.superceded
                           FROM {facetoface_signups} b
                           JOIN {facetoface_signups_status} t ON t.signupid = b.id
                           JOIN {facetoface_sessions} e ON e.id = b.sessionid
