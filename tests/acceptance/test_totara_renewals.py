@@ -55,11 +55,11 @@ def test_a_plan_renews_nobody(trust):
 def test_expired_training_is_not_overdue_for_someone_who_never_needed_it(trust):
     trust.settings["defaults"] = "0.5"
     person = trust.employ()
-    clerk, day = trust.account(person), trust.ago(355)
+    clerk, day = trust.account(person), trust.ago(200)
     trust.esr.add(person, RESUSCITATION, day)
     trust.run_nights(2)
     assert trust.lms.unassigned_record(clerk, "RESUS")
-    trust.clock.set(trust.clock.now() + timedelta(days=15))
+    trust.clock.set(trust.clock.now() + timedelta(days=170))
     trust.lms.follow_clock(trust.clock.today())
     trust.run_nights()
     assert (trust.lms.unassigned_record(clerk, "RESUS"), trust.lms.completions(clerk, "RESUS")) == (None, {day})

@@ -99,7 +99,8 @@ final class test_course {
         $sql = 'SELECT e.id FROM {facetoface_sessions} e JOIN {facetoface_sessions_dates} d ON d.sessionid = e.id
                  WHERE e.facetoface = ? AND d.timefinish = ?';
         if (!$eventid = $DB->get_field_sql($sql, [$seminarid, $time])) {
-            $eventid = $DB->insert_record('facetoface_sessions', ['facetoface' => $seminarid, 'capacity' => 999, 'usermodified' => 0]);
+            $values = ['facetoface' => $seminarid, 'capacity' => 999, 'usermodified' => 0];
+            $eventid = $DB->insert_record('facetoface_sessions', $values);
             $dates = ['timestart' => $time - HOURSECS, 'timefinish' => $time, 'sessiontimezone' => '99'];
             $DB->insert_record('facetoface_sessions_dates', ['sessionid' => $eventid] + $dates);
         }

@@ -61,7 +61,7 @@ class SandboxPlugin:
 
     def upgrade(self) -> None:
         """Upgrade to the newest protocol. Cursors stay valid. From protocol 1, completions get an unknown origin."""
-        earlier_protocol, self._settings.plugin_protocol = self._settings.plugin_protocol, max(_VERSIONS)
+        earlier_protocol, self._settings.plugin_protocol = self._settings.plugin_protocol, 7
         if earlier_protocol > 1:
             return
         with database.transaction(self._path) as db:
