@@ -67,7 +67,7 @@ def test_managers_changed_idnumber_is_one_repair(trust):
     assert (trust.lms.account(user).idnumber, list_issues(trust)) == (account(manager), {})
 
 
-def test_leavers_account_that_is_reopened_with_other_identifiers_is_a_question(trust):
+def test_leavers_account_that_is_reopened_with_other_identifiers_is_found_by_its_link(trust):
     person = trust.employ()
     trust.esr.terminate(person, trust.first_day + timedelta(days=1))
     trust.run_nights(2)
@@ -75,7 +75,7 @@ def test_leavers_account_that_is_reopened_with_other_identifiers_is_a_question(t
     name = f"other{user}"
     trust.lms.edit_account(user, suspended=False, idnumber=name, username=name, email=f"{name}@lms.example")
     trust.run_nights()
-    assert list_issues(trust) == {"matches": 1}
+    assert (trust.lms.account(user).suspended, trust.lms.account(user).idnumber) == (True, account(person))
 
 
 def test_reopened_leaver_is_suspended_again_and_their_job_is_sent_again(trust):

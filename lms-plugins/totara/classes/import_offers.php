@@ -13,10 +13,10 @@ defined('MOODLE_INTERNAL') || die();
  */
 final class import_offers {
     /** A user preference with the ID number that was offered. */
-    const PREFERENCE = 'local_esrbridge_offered';
+    private const PREFERENCE = 'local_esrbridge_offered';
 
     /** A weekly feed has run within this time. */
-    const LOG_SECONDS = 8 * DAYSECS;
+    private const LOG_SECONDS = 8 * DAYSECS;
 
     /**
      * Offers accounts to the user feed.

@@ -10,18 +10,18 @@ defined('MOODLE_INTERNAL') || die();
  */
 final class lost_bookings {
     /** A user preference with the ids of the cancellations in facetoface_signups_status. */
-    const PREFERENCE = 'local_esrbridge_cancelled';
+    private const PREFERENCE = 'local_esrbridge_cancelled';
 
     /** So many ids fit in a preference. */
-    const MAX_PER_USER = 100;
+    private const MAX_PER_USER = 100;
 
     /** A class that took place during the suspension is listed for this long. */
-    const PAST_SECONDS = 30 * DAYSECS;
+    private const PAST_SECONDS = 30 * DAYSECS;
 
-    const USER_CANCELLED = 10;
+    private const USER_CANCELLED = 10;
 
     /** From this status on, a sign-up is requested, booked or graded. */
-    const REQUESTED = 40;
+    private const REQUESTED = 40;
 
     /**
      * Notes what the seminar module's own observer has just cancelled.
