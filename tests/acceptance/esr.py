@@ -97,6 +97,14 @@ class ScriptedEsr(SandboxEsr):
         with self._department() as department:
             department.rehire(person, day or self._clock.today())
 
+    def move(self, person: str, position_id: str, day: date) -> None:
+        """Put a person's latest assignment into a position and its organisation, from ``day``."""
+        with self._open() as stores:
+            position = stores.ledger.get_latest("POA", position_id)
+            changes = {name: position[name] for name in ("position_id", "position_name", "organisation_id")}
+            changes["last_update"] = f"{format_day(self._clock.today())} 120000"
+            stores.ledger.new_slice("ASA", stores.ledger.list_for_person("ASA", person)[-1], day, changes)
+
     def add_second_post(self, person: str) -> None:
         with self._department() as department:
             department.add_bank_assignment(person, self._clock.today())

@@ -1,9 +1,10 @@
-"""A real Totara site on this machine, with PostgreSQL, set up as ``docs/lms-totara.md`` describes.
+"""A real Totara site on this machine, with PostgreSQL or MariaDB, set up as ``docs/lms-totara.md`` describes.
 
 Use a site that exists only for tests, and one test process: its database is dropped and restored after each test.
 Actions go through Totara's own PHP functions (``totara_admin.php``).
 """
 
+import hashlib
 import json
 import os
 from collections.abc import Iterator, Mapping
@@ -34,7 +35,7 @@ VARIABLES = {
     "URL": "the site's URL",
     "CLIENT_ID": "the API client's id",
     "SECRET_FILE": "the file with the API client's secret",
-    "DATABASE_URL": "the site's PostgreSQL database, with a superuser's login",
+    "DATABASE_URL": "the site's database, with a superuser's login",
     "SERVER": "the site's folder 'server'",
 }
 
@@ -51,7 +52,7 @@ CHECKED_TABLES = (
     "certif_completion", "certif_completion_history", "course_completions", "totara_evidence_item",
 )  # fmt: skip
 
-_IS_PERSON = "(u.idnumber = :'idnumber' OR '#' || u.id = :'idnumber') AND u.deleted = 0"
+_IS_PERSON = "(u.idnumber = :'idnumber' OR CONCAT('#', u.id) = :'idnumber') AND u.deleted = 0"
 _OF_PERSON = f"JOIN {{user}} u ON u.id = c.userid AND {_IS_PERSON}"
 _IN_CERTIFICATION = "JOIN {prog} p ON p.certifid = c.certifid AND p.idnumber = :'certification'"
 
@@ -134,12 +135,11 @@ class RealSite(RealProduct, Site):
 
     def checksum(self):
         conditions = {"user": "WHERE id NOT IN (SELECT user_id FROM {totara_api_client} WHERE user_id IS NOT NULL)"}
-        query = " UNION ALL ".join(
-            f"SELECT '{name}' AS name, md5(coalesce(string_agg(r::text, '' ORDER BY id), '')) AS digest "
-            f"FROM {{{name}}} r {conditions.get(name, '')}"
-            for name in CHECKED_TABLES
-        )
-        return {row["name"]: row["digest"] for row in self.select(query)}
+        digests = {}
+        for name in CHECKED_TABLES:
+            rows = self.select(f"SELECT * FROM {{{name}}} {conditions.get(name, '')} ORDER BY id")
+            digests[name] = hashlib.sha256(repr(rows).encode()).hexdigest()
+        return digests
 
     def delete_account(self, idnumber, days_ago=0):
         self.act("delete_account", user=idnumber, seconds=days_ago * 86_400)
@@ -204,10 +204,13 @@ class RealSite(RealProduct, Site):
 
     def requirements(self):
         rows = self.select(
-            "SELECT userid, json_agg(idnumber) AS names FROM {prog_user_assignment} JOIN {prog} p ON p.id = programid "
-            "WHERE exceptionstatus NOT IN (1, 2) GROUP BY userid"  # raised or dismissed
+            "SELECT userid, idnumber FROM {prog_user_assignment} JOIN {prog} p ON p.id = programid "
+            "WHERE exceptionstatus NOT IN (1, 2)"  # raised or dismissed
         )
-        return {row["userid"]: set(row["names"]) for row in rows}
+        required = {}
+        for row in rows:
+            required.setdefault(row["userid"], set()).add(row["idnumber"])
+        return required
 
     def purge(self, idnumber, certification=""):
         self.act("purge", user=idnumber, certification=certification or None)
@@ -255,17 +258,16 @@ class RealSite(RealProduct, Site):
         return json.loads(self.act("check_completions"))
 
     def record(self, idnumber, certification):
+        account = self.account(idnumber)
+        return account and self.records(certification).get(account.id)
+
+    def records(self, certification):
         rows = self.select(
-            f"SELECT c.*, pc.timedue FROM {{certif_completion}} c {_OF_PERSON} {_IN_CERTIFICATION} "
-            "JOIN {prog_completion} pc ON pc.programid = p.id AND pc.userid = u.id AND pc.coursesetid = 0",
-            idnumber=idnumber,
+            f"SELECT c.*, pc.timedue FROM {{certif_completion}} c {_IN_CERTIFICATION} "
+            "JOIN {prog_completion} pc ON pc.programid = p.id AND pc.userid = c.userid AND pc.coursesetid = 0",
             certification=certification,
         )
-        for row in rows:
-            not_due = "certified" if row["timecompleted"] else "assigned"
-            state = (not_due, "window open", "expired")[row["renewalstatus"]]
-            return SiteRecord(state, *(to_day(row[name]) for name in ("timecompleted", "timeexpires", "timedue")))
-        return None
+        return {row["userid"]: _to_record(row) for row in rows}
 
     def unassigned_record(self, idnumber, certification):
         query = f"SELECT c.* FROM {{certif_completion_history}} c {_OF_PERSON} {_IN_CERTIFICATION} WHERE unassigned = 1"
@@ -313,6 +315,12 @@ class RealSite(RealProduct, Site):
             f"FROM {{totara_evidence_item}} i JOIN {{user}} u ON u.id = i.user_id AND {_IS_PERSON}",
             idnumber=idnumber,
         )
+
+
+def _to_record(row: Mapping[str, Any]) -> SiteRecord:
+    not_due = "certified" if row["timecompleted"] else "assigned"
+    state = (not_due, "window open", "expired")[row["renewalstatus"]]
+    return SiteRecord(state, *(to_day(row[name]) for name in ("timecompleted", "timeexpires", "timedue")))
 
 
 def wants_real_site() -> bool:

@@ -269,10 +269,13 @@ class SimulatedSite(Site):
 
     def record(self, idnumber, certification):
         account = self.account(idnumber)
-        for row in self.totara.completions(certification):
-            if account and row["userid"] == account.id:
-                return SiteRecord(row["state"], to_day(row["completed"]), to_day(row["expires"]), to_day(row["due"]))
-        return None
+        return account and self.records(certification).get(account.id)
+
+    def records(self, certification):
+        return {
+            row["userid"]: SiteRecord(row["state"], *(to_day(row[name]) for name in ("completed", "expires", "due")))
+            for row in self.totara.completions(certification)
+        }
 
     def unassigned_record(self, idnumber, certification):
         account = self.account(idnumber)

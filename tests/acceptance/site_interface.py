@@ -347,6 +347,10 @@ class Site(ABC):
         """Return the problems that Totara's completion checker finds in certifications."""
         raise NotImplementedError
 
+    def records(self, certification: str) -> dict[int, SiteRecord]:
+        """Return everyone's current record in Totara, by user id."""
+        raise NotImplementedError
+
     @abstractmethod
     def record(self, idnumber: Person, certification: str) -> SiteRecord | None: ...
 

@@ -190,10 +190,10 @@ class Trust:
         else:
             self.esr.write_full(self._from_esr, now.date())
 
-    def run_own_feeds(self, *, users: bool = False) -> list[str]:
-        """Run the trust's own HR Import on today's jobs in ESR, and with ``users`` its employees. Return the errors."""
+    def run_own_feeds(self, *, users: bool = False, day: date | None = None) -> list[str]:
+        """Run the trust's own HR Import on a day's jobs in ESR, and with ``users`` its employees. Return the errors."""
         with tempfile.TemporaryDirectory() as folder:
-            write_own_feeds(self.esr.inspect(), Path(folder), self.clock.today(), users=users)
+            write_own_feeds(self.esr.inspect(), Path(folder), day or self.clock.today(), users=users)
             return self.lms.import_files(Path(folder), all_records=True)
 
     def _save_settings(self, sections: list[dict[str, object]]) -> None:
