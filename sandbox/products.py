@@ -10,12 +10,16 @@ from typing import Final
 import uvicorn
 
 from sandbox.catalogue import NATIONAL
+from sandbox.esr.inspector import EsrInspector
+from sandbox.established import run_own_import
 from sandbox.moodle import http as moodle_http
 from sandbox.moodle.site import TOKEN, SandboxMoodle
 from sandbox.own_feeds import ORGANISATION_FRAMEWORK, POSITION_FRAMEWORK
 from sandbox.totara import http as totara_http
 from sandbox.totara.site import SandboxTotara
 from sandbox.totara.state import TotaraSettings
+from shared.common.clock import SystemClock
+from shared.errors import ConfigurationError
 
 KNOWN_USER_IDNUMBER: Final = "known-account"
 """Idnumber of an account that always exists, for ``lms.moodle.known_user``."""
@@ -37,6 +41,7 @@ def add_commands(commands: "argparse._SubParsersAction[argparse.ArgumentParser]"
         description=f"Its API client is {client.client_id}, with the secret {client.client_secret}.",
     )
     totara.set_defaults(run=_serve_totara)
+    totara.add_argument("--jobs-from", type=Path, help="state file of the ESR whose jobs HR Import reads every minute")
     importing = commands.add_parser("hr-import", help="import the files in csv/ready into a Totara site")
     importing.set_defaults(run=_run_hr_import)
     importing.add_argument("--files", type=Path, required=True, help="folder containing csv/ready")
@@ -91,15 +96,19 @@ def _serve_moodle(args: argparse.Namespace) -> list[str]:
 
 
 def _serve_totara(args: argparse.Namespace) -> list[str]:
+    if args.jobs_from and not args.jobs_from.is_file():
+        raise ConfigurationError(f"{args.jobs_from} does not exist. Give --jobs-from a simulated ESR's state file.")
     totara = create_totara_site(args.state)
-    threading.Thread(target=_follow_audiences, args=(totara,), daemon=True).start()
+    threading.Thread(target=_run_scheduled_tasks, args=(totara, args.jobs_from), daemon=True).start()
     uvicorn.run(totara_http.create_app(totara), host=args.host, port=args.port, log_level="warning")
     return []
 
 
-def _follow_audiences(totara: SandboxTotara) -> None:
+def _run_scheduled_tasks(totara: SandboxTotara, esr_state: Path | None) -> None:
     while True:
         time.sleep(CRON_SECONDS)
+        if esr_state:
+            run_own_import(totara, EsrInspector(esr_state), SystemClock().today(), users=False)
         totara.update_assignments()
 
 

@@ -12,7 +12,10 @@ import venv
 from pathlib import Path
 
 from esrbridge.local.processes import free_ports
+from sandbox.esr.inspector import EsrInspector
+from sandbox.established import run_own_import
 from sandbox.totara.site import SandboxTotara
+from shared.common.clock import SystemClock
 from shared.common.upgrade import RELEASE
 from tests.support.manual import read_commands
 from tests.support.waiting import wait_for_port
@@ -88,6 +91,11 @@ def test_the_commands_lead_from_an_empty_folder_through_every_stage(tmp_path):
     assert {row["certification"] for row in site.completions()} == {row["certification"] for row in before[1]}
     sent = "".join(path.read_text("utf-8") for path in (folder / "trust/999/to-esr").iterdir())
     assert sent.count("NHS|CSTF|") == 5, sent
+    run_own_import(site, EsrInspector(folder / "trust/sample-esr.sqlite"), SystemClock().today(), users=False)
+    site.update_assignments()
+    new_employees = {user["id"] for user in site.users()[len(before[0]) :] if user["idnumber"].isdigit()}
+    assert len(new_employees) > 15
+    assert new_employees <= {row["userid"] for row in site.completions("FIRE-2Y")}
 
 
 def count_items(plan: str) -> dict[str, int]:
