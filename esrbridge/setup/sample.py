@@ -46,9 +46,10 @@ def write_sample(folder: Path, answers: Answers, today: date) -> None:
     add_certifications(totara)
     staff = [records.person(person_id) for person_id in records.people("employee")]
     accounts = [_build_account(f"user{number}", person) for number, person in enumerate(staff) if number % 4]
-    # Three match questions: only the names agree, a mistyped ID number is someone else's, and two accounts fit.
+    # Three match questions: only the names agree, a mistyped user name is someone else's, and two accounts fit.
     accounts[0] |= {"idnumber": "", "email": "learner@home.example"}
     accounts[1] |= {"firstname": "Morgan", "lastname": "Mockford", "email": "morgan.mockford@trust.example"}
+    accounts[1] |= {"username": accounts[1]["idnumber"], "idnumber": ""}
     accounts.append(accounts[2] | {"username": "second-account", "idnumber": ""})
     for account in accounts:
         totara.add_user(**account)

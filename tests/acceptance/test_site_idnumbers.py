@@ -140,6 +140,26 @@ def test_plan_shows_the_convention_and_its_exceptions(trust):
     assert trust.lms.account(read_number(trust, starter)).suspended
 
 
+def test_number_in_someone_elses_account_is_foreseen_and_given_once_it_is_free(trust):
+    trust.settings["mode"] = "plan"
+    establish(trust)
+    person = trust.employ()
+    other = trust.lms.add_account(read_number(trust, person), "other", is_imported=True)
+    trust.run_nights()
+    trust.run("accounts new", person, "--why", "mistyped")
+    assert "'refused': 1" in str(trust.run("plan", "--json", code=None))
+
+    trust.settings["mode"] = "live"
+    trust.run_nights()
+    user = trust.lms.account(account(person)).id
+    assert "idnumber-taken" in str(trust.report["trusts"][trust.vpd]["needs_somebody"])
+
+    trust.lms.edit_account(other, idnumber="corrected")
+    trust.run_nights()
+    assert trust.lms.account(user).idnumber == read_number(trust, person)
+    assert not trust.lms.account(other).suspended
+
+
 def test_restore_from_before_the_hire_is_repaired(trust):
     establish(trust)
     applicant = trust.esr.add_applicant(trust.first_day)

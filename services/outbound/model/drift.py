@@ -145,9 +145,6 @@ class DifferenceCode(StrEnum):
     )
 
 
-LINKED_IDNUMBER: Final = "idnumber"
-"""The ``reference`` of a changed idnumber in an account that its link still finds."""
-
 PURGE_CODES: Final = (DifferenceCode.COPY_PURGED, DifferenceCode.COMPLETION_PURGED)
 
 
@@ -184,6 +181,8 @@ class Drift:
     """What a repair would overwrite."""
     job: ExistingJob | None = None
     """An edited job as the LMS holds it."""
+    has_link: bool = False
+    """Whether an account with a changed idnumber is still found by its link."""
 
     @property
     def check(self) -> str:

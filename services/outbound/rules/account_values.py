@@ -15,7 +15,6 @@ from services.outbound.model.keys import TEMPORARY_NAME_PREFIX, is_retired, is_s
 from services.outbound.rules.desired_state import desired_account
 from services.outbound.rules.idnumbers import awaits_idnumber
 from services.outbound.rules.ownership import Part, keep_lms_values, list_lms_owned
-from services.outbound.rules.surges import INDUCTION_PERIOD
 from services.outbound.rules.unknown_values import forget_unknown_values, mark_cleared_account
 from services.outbound.rules.updates import NO_NAME, keep_held_account_values
 from shared.codes import AccountCode
@@ -99,8 +98,7 @@ def build_linked_account(trust: TrustConfig, row: AccountRow, candidate: Candida
 
 def build_first_written(trust: TrustConfig, row: AccountRow, linked: Account, day: date) -> Account:
     """Return the values of a linked account that the bridge maintains from now on."""
-    is_starter = row.person.hire_date >= (day - INDUCTION_PERIOD).isoformat()
-    if is_starter and not linked.lms_idnumber and trust.has_default(SITE_IDNUMBERS):
+    if not linked.lms_idnumber and trust.has_default(SITE_IDNUMBERS):
         linked = replace(linked, awaits_idnumber=True)
     return forget_unknown_values(linked, desired_account(trust.vpd, row.person, trust.accounts, day))
 

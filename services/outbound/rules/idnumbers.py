@@ -6,7 +6,7 @@ from typing import Final
 
 from services.outbound.model.accounts import AccountRow
 from services.outbound.model.changes import Change
-from services.outbound.model.drift import LINKED_IDNUMBER, DifferenceCode, Drift, EditedValue
+from services.outbound.model.drift import DifferenceCode, Drift, EditedValue
 from services.outbound.model.holds import Dependency, HoldKind
 from services.outbound.rules.ownership import keeps_idnumber
 from services.outbound.rules.updates import describe_renumbering, is_on_hold
@@ -143,16 +143,17 @@ def _propose_correction(row: AccountRow, current: Account, change: IdnumberChang
 
 
 def _is_starter(trust: TrustConfig, row: AccountRow) -> bool:
-    """Whether the account is new, an applicant's or a returning leaver's, in a trust that numbers those unasked."""
+    """Whether the account is new, newly linked, an applicant's or a returner's, in a trust that numbers those."""
     if row.convention is None or not trust.has_default(SITE_IDNUMBERS):
         return False
     current = row.seen
-    if current is None or current.awaits_idnumber or current.account_type == "TEMP":
+    if current is None or current.account_type == "TEMP":
         return True
+    if current.awaits_idnumber:
+        return row.convention.is_general or not row.is_linked
     return current.suspended and row.closed_on is not None
 
 
 def _describe_edit(person_id: str, account: Account | Candidate, written: str) -> Drift:
     edit = EditedValue("idnumber", account.lms_idnumber, written)
-    code = DifferenceCode.IDNUMBER_CHANGED
-    return Drift(person_id, code, reference=LINKED_IDNUMBER, lms_id=account.lms_id, values=(edit,))
+    return Drift(person_id, DifferenceCode.IDNUMBER_CHANGED, lms_id=account.lms_id, values=(edit,), has_link=True)

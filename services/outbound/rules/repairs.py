@@ -11,7 +11,7 @@ import msgspec
 from services.outbound.model.accounts import list_values, set_values
 from services.outbound.model.changes import Change, Operation
 from services.outbound.model.copies import make_copy
-from services.outbound.model.drift import LINKED_IDNUMBER, DifferenceCode, Drift
+from services.outbound.model.drift import DifferenceCode, Drift
 from services.outbound.model.holds import Dependency, HoldKind
 from services.outbound.model.keys import make_unlinked_idnumber
 from services.outbound.rules.reversal import merge_observed
@@ -61,7 +61,7 @@ def decide_repair(
     if code in WRITE_BACK_CODES:
         completion = Certification(written.idnumber, drift.reference, drift.completed_on, drift.expires_on)
         return _make_repair(drift, Change(person_id, "record_completion", completion))
-    if code is DifferenceCode.IDNUMBER_CHANGED and drift.reference != LINKED_IDNUMBER:
+    if code is DifferenceCode.IDNUMBER_CHANGED and not drift.has_link:
         return decide_idnumber_repair(drift, written, keeps_idnumber=keeps_idnumber)
     if code in EDIT_CODES:
         values = {edit.name: edit.written for edit in drift.values}
@@ -98,7 +98,7 @@ def decide_undo(
     current = current or written
     if drift.job:
         return drift, Change(drift.person_id, "restore_jobs", drift.job, cause="reversal")
-    if drift.code is DifferenceCode.IDNUMBER_CHANGED and drift.reference != LINKED_IDNUMBER:
+    if drift.code is DifferenceCode.IDNUMBER_CHANGED and not drift.has_link:
         link = AccountLink(drift.values[0].in_lms or make_unlinked_idnumber(current), drift.lms_id)
         return drift, Change(drift.person_id, "adopt", link, key=written.idnumber, cause="reversal")
     return drift, _build_edit(drift, current, drift.values_in_lms, name)

@@ -102,7 +102,7 @@ def _keep_unfound(before: Difference, findings: Sequence[Drift], active_run: int
 
 def _hides(finding: Drift, drift: Drift) -> bool:
     """Whether a finding has kept the check from looking for another difference."""
-    if finding.code is DifferenceCode.IDNUMBER_CHANGED and not finding.reference:
+    if finding.code is DifferenceCode.IDNUMBER_CHANGED and not finding.has_link:
         return drift.code is not DifferenceCode.ACCOUNT_MISSING
     is_uncompared = finding.code.treatment == "pending" and finding.kind in ("account", drift.kind)
     return is_uncompared and drift.code in _CONTENT_CODES

@@ -15,6 +15,7 @@ from services.outbound.model.mergers import PendingHandover
 from services.outbound.rules.account_values import build_first_written, build_linked_account, list_owned_by_lms
 from services.outbound.rules.accounts import AccountDecision, decide_account, decide_takeover, decide_with_taken_values
 from services.outbound.rules.descriptions import Item, describe_account, describe_job
+from services.outbound.rules.idnumbers import build_site_idnumber
 from services.outbound.rules.job_adoption import decide_carry_over
 from services.outbound.rules.unique_values import (
     UniqueValue,
@@ -55,8 +56,10 @@ class AccountPreview(SyncWorker):
         self._holds = holds
         self._abilities = abilities
         self._holders: dict[UniqueValue, AccountLink] = {}
+        self._idnumbers: set[str] = set()
         if has_unique_values(self._trust):
             for account in site_accounts:
+                self._idnumbers.add(account.lms_idnumber)
                 values = [(name, value) for name, value in list_unique_values(account) if value]
                 self._holders |= dict.fromkeys(values, AccountLink(account.idnumber, account.lms_id))
 
@@ -66,6 +69,8 @@ class AccountPreview(SyncWorker):
         await self._resolve_conflicts(page)
         for person_id, decision in page.decisions.items():
             page.items[person_id] += describe_account(self._trust, decision, self._abilities)
+            if self._is_idnumber_taken(decision):
+                page.items[person_id].append(Item("refused", "idnumber", after="idnumber-taken"))
         if self._trust.syncs_jobs and self._site.jobs is not None:
             await self._add_jobs(page)
         return page
@@ -85,6 +90,14 @@ class AccountPreview(SyncWorker):
                 taken_over = replace(taken_over, closed_on=handovers[person_id].closed_on)
             decisions[person_id] = decide_account(self._trust, taken_over, self._abilities, self._work.clock.today())
         return page
+
+    def _is_idnumber_taken(self, decision: AccountDecision) -> bool:
+        """Whether the site's idnumber is due, and another account has it."""
+        change = decision.idnumber
+        is_created = decision.row.seen is None and decision.steps and decision.desired.awaits_idnumber
+        is_filled = change and change.key and not (change.depends_on or change.before.own_idnumber)
+        idnumber = build_site_idnumber(self._trust, decision.row)
+        return bool(idnumber and (is_created or is_filled)) and idnumber in self._idnumbers
 
     def _take_over(self, row: AccountRow, match: StoredMatch | None, items: list[Item]) -> Account | None:
         candidate = match and match.candidate(match.lms_id)

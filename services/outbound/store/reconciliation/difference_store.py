@@ -193,7 +193,8 @@ _PURGED: Final = text(f"""
 _APPROVE_FOLLOW_UPS: Final = text("""
 UPDATE outbound.differences SET is_approved = true WHERE vpd = :vpd AND state = 'found' AND person_id IN (
     SELECT person_id FROM outbound.differences
-    WHERE vpd = :vpd AND run = :run AND code IN ('account-missing', 'idnumber-changed'))
+    WHERE vpd = :vpd AND run = :run AND code IN ('account-missing', 'idnumber-changed')
+        AND NOT change @> '{"has_link": true}')
 """)
 _THESE: Final = "vpd = :vpd AND id = ANY(CAST(:ids AS text[]))"
 _ACCEPTED: Final = text(f"SELECT id FROM outbound.differences d WHERE {_THESE} AND NOT {_IS_UNACCEPTED}")

@@ -36,14 +36,18 @@ async def test_rejected_repairs_need_no_attention_and_hold_no_other_back(start):
     assert [site.account(account).last_name for account in ACCOUNTS] == ["Edited", "Placeholder", "Edited"]
 
 
-@pytest.mark.parametrize("changed", [2, 3])
-async def test_idnumbers_that_an_update_finds_changed_are_limited_and_can_be_put_back(start, changed):
+@pytest.mark.parametrize(("changed", "is_linked"), [(2, False), (3, False), (3, True)])
+async def test_changed_idnumbers_are_limited_and_can_be_put_back(start, changed, is_linked):
     outbound = await start(reconciliation=LIMIT_OF_2)
     site = outbound.site
     await outbound.receive(*map(outbound.person, STAFF))
+    if not is_linked:
+        site.totara.plugin.reinstall()
     for person in STAFF[:changed]:
         site.edit_account(f"999-{person}", idnumber=f"HR{person}")
     await outbound.receive(*(outbound.person(person, first_name="Ivy") for person in STAFF))
+    if is_linked:  # otherwise the update has found them changed
+        await outbound.reconcile()
     if changed > 2:
         assert [site.account(account) for account in ACCOUNTS] == [None] * 3
         assert ("repairs", 3, "") in await outbound.issues()
@@ -55,4 +59,4 @@ async def test_idnumbers_that_an_update_finds_changed_are_limited_and_can_be_put
 
     await outbound.finish((await outbound.call(contract.UNDO_REPAIRS, only=STAFF[0], expected=1)).run)
     await outbound.receive(outbound.person(first_name="Iris"))
-    assert site.account("HR9000001").first_name == "Ivy"
+    assert site.account("HR9000001").first_name == "Iris"
