@@ -55,6 +55,9 @@ class SandboxTotara(TotaraCompletionEditor):
     def _follow_assignment(self, db: sqlite3.Connection, userid: int, certifid: int, now: int) -> None:
         self.plugin.follow_assignment(db, userid, certifid, now)
 
+    def _run_plugin_tasks(self, db: sqlite3.Connection, now: int) -> None:
+        self.plugin.run_task(db, now)
+
     # The API
 
     def token(self, client_id: str, client_secret: str, grant: str) -> Json:

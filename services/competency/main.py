@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING
 
 from services.competency import attention, handlers
@@ -9,6 +10,7 @@ from services.competency.closing.closer import JOB as CLOSE_JOB
 from services.competency.closing.closer import MonthCloser
 from services.competency.comparison import store as comparisons
 from services.competency.handlers import CompetencyHandlers
+from services.competency.mappings import publisher
 from services.competency.republish import build_publishers
 from services.competency.schema import METADATA
 from services.competency.subject_access import PERSONAL_DATA, erase_people
@@ -71,6 +73,7 @@ def build(context: Context) -> Component:
     bundles = unchanged_filter.UnchangedRecordFilter(NAME, context.work)
     closer = MonthCloser(context.work, context.config)
     close_months = BackgroundTask(CLOSE_JOB, closer.run, closer.get_waiting, seldom=True, when=closer.get_condition)
+    publish_mapped = partial(publisher.publish_changes, context.work, context.config.upgrade)
     scheduler = Scheduler(
         context.work,
         context.config.trusts,
@@ -112,6 +115,7 @@ def build(context: Context) -> Component:
         ),
         jobs=(
             BackgroundTask("tick", competency.tick, when=competency.get_tick_condition),
+            BackgroundTask("mapped", publish_mapped, seldom=True, when=publisher.HAS_CHANGES),
             BackgroundTask("gates", competency.comparer.open_barriers, when=competency.comparer.barrier.has_closed),
             BackgroundTask("compare", competency.comparer.run, when=comparisons.HAS_PENDING),
             BackgroundTask("uploads", competency.uploads.run, when=uploads.HAS_DUE),

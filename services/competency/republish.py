@@ -11,6 +11,7 @@ from services.competency import store
 from services.competency.decision_events import publish_decision, publish_ended_mirror, publish_history
 from services.competency.deriver import DecisionDeriver, active_decisions, all_decisions
 from services.competency.domain import Decision
+from services.competency.mappings.publisher import republish_mapped
 from services.competency.schema import DECISIONS, METADATA, PEOPLE
 from services.competency.translation.decision import Verdict
 from shared.db.unit_of_work import UnitOfWork
@@ -45,7 +46,12 @@ def build_publishers(deriver: DecisionDeriver) -> dict[str, StatePublisher]:
         return _CURSOR_SEPARATOR.join((rows[-1].person_id, rows[-1].source, rows[-1].key)) if len(rows) == limit else ""
 
     outcomes = create_outcome_publisher("competency", METADATA)
-    return {"decisions": publish_decisions, "histories": partial(_publish_histories, deriver), "fates": outcomes}
+    return {
+        "decisions": publish_decisions,
+        "histories": partial(_publish_histories, deriver),
+        "mapped": republish_mapped,
+        "fates": outcomes,
+    }
 
 
 async def _publish_histories(deriver: DecisionDeriver, uow: UnitOfWork, vpd: str, after: str, limit: int) -> str:

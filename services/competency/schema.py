@@ -145,6 +145,8 @@ MAPPING_STATE: Final = Table(
     Column("next_version", BigInteger, comment="applied, and in force from a later day on"),
     Column("next_on", Date),
     Column("configured", JSONB, comment="the mappings of bridge.yaml, in force as version 0"),
+    Column("mapped", JSONB, nullable=False, server_default="[]", comment="the certifications last published"),
+    Column("mapped_number", BigInteger, nullable=False, server_default="0"),
 )
 
 LISTINGS: Final = Table(

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from services.ingest import attention, erasure, erasure_record, metrics, reingest, scheduled_tasks, store
+from services.ingest import attention, erasure, erasure_record, event_handler, metrics, reingest, scheduled_tasks, store
 from services.ingest.arrival import archive_recovery, inbox_scanner, unread
 from services.ingest.arrival.archive import Archive, ArchivePurger
 from services.ingest.arrival.archive_recovery import ArchiveRecovery
@@ -26,7 +26,6 @@ from services.ingest.lms.readers import FeedPoller
 from services.ingest.non_staff.files import NonStaffFileSource
 from services.ingest.posts.admission import PostAdmission
 from services.ingest.posts.sources import build_post_source
-from services.ingest.progress import cut_off
 from services.ingest.progress.reporter import JOB as MARKS_JOB
 from services.ingest.progress.reporter import MarkReporter
 from services.ingest.republish import PUBLISHERS
@@ -144,7 +143,7 @@ def build(context: Context) -> Component:
         work=work,
         consumers=(
             Consumer(context.broker, QUEUE, accountant.on_outcomes, work.dead_letter, lanes=context.lanes),
-            Consumer(context.broker, cut_off.QUEUE, partial(cut_off.save_cut_offs, work), work.dead_letter),
+            Consumer(context.broker, event_handler.QUEUE, partial(event_handler.on_events, work), work.dead_letter),
         ),
         jobs=(
             BackgroundTask(JOB, collector.run, lambda: collector.waiting, direction=INBOX_DIRECTIONS),

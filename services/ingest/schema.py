@@ -295,6 +295,8 @@ TOTARA_READS: Final = Table(
     Column("cursor", Text, nullable=False, comment="where the plugin goes on to tell of changes"),
     Column("listing", BigInteger, nullable=False, server_default="0", comment="number of the last list"),
     Column("certifications", JSONB, nullable=False, server_default="[]", comment="the last list of the site's"),
+    Column("mapped", JSONB, nullable=False, server_default="[]", comment="the certifications to renew"),
+    Column("mapped_number", BigInteger, nullable=False, server_default="0"),
 )
 
 LMS_ASSIGNMENTS: Final = Table(

@@ -7,6 +7,7 @@ import msgspec
 from shared.events.competency import (
     AchievementMissing,
     CertificationCompleted,
+    CertificationsMapped,
     CertificationWithdrawn,
     CompetenceAchieved,
     CompetenceMirrored,
@@ -121,6 +122,7 @@ _EVENTS_BY_SERVICE: Final = {
         CertificationWithdrawn,
         AchievementMissing,
         MappingMissing,
+        CertificationsMapped,
         CutOffSet,
         MonthStaffRequested,
     ),

@@ -213,3 +213,11 @@ class MappingMissing(Event, frozen=True, kw_only=True):
 
     kind: Literal["competence", "certification"]
     name: str
+
+
+class CertificationsMapped(Event, frozen=True, kw_only=True):
+    """The ID numbers of all LMS certifications that the active mappings name."""
+
+    number: int
+    """Incremented whenever the list changes."""
+    certifications: tuple[str, ...]

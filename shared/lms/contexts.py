@@ -85,3 +85,5 @@ class ReaderContext(Generic[SettingsT]):
     """None if assignments are not to be read."""
     renews: bool = False
     """Whether a plugin that must be asked is to count training which the LMS ignores."""
+    get_mapped: Callable[[], Sequence[str]] = tuple
+    """Returns the ID numbers of the mapped certifications, once the cursor has been loaded."""

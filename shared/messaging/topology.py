@@ -151,7 +151,7 @@ QUEUES: Final = (
         "outbound.events",
         _bind(EVENTS, "people.*", "competency.*", "confirmations.*", "ingest.FileCompleted", "ingest.FilesRead"),
     ),
-    Queue("ingest.events", _bind(EVENTS, "competency.CutOffSet")),
+    Queue("ingest.events", _bind(EVENTS, "competency.CutOffSet", "competency.CertificationsMapped")),
     Queue("ingest.outcomes", _bind(OUTCOMES, "#")),
     Queue("console.outcomes", _bind(OUTCOMES, "#")),
     Queue("console.audit", _bind(AUDIT, "#")),

@@ -41,6 +41,26 @@ def test_early_class_renews_under_the_new_defaults_until_its_register_is_correct
     assert not trust.people_needing_attention()
 
 
+@pytest.mark.own_bridge
+def test_only_certifications_in_the_active_mappings_are_renewed(trust):
+    trust.settings["defaults"] = "0.5"
+    everything = trust.settings["mappings"]
+    trust.settings["mappings"] = [row for row in everything if row["certification"] != "RESUS"]
+    learner, first, early = trust.account(trust.employ()), trust.ago(300), trust.ago(30)
+    trust.run_nights()
+    for certification in ("FIRE", "RESUS"):
+        trust.lms.complete_course(learner, certification, first, "class")
+        trust.lms.study(learner, certification, early, "class")
+    trust.run_nights()
+    assert (trust.lms.certified_on(learner, "FIRE"), trust.lms.certified_on(learner, "RESUS")) == (early, first)
+
+    trust.apply_mappings(mappings=[row for row in everything if row["certification"] != "FIRE"])
+    trust.run_nights()
+    trust.lms.study(learner, "FIRE", trust.ago(3), "class")
+    trust.run_nights()
+    assert trust.lms.certified_on(learner, "FIRE") == trust.lms.certified_on(learner, "RESUS") == early
+
+
 def test_a_plan_renews_nobody(trust):
     trust.settings |= {"defaults": "0.5", "mode": "plan"}
     learner = trust.account(trust.employ())

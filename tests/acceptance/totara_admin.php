@@ -367,6 +367,9 @@ final class admin_actions {
         totara_cohort_check_and_update_dynamic_cohort_members(null, new null_progress_trace());
         (new \totara_program\task\user_assignments_task())->execute();
         (new \totara_program\task\completions_task())->execute();
+        foreach (\core\task\manager::load_scheduled_tasks_for_component('local_esrbridge') as $task) {
+            $task->execute();
+        }
         (new \totara_certification\task\update_certification_task())->execute();
     }
 
@@ -423,7 +426,8 @@ final class admin_actions {
     }
 
     public function study() {
-        $course = new test_course($this->program->idnumber, isset(test_course::REGISTER[$this->input['route']]) ? 0 : 2);
+        $hasseminar = isset(test_course::REGISTER[$this->input['route']]) || $this->input['route'] === 'scorm';
+        $course = new test_course($this->program->idnumber, $hasseminar ? 0 : 2);
         $course->add_to($this->program->id);
         $course->complete($this->user, $this->input['time'], $this->input['route']);
     }

@@ -65,6 +65,8 @@ final class test_course {
             $this->upload($user, $time);
         } else if (isset(self::REGISTER[$route])) {
             $this->mark_register($user, $time, self::REGISTER[$route]);
+        } else if ($route === 'scorm') {
+            $this->pass_scorm($user, $time);
         } else if ($route === 'rpl' || $route === 'manager') {
             $completion = new completion_completion($key);
             $completion->rpl = $route === 'rpl' ? self::RPL_TEXT : '';
@@ -113,6 +115,23 @@ final class test_course {
         if (!\mod_facetoface\signup_helper::process_attendance($event, [$signup->get_id() => $status])) {
             cli_error('Totara rejected the attendance.');
         }
+    }
+
+    /** Reports a pass as a package does. From its first use, the course requires the package as well as its seminar. */
+    private function pass_scorm(stdClass $user, int $time) {
+        global $CFG, $DB;
+        require_once("$CFG->dirroot/mod/scorm/locallib.php");
+        $key = ['course' => $this->course->id];
+        if (!$DB->record_exists('scorm', $key)) {
+            $this->add_activity('scorm', ['scormtype' => SCORM_TYPE_LOCAL, 'completionstatusrequired' => 2, 'popup' => 0,
+                'width' => 100, 'height' => 500, 'grademethod' => GRADEHIGHEST, 'maxgrade' => 100]);
+        }
+        $scorm = $DB->get_record('scorm', $key);
+        $scoid = $DB->insert_record('scorm_scoes', ['scorm' => $scorm->id, 'launch' => 'index.html', 'scormtype' => 'sco']);
+        scorm_insert_track($user->id, $scorm->id, $scoid, 1, 'cmi.core.lesson_status', 'passed');
+        $criterionid = $DB->get_field('course_completion_criteria', 'id', $key + ['module' => 'scorm']);
+        $met = 'userid = ? AND criteriaid = ? AND timecompleted > ?'; // Totara has dated it now.
+        $DB->set_field_select('course_completion_crit_compl', 'timecompleted', $time, $met, [$user->id, $criterionid, $time]);
     }
 
     private function upload(stdClass $user, int $time) {

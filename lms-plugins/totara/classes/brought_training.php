@@ -51,25 +51,51 @@ final class brought_training {
             return;
         }
         [$in, $params] = $DB->get_in_or_equal(array_keys($programids));
+        $records = array_filter(self::select_at_risk("r.userid $in", $params), function (\stdClass $record) use ($programids) {
+            return in_array($record->programid, $programids[$record->userid]);
+        });
+        $renewals = $records ? new renewals(array_column($records, 'userid')) : null;
+        foreach ($records as $record) {
+            $days = self::load_days($record);
+            if (!$renewals->renew($days)) {
+                $renewals->keep_progress($days);
+            }
+        }
+    }
+
+    /**
+     * Saves unfinished work from the windows that cron is about to open. Finished work outlasts them in the history.
+     */
+    public static function keep_unfinished_work(): void {
+        $records = self::select_at_risk('r.userid IN (SELECT id FROM {user} WHERE deleted = 0)', []);
+        foreach (array_chunk($records, comparison::USERS_PER_BATCH) as $batch) {
+            $renewals = new renewals(array_column($batch, 'userid'));
+            foreach ($batch as $record) {
+                $renewals->keep_progress(self::load_days($record));
+            }
+        }
+    }
+
+    /**
+     * Returns the bridge's current completions whose window is about to open on a course that the user has begun.
+     */
+    private static function select_at_risk(string $where, array $params): array {
+        global $DB;
         $sql = "SELECT DISTINCT r.id, r.userid, r.certifid, p.id AS programid
                   FROM {certif_completion} r
                   JOIN {prog} p ON p.certifid = r.certifid
                   JOIN {local_esrbridge_day} d ON d.userid = r.userid AND d.certifid = r.certifid
                        AND d.timecompleted = r.timecompleted AND d.origin = 'bridge' AND d.state = 'present'
-                 WHERE r.userid $in AND r.renewalstatus = 0 AND r.timewindowopens <= ?
-                       AND EXISTS (SELECT 1 FROM {course_completions} w WHERE w.userid = r.userid AND w.status >= ?)";
-        array_push($params, time(), course_results::IN_PROGRESS);
-        $records = array_filter($DB->get_records_sql($sql, $params), function (\stdClass $record) use ($programids) {
-            $isnew = in_array($record->programid, $programids[$record->userid]);
-            return $isnew && self::has_started($record->userid, $record->programid);
-        });
-        $renewals = $records ? new renewals(array_column($records, 'userid')) : null;
-        foreach ($records as $record) {
-            $days = $DB->get_records(days::TABLE, ['userid' => $record->userid, 'certifid' => $record->certifid]);
-            if (!$renewals->renew($days)) {
-                $renewals->keep_progress($days);
-            }
-        }
+                  JOIN (" . course_sets::COURSES_SQL . ") c ON c.programid = p.id
+                  JOIN {course_completions} w ON w.userid = r.userid AND w.course = c.courseid
+                 WHERE $where AND r.renewalstatus = 0 AND r.timewindowopens <= ? AND w.status >= ?";
+        array_push($params, time() + window::LEAD_SECONDS, course_results::IN_PROGRESS);
+        return $DB->get_records_sql($sql, $params);
+    }
+
+    private static function load_days(\stdClass $record): array {
+        global $DB;
+        return $DB->get_records(days::TABLE, ['userid' => $record->userid, 'certifid' => $record->certifid]);
     }
 
     private static function has_started(int $userid, int $programid): bool {

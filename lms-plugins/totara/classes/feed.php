@@ -17,7 +17,7 @@ final class feed {
     /**
      * Returns the next changes, including removals.
      *
-     * @param array $input cursor (empty on the first call), prefix of users' keys, limit, with_basis, renew
+     * @param array $input cursor (empty on the first call), prefix of users' keys, limit, with_basis, renew (ID numbers)
      * @return array items, cursor for the next call, more, and restarted: the cursor was unknown or has expired
      */
     public static function read_changes(array $input): array {
@@ -48,8 +48,8 @@ final class feed {
         while ($cursor->compareduserid !== cursor::ALL_COMPARED && microtime(true) < $deadline) {
             $userids = self::select_users($prefix, $cursor->compareduserid);
             $days = comparison::run($userids, [], true);
-            if (!empty($input['renew'])) {
-                self::renew($days, $prefix);
+            if (isset($input['renew'])) {
+                self::renew($days, $prefix, (array) $input['renew']);
             }
             $cursor->compareduserid = count($userids) < comparison::USERS_PER_BATCH ? cursor::ALL_COMPARED : end($userids);
         }
@@ -75,7 +75,7 @@ final class feed {
     /**
      * Brings the records of the trust's users up to date. Those who no longer have its prefix are left alone.
      */
-    private static function renew(array $days, string $prefix): void {
+    private static function renew(array $days, string $prefix, array $idnumbers): void {
         global $DB;
         if (!$days) {
             return;
@@ -84,7 +84,7 @@ final class feed {
         [$hasprefix, $params] = people::prefix_condition($prefix);
         $userids = $DB->get_fieldset_sql("SELECT u.id FROM {user} u WHERE u.id $in AND $hasprefix", array_merge($ids, $params));
         brought_training::unmark_expired($userids);
-        comparison::run(renewals::update(array_intersect_key($days, array_flip($userids))));
+        comparison::run(renewals::update(array_intersect_key($days, array_flip($userids)), $idnumbers));
     }
 
     /**

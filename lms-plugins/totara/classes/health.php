@@ -11,6 +11,7 @@ defined('MOODLE_INTERNAL') || die();
 final class health {
     /** The tasks that assign people, certify them, open windows and expire certifications. */
     private const TASKS = [
+        '\local_esrbridge\task\keep_unfinished_work',
         '\totara_certification\task\update_certification_task',
         '\totara_program\task\completions_task',
         '\totara_program\task\user_assignments_task',

@@ -24,10 +24,14 @@ final class renewals {
      * Renews and corrects a batch of users who have just been compared. Returns the ids of those who changed.
      *
      * @param array $days by user id, certification id and day
+     * @param string[] $idnumbers of the certifications that the trust has mapped. Others are left alone.
      */
-    public static function update(array $days): array {
+    public static function update(array $days, array $idnumbers): array {
         $candidates = $changed = [];
         foreach (self::load_last_work(array_keys($days)) as $work) {
+            if (!in_array($work->idnumber, $idnumbers, true)) {
+                continue;
+            }
             $rule = new renewal_rule($days[$work->userid][$work->certifid] ?? []);
             if ($rule->last && ($work->timeworked >= $rule->since || ($work->wascorrected && self::is_renewal($rule->last)))) {
                 $candidates[] = $rule->last;
@@ -98,7 +102,7 @@ final class renewals {
     }
 
     /**
-     * Opens a window that is already due, if cron would reset unfinished work by opening it.
+     * Opens a window that is due or nearly so, if cron would reset unfinished work by opening it.
      *
      * @param \stdClass[] $days the user's days in one certification
      */
@@ -222,7 +226,7 @@ final class renewals {
             return [];
         }
         [$in, $params] = $DB->get_in_or_equal($userids);
-        $sql = "SELECT w.userid, p.certifid, MAX(w.timecompleted) AS timeworked, MAX(w.superceded) AS wascorrected
+        $sql = "SELECT w.userid, p.certifid, p.idnumber, MAX(w.timecompleted) AS timeworked, MAX(w.superceded) AS wascorrected
                   FROM (SELECT userid, course, timecompleted, 0 AS superceded
                           FROM {course_completions} WHERE userid $in AND timecompleted > 0
                          UNION ALL
@@ -237,7 +241,7 @@ final class renewals {
                          WHERE b.userid $in AND t.statuscode >= ?) w
                   JOIN (" . course_sets::COURSES_SQL . ") c ON c.courseid = w.course
                   JOIN {prog} p ON p.id = c.programid AND p.certifid > 0
-              GROUP BY w.userid, p.certifid";
+              GROUP BY w.userid, p.certifid, p.idnumber";
         return $DB->get_recordset_sql($sql, array_merge($params, $params, $params, [seminars::PARTLY_ATTENDED]));
     }
 }

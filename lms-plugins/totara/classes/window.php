@@ -9,10 +9,13 @@ defined('MOODLE_INTERNAL') || die();
  * Opens a renewal window as certif_set_state_windowopen() does, except that some courses are not reset.
  */
 final class window {
+    /** Totara has no hook before it resets the courses, so the plugin has to be ahead of its hourly task. */
+    public const LEAD_SECONDS = 2 * HOURSECS;
+
     private const REASON = 'Window opened by ESR Bridge, unfinished work kept';
 
     /**
-     * Opens the window if it is due and the user has begun one of the courses to keep.
+     * Opens the window if it is due, or nearly so, and the user has begun one of the courses to keep.
      *
      * @param \stdClass $row user and program
      */
@@ -22,11 +25,26 @@ final class window {
         if (!$current || !$progress || certif_get_completion_errors($current, $progress)) {
             return;
         }
-        $isdue = certif_get_completion_state($current) == CERTIFCOMPLETIONSTATE_CERTIFIED && $current->timewindowopens <= time();
+        $iscertified = certif_get_completion_state($current) == CERTIFCOMPLETIONSTATE_CERTIFIED;
+        $isdue = $iscertified && $current->timewindowopens <= time() + self::LEAD_SECONDS;
         if ($isdue && $keptids && self::has_started($row->user->id, $keptids)) {
             $DB->transaction(function () use ($current, $progress, $resetids) {
                 self::open($current, $progress, $resetids);
             });
+            self::send_legacy_message($row);
+        }
+    }
+
+    private static function send_legacy_message(\stdClass $row): void {
+        global $DB;
+        $user = $DB->get_record('user', ['id' => $row->user->id, 'suspended' => 0]);
+        if (!$user || !class_exists('prog_messages_manager')) {
+            return;
+        }
+        foreach (\prog_messages_manager::get_program_messages_manager($row->program->id)->get_messages() as $message) {
+            if ($message->messagetype == MESSAGETYPE_RECERT_WINDOWOPEN) {
+                $message->send_message($user);
+            }
         }
     }
 
@@ -48,7 +66,7 @@ final class window {
         $progress->timecompleted = 0;
         certif_write_completion($current, $progress, self::REASON);
         $reminders = [
-            MESSAGETYPE_PROGRAM_COMPLETED, MESSAGETYPE_PROGRAM_DUE, MESSAGETYPE_PROGRAM_OVERDUE,
+            MESSAGETYPE_PROGRAM_COMPLETED, MESSAGETYPE_PROGRAM_DUE, MESSAGETYPE_PROGRAM_OVERDUE, MESSAGETYPE_RECERT_WINDOWOPEN,
             MESSAGETYPE_RECERT_WINDOWDUECLOSE, MESSAGETYPE_RECERT_FAILRECERT, MESSAGETYPE_LEARNER_FOLLOWUP,
         ];
         foreach ($reminders as $type) { // Totara sends none that it has logged for an earlier period.

@@ -12,13 +12,21 @@ CLASS: Final = "class"
 NO_SHOW: Final = "no-show"
 UPLOAD: Final = "upload"
 HALVES: Final = frozenset({"first-half", "second-half"})
+SCORM: Final = "scorm"
+BLENDED: Final = frozenset({CLASS, SCORM})
+
+
+def has_scorm(db: sqlite3.Connection, certifid: int) -> bool:
+    """Whether the course needs a SCORM package as well as a class, which it does once anyone has used one."""
+    return bool(state.find(db, "course_work", certifid=certifid, route=SCORM))
 
 
 def record_work(db: sqlite3.Connection, userid: int, certifid: int, at: int, route: str) -> None:
     """Record some work, or correct a class's register. A complete course keeps its date, except in an upload."""
     key = {"userid": userid, "certifid": certifid}
     current = state.find(db, "course_work", is_archived=0, **key)
-    is_whole = route != NO_SHOW and (route not in HALVES or {route, *(row["route"] for row in current)} >= HALVES)
+    parts = BLENDED if route == SCORM or (route == CLASS and has_scorm(db, certifid)) else HALVES
+    is_whole = route != NO_SHOW and (route not in parts or {route, *(row["route"] for row in current)} >= parts)
     completed_at = certs.find_course_completion(db, userid, certifid)
     completes = is_whole and (not completed_at or (route == UPLOAD and at > completed_at))
     entries = [row for row in state.find(db, "course_work", time=at, **key) if row["route"] in (CLASS, NO_SHOW)]
@@ -27,7 +35,7 @@ def record_work(db: sqlite3.Connection, userid: int, certifid: int, at: int, rou
         state.update(db, "course_work", entries[0]["id"], values)
     else:
         state.insert(db, "course_work", key | {"time": at, "route": route, "completes": completes})
-    if completes or route == CLASS:
+    if completes or route in BLENDED:
         certs.record_event(db, at, certs.COURSE_EVENT, userid, certifid, "activity" if route in HALVES else route)
 
 

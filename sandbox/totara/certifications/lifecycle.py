@@ -139,6 +139,7 @@ class TotaraCertifications(TotaraSite):
             assignments.update_assignments(db, now)
         with database.transaction(self._path) as db:
             courses.certify_all_complete(db, self.settings.zone)
+            self._run_plugin_tasks(db, now)
             hourly_step.run(db, now)
 
     def update_assignments(self) -> None:
@@ -161,6 +162,9 @@ class TotaraCertifications(TotaraSite):
 
     def _follow_assignment(self, db: sqlite3.Connection, userid: int, certifid: int, now: int) -> None:
         """Run the observers of plugins."""
+
+    def _run_plugin_tasks(self, db: sqlite3.Connection, now: int) -> None:
+        """Run the scheduled tasks of plugins."""
 
     # The upload
 

@@ -35,7 +35,7 @@ _VERSIONS: Final = {
     4: "2026122900",
     5: "2026122902",
     6: "2026123101",
-    7: "2027010100",
+    7: "2027010101",
 }
 _FIRST_PROTOCOL: Final = {
     **dict.fromkeys(("changes", "account_list", "training_list"), 2),
@@ -81,6 +81,12 @@ class SandboxPlugin:
     def follow_assignment(self, db: sqlite3.Connection, userid: int, certifid: int, now: int) -> None:
         """Observe that Totara has assigned a user."""
         OwnWork(Comparison(db, SiteCalendar(self._settings.zone), now), userid, certifid).protect()
+
+    def run_task(self, db: sqlite3.Connection, now: int) -> None:
+        """Run the scheduled task that keeps unfinished work."""
+        comparison = Comparison(db, SiteCalendar(self._settings.zone), now)
+        for row in db.execute("select distinct userid, certifid from course_work where not is_archived").fetchall():
+            OwnWork(comparison, row["userid"], row["certifid"]).keep_unfinished()
 
     def _install(self) -> None:
         with database.transaction(self._path) as db:

@@ -14,6 +14,7 @@ _PRIOR_LEARNING: Final = "prior-learning"
 BASES: Final = {
     "activity": "attempt",
     "class": "attendance",
+    "scorm": "attendance",  # with its class
     "manager": "sign-off",
     "upload": "upload",
     "rpl": _PRIOR_LEARNING,

@@ -43,8 +43,8 @@ def read_page(comparison: Comparison, params: Json, *, with_removals: bool) -> J
     if not cursor.is_paging:
         for user in state.find(db, "plugin_user"):
             comparison.compare_user(user)
-        if params.get("renew"):
-            _renew(comparison, params.get("prefix") or "")
+        if params.get("renew") is not None:
+            _renew(comparison, params.get("prefix") or "", params["renew"])
     if token and not is_known:
         cursor = cursor._replace(relisted_before=time.time_ns())
     limit = min(params.get("limit") or MAX_ROWS_PER_PAGE, MAX_ROWS_PER_PAGE)
@@ -83,13 +83,15 @@ def read_page(comparison: Comparison, params: Json, *, with_removals: bool) -> J
     }
 
 
-def _renew(comparison: Comparison, prefix: str) -> None:
+def _renew(comparison: Comparison, prefix: str, idnumbers: list[str]) -> None:
     unmark_expired(comparison, prefix)
+    mapped = {row["id"] for row in state.find(comparison.db, "certif") if row["idnumber"] in idnumbers}
     query = (
         "select distinct u.*, certifid from plugin_user u join course_work w on w.userid = u.id where instr(key, ?) = 1"
     )
     for user in comparison.db.execute(query, (prefix,)).fetchall():
-        UserWriter(comparison, user).renew(user["certifid"])
+        if user["certifid"] in mapped:
+            UserWriter(comparison, user).renew(user["certifid"])
 
 
 def _is_relisted(comparison: Comparison, row: sqlite3.Row, before: int) -> bool:

@@ -17,6 +17,8 @@ from sandbox.totara.plugin.tables import PRESENT
 REVOKED: Final = "revoked"
 """The ``prior_state`` of a day that was removed with its attendance, which the register can bring back."""
 
+WINDOW_LEAD_SECONDS: Final = 2 * 3600
+
 
 def unmark_expired(comparison: Comparison, prefix: str) -> None:
     """Unmark the bridge's expired completions of users who were never assigned."""
@@ -40,12 +42,16 @@ class OwnWork:
 
     def protect(self) -> None:
         """Save the work from a completion of the bridge's that was set aside, or is current with its window due."""
-        days = self._list_days() if self._work else []
-        if not days or days[-1]["origin"] != "bridge":
+        if not self._is_over_brought_training():
             return
         if certs.get_record(self._db, *self._key).state == certs.ASSIGNED:
             courses.certify_if_complete(self._db, *self._key, self._calendar.zone)
         elif self._is_window_due() and not self.renew():
+            self._keep_progress()
+
+    def keep_unfinished(self) -> None:
+        """Open the window of a completion of the bridge's before cron does, if that would reset unfinished work."""
+        if self._is_over_brought_training():
             self._keep_progress()
 
     def find_revoked_day(self) -> sqlite3.Row | None:
@@ -84,16 +90,27 @@ class OwnWork:
         done = [row for row in self._work if row["route"] != courses.NO_SHOW and row["time"] <= self._now]
         whole = [row for row in done if row["completes"] or row["route"] == courses.CLASS]
         newer = [row for row in whole if last.is_renewed_by(self._to_date(row["time"]), BASES.get(row["route"], ""))]
-        return max((int(row["time"]) for row in newer), default=0)
+        latest = max((int(row["time"]) for row in newer), default=0)
+        if not latest or any(row["completes"] for row in newer) or not courses.has_scorm(self._db, self._key[1]):
+            return latest
+        passes = [row["time"] for row in done if row["route"] == courses.SCORM and not row["is_archived"]]
+        passed = min(passes, default=0)  # Totara keeps the first date until the course is reset
+        return max(latest, passed) if passed and last.is_renewed_by(self._to_date(passed), "attendance") else 0
 
     def _keep_progress(self) -> None:
-        has_started = any(row["route"] in courses.HALVES and not row["is_archived"] for row in self._work)
+        has_started = any(
+            row["route"] in courses.HALVES | courses.BLENDED and not row["is_archived"] for row in self._work
+        )
         if has_started and self._is_window_due() and not certs.find_course_completion(self._db, *self._key):
             cron.open_window(self._db, *self._key, self._now, resets_course=False)
 
+    def _is_over_brought_training(self) -> bool:
+        days = self._list_days() if self._work else []
+        return bool(days) and days[-1]["origin"] == "bridge"
+
     def _is_window_due(self) -> bool:
         current = certs.get_record(self._db, *self._key)
-        return current.state == certs.CERTIFIED and current.opens <= self._now
+        return current.state == certs.CERTIFIED and current.opens <= self._now + WINDOW_LEAD_SECONDS
 
     def _list_days(self) -> list[sqlite3.Row]:
         return sorted(state.find(self._db, "plugin_day", state=PRESENT, **self._columns), key=lambda day: day["day"])

@@ -8,6 +8,7 @@ from typing import Any, Final
 import structlog
 from sqlalchemy import select
 from sqlalchemy.dialects.postgresql import insert
+from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.ingest import file_names
 from services.ingest.arrival.accept import ArchivePathResolver, accept_file
@@ -18,6 +19,7 @@ from services.ingest.lms.certification_list import publish_if_changed
 from services.ingest.schema import TOTARA_READS
 from services.ingest.store import Arrival
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
+from shared.events import CertificationsMapped
 from shared.lms.files import FIELDS, HISTORY, REMOVED
 from shared.lms.product import Feed
 from shared.lms.reader_port import Changes, KnownCompletion, ReadCompletion, ReadStatus, ReportProgress, ReportRow
@@ -45,12 +47,20 @@ class DatabaseReaderStore:
         self._vpd = vpd
         self._product = product
         self._feed = feed
+        self._mapped: Sequence[str] = ()
         self.file_count = 0
 
     async def load_cursor(self) -> str:
         """Return the trust's cursor."""
+        query = select(TOTARA_READS.c.cursor, TOTARA_READS.c.mapped).where(TOTARA_READS.c.vpd == self._vpd)
         async with self._work.reading() as connection:
-            return await connection.scalar(select(TOTARA_READS.c.cursor).where(TOTARA_READS.c.vpd == self._vpd)) or ""
+            row = (await connection.execute(query)).first()
+        self._mapped = row.mapped if row else ()
+        return row.cursor if row else ""
+
+    def get_mapped(self) -> Sequence[str]:
+        """Return the mapped certifications, which are loaded with the cursor to save a statement."""
+        return self._mapped
 
     async def save_changes(self, changes: Changes) -> None:
         """Store the changes and the cursor in one transaction."""
@@ -150,6 +160,14 @@ class DatabaseReaderStore:
             self.file_count += files
             self._work.metrics.connection_files.labels(self._feed.name, self._vpd, self._product).inc(files)
             log.info("records read from the LMS", job=self._feed.name, vpd=self._vpd, count=records)
+
+
+async def save_mapped(connection: AsyncConnection, event: CertificationsMapped) -> None:
+    """Store a trust's mapped certifications, unless a later list has overtaken them."""
+    values = {"mapped": list(event.certifications), "mapped_number": event.number}
+    row = insert(TOTARA_READS).values(vpd=event.vpd, cursor="", **values)
+    is_latest = TOTARA_READS.c.mapped_number <= event.number
+    await connection.execute(row.on_conflict_do_update(index_elements=["vpd"], set_=values, where=is_latest))
 
 
 def _format_completions(completions: Sequence[ReadCompletion]) -> bytes:

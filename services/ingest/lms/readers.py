@@ -112,6 +112,7 @@ class FeedPoller:
             reads_basis=self._reads_basis,
             assignments=self._assignment_stores.get(trust.vpd),
             renews=trust.has_default(TOTARA_RENEWALS),
+            get_mapped=store.get_mapped,
         )
         # Closing the transport only drops its connections. It keeps its rate limit and is reused for the next poll.
         async with self._acquire(self._feed.get_lock(trust.vpd, trust.lms)) as is_held, aclosing(transport):

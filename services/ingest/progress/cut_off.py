@@ -3,7 +3,7 @@
 ESR overwrites many records in place, so after an outage the month could otherwise not be counted as it stood.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from datetime import date, datetime, timedelta
 from typing import Final
 
@@ -14,22 +14,14 @@ from services.ingest.domain import FEED_STREAM, FeedKind, StreamFile
 from services.ingest.progress.feed_position import EXTRACTED_AT, load_position
 from services.ingest.schema import PROGRESS
 from shared import events
-from shared.db.unit_of_work import UnitOfWorkFactory
-from shared.messaging.message import Message
-
-QUEUE: Final = "ingest.events"
 
 MAX_PAUSE: Final = timedelta(minutes=15)
 """Accounts matter more than a report, so the files go on after this whatever has happened."""
 
 
-async def save_cut_offs(work: UnitOfWorkFactory, messages: Sequence[Message]) -> None:
-    """Store each trust's latest cut-off."""
-    received = [events.decode(message.type, message.body) for message in messages if message.type in events.TYPES]
-    for event in received:
-        if isinstance(event, events.CutOffSet):
-            async with work.engine.begin() as connection:
-                await connection.execute(_SAVE, {"vpd": event.vpd, "day": date.fromisoformat(event.day)})
+async def save_cut_off(connection: AsyncConnection, event: events.CutOffSet) -> None:
+    """Store a trust's latest cut-off."""
+    await connection.execute(_SAVE, {"vpd": event.vpd, "day": date.fromisoformat(event.day)})
 
 
 async def is_paused(

@@ -12,9 +12,9 @@ TWIN = "999-2"
 VALID, DUE, RECENT = days_ago(100), days_ago(350), days_ago(3)
 
 
-async def poll(rig, prefix="999-"):
+async def poll(rig, prefix="999-", mapped=("FIRE", "IG")):
     """Return the basis, or ``removed``, of each of the site's own completions that changed, by user and day."""
-    params = {"cursor": rig.cursor, "prefix": prefix, "with_basis": True, "renew": True}
+    params = {"cursor": rig.cursor, "prefix": prefix, "with_basis": True, "renew": list(mapped)}
     page = await rig.client.request("changes_with_basis", params)
     rig.cursor = page["cursor"]
     own = [item for item in page["items"] if item["origin"] == "lms"]
@@ -86,6 +86,45 @@ async def test_unfinished_work_outlasts_a_window_that_is_already_due(rig):
         assert site.completions(person, "FIRE") == {DUE, RECENT}
 
 
+@pytest.mark.parametrize(("days_later", "state"), [(50, "window open"), (80, "expired")])
+async def test_unfinished_work_outlasts_a_later_window_of_brought_training_only(rig, days_later, state):
+    site, first = rig.site, days_ago(300)
+    site.add_account(TWIN)
+    site.complete(TWIN, "FIRE", first)
+    site.assign(LEARNER, "FIRE")
+    await rig.record(first)
+    for person in (LEARNER, TWIN):
+        site.study(person, "FIRE", days_ago(20), "first-half")
+    site.run_cron()
+    assert site.record(LEARNER, "FIRE").state == "certified"
+    site.run_cron(days_ahead=days_later)
+    for person in (LEARNER, TWIN):
+        assert site.record(person, "FIRE").state == state
+        site.study(person, "FIRE", RECENT, "second-half")
+    assert (site.completions(LEARNER, "FIRE"), site.completions(TWIN, "FIRE")) == ({first, RECENT}, {first})
+    assert site.check_completions() == []
+
+
+async def test_archived_class_counts_once_the_assessment_is_done_again(rig):
+    site = rig.site
+    site.add_account(TWIN)
+    firsts = {LEARNER: DUE, TWIN: days_ago(380)}  # the window is open or over
+    for person, first in firsts.items():
+        site.assign(person, "FIRE")
+        for day, route in ((first, "scorm"), (first, "class"), (days_ago(70), "class")):
+            site.study(person, "FIRE", day, route)
+    await poll(rig)
+    site.run_cron()
+    await poll(rig)
+    for person, first in firsts.items():
+        site.study(person, "FIRE", RECENT, "scorm")
+        assert site.completions(person, "FIRE") == {first}
+    changes = await poll(rig)
+    site.run_cron()
+    for person in firsts:
+        assert (changes[person, str(RECENT)], site.certified_on(person, "FIRE")) == ("attendance", RECENT)
+
+
 @pytest.mark.parametrize("days_later", [0, 40])
 async def test_work_between_two_assignments_counts_and_older_work_does_not(rig, days_later):
     site = rig.site
@@ -110,6 +149,8 @@ async def test_training_before_the_window_renews_even_after_it_was_archived(rig,
         site.study(person, "FIRE", day, route)
     site.run_cron()
     await poll(rig, "998-")
+    await poll(rig, mapped=())
+    await poll(rig, mapped=("IG", "fire"))
     await rig.read_feed()
     assert not any(day in site.completions(person, "FIRE") for person in ages)
 

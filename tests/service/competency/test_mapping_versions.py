@@ -7,8 +7,10 @@ import pytest
 
 from services.competency import queue, summary, views
 from services.competency.handlers import CompetencyHandlers
+from services.competency.mappings.publisher import publish_changes, republish_mapped
 from services.competency.versioning.store import MAPPINGS as MAPPING_VERSIONS
 from shared import events
+from shared.common.upgrade import NO_UPGRADE, Upgrade
 from shared.config import BridgeConfig
 from shared.config.mappings import MappingSet, mappings_from_json
 from shared.errors import DecisionError
@@ -263,3 +265,17 @@ async def test_affected_people_are_rederived_in_bounded_batches(
         assert [await rig.competency.tick() for _ in range(4)] == [1, 1, 1, 0]
         async with rig.reader.trust(VPD) as connection:
             assert await summary.count_by_verdict(connection, VPD) == {"evidence": 5, "unmapped": 1}
+
+
+async def test_mapped_certifications_are_published_once_after_an_upgrade_and_again_on_request(
+    database: str, passwords: Mapping[str, str]
+) -> None:
+    async with running_rig(database, passwords) as rig:
+        await rig.run_until_idle()
+        upgrades = (Upgrade({"ingest": "0.3.0"}), NO_UPGRADE, NO_UPGRADE)
+        assert [await publish_changes(rig.work, upgrade) for upgrade in upgrades] == [0, 1, 0]
+        async with rig.work.unit() as uow:
+            await republish_mapped(uow, VPD, "", 1)
+            [event] = [events.decode(message.type, message.body) for message in uow.messages]
+        assert isinstance(event, events.CertificationsMapped)
+        assert (event.number, event.certifications) == (1, ("FIRE",))

@@ -5,11 +5,13 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from sqlalchemy import delete
+from sqlalchemy import delete, select
 
+from services.ingest.lms.reader_store import save_mapped
 from services.ingest.schema import TOTARA_READS
 from shared.common.clock import LONDON
-from shared.events import CertificationsListed, decode
+from shared.events import CertificationsListed, CertificationsMapped, decode
+from shared.events.terms import NO_CAUSE
 from shared.lms.files import read_completions, status_profile
 from tests.support.ingest.report_rig import ReportRig, ingest
 from tests.support.ingest.totara_rig import TODAY, TotaraRig, change_link
@@ -154,3 +156,11 @@ async def test_removal_that_is_undone_during_a_read_is_not_published(
 
     monkeypatch.setattr(site.totara, "call", undo_after_removal)
     assert await site.poll() == []
+
+
+async def test_late_list_of_mapped_certifications_is_ignored(ingest: ReportRig) -> None:
+    async with ingest.work.engine.begin() as connection:
+        for number, name in ((1, "FIRE"), (3, "IG"), (2, "RESUS")):
+            event = CertificationsMapped(vpd="999", cause=NO_CAUSE, number=number, certifications=(name,))
+            await save_mapped(connection, event)
+        assert await connection.scalar(select(TOTARA_READS.c.mapped)) == ["IG"]

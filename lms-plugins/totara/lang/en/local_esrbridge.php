@@ -6,6 +6,7 @@ defined('MOODLE_INTERNAL') || die();
 $string['busy'] = 'Another call is doing the same at this moment; try again.';
 $string['esrbridge:exchange'] = 'Exchange training records with ESR Bridge';
 $string['inputinvalid'] = 'The input of this operation is not valid: {$a}';
+$string['keepunfinishedwork'] = 'Keep unfinished courses when training from ESR falls due';
 $string['operationunknown'] = 'There is no such operation: {$a}';
 $string['pluginname'] = 'ESR Bridge';
 $string['usernamesubject'] = '{$a->sitename}: Your user name has changed';

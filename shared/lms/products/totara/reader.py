@@ -33,6 +33,7 @@ class StatusReader:
         self._assignments = context.assignments
         self._reads_basis = context.reads_basis
         self._renews = context.renews and context.is_live and context.reads_basis
+        self._get_mapped = context.get_mapped
         secret = context.open_secret(context.settings.plugin_secret)
         self._plugin = create_plugin_client(context.settings, secret, context.transport)
         self._page_count = 0
@@ -63,7 +64,7 @@ class StatusReader:
         if operation == "changes_with_basis":
             params["with_basis"] = True
         if self._renews and protocol >= STARTERS_PROTOCOL_VERSION:
-            params["renew"] = True
+            params["renew"] = list(self._get_mapped())
         if self._page_count:
             page = await self._plugin.request(operation, params)
         else:  # most polls have a single page, and this saves them a request

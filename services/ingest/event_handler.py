@@ -1,0 +1,23 @@
+"""Stores what ``competency`` tells this service."""
+
+from collections.abc import Sequence
+from typing import Final
+
+from services.ingest.lms.reader_store import save_mapped
+from services.ingest.progress.cut_off import save_cut_off
+from shared import events
+from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.messaging.message import Message
+
+QUEUE: Final = "ingest.events"
+
+
+async def on_events(work: UnitOfWorkFactory, messages: Sequence[Message]) -> None:
+    """Store each trust's cut-off and mapped certifications."""
+    received = [events.decode(message.type, message.body) for message in messages if message.type in events.TYPES]
+    for event in received:
+        async with work.engine.begin() as connection:
+            if isinstance(event, events.CutOffSet):
+                await save_cut_off(connection, event)
+            elif isinstance(event, events.CertificationsMapped):
+                await save_mapped(connection, event)
