@@ -726,7 +726,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: one field would be changed or emptied in unusually many accounts, or ID numbers do not match ESR's ({{ $value }} in total)"
+          summary: "Trust {{ $labels.vpd }}: account updates wait: ID numbers that do not match ESR's, or one field of unusually many accounts ({{ $value }} in total)"
           description: "Look at the values. For many, check ESR's last file and the settings. Then approve or reject them."
           runbook_url: docs/runbook.md#accountupdatesheld
       - alert: JobUpdatesHeld

@@ -78,8 +78,10 @@ def check(
         for vpd, group in groupby(changes, key=lambda change: change.vpd):
             typer.echo(f"What the upgrade to {RELEASE} changes for {f'trust {vpd}' if vpd else 'the installation'}:")
             typer.echo("".join(f"  - {change}\n" for change in group))
-        for item in (*defaults, *profiles):
-            typer.echo(str(item))
+        for default in defaults:
+            typer.echo(str(default), err=True)  # advice, which a script that reads the findings must not trip over
+        for profile in profiles:
+            typer.echo(str(profile))
         if samples:
             typer.echo(f"Wrote {sample_count} sample files to {samples}.")
         for error in errors:

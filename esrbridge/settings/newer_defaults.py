@@ -16,7 +16,8 @@ class NewerDefault:
     def __str__(self) -> str:
         """Format it as a sentence."""
         trusts = "trusts" if len(self.vpds) > 1 else "trust"
-        return f'With defaults: "{self.change.since}" in {trusts} {", ".join(self.vpds)}, {self.change.text}.'
+        vpds = ", ".join(self.vpds)
+        return f'If you raise {trusts} {vpds} to defaults: "{self.change.since}", {self.change.text}.'
 
     def to_json(self) -> dict[str, object]:
         """Return it as ``esrbridge check --json`` prints it."""

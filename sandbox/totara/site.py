@@ -141,6 +141,6 @@ class SandboxTotara(TotaraCompletionEditor):
         """Import the files in ``<files>/csv/ready``, as the scheduled task does. The results are in ``log``."""
         with database.transaction(self._path) as db:
             if (files / "csv" / "ready" / "user.csv").exists():
-                import_offers.note_user_feed(db, self.settings)
+                import_offers.note_user_feed(db, settings or self.settings)
             totara_import.run(db, settings or self.settings, files, self._now())
             import_offers.accept_logged(db, self._now())

@@ -61,7 +61,8 @@ SHORT_BREAKS: Final = ChangedDefault(
 SHORT_RECORDS_END: Final = ChangedDefault(
     "short-records-end",
     "0.5",
-    "training that arrives with a Date To far short of its period follows on_removal then (docs/corrections.md)",
+    "training that arrives with a Date To far short of its period is treated as removed from ESR on that day "
+    "(docs/corrections.md)",
 )
 
 TOTARA_RENEWALS: Final = ChangedDefault(

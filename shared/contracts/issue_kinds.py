@@ -1210,7 +1210,7 @@ class IssueKind(StrEnum):
     ACCOUNT_UPDATES = Declaration(
         "account-updates",
         since="0.4.0",
-        meaning="one field would be changed or emptied in unusually many accounts, or ID numbers do not match ESR's",
+        meaning="account updates wait: ID numbers that do not match ESR's, or one field of unusually many accounts",
         advice="Look at the values. For many, check ESR's last file and the settings. Then approve or reject them.",
         page="guards",
         command=Command("approvals list"),

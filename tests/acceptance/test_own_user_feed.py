@@ -7,13 +7,13 @@ from tests.acceptance.site_interface import SiteJob
 from tests.acceptance.trust import account
 
 
-def run_user_feed(trust, people, address="office_email"):
+def run_user_feed(trust, people):
     rows = []
     for person in people:
         record = read_person(trust, person)
         names = {"firstname": record["first_name"], "lastname": record["last_name"]}
         rows.append(
-            {"idnumber": record["employee_number"], "username": f"hr{person}", "email": record[address]} | names
+            {"idnumber": record["employee_number"], "username": f"hr{person}", "email": record["office_email"]} | names
         )
     return trust.lms.run_own_hr_import(rows)
 
@@ -32,8 +32,10 @@ def test_feed_that_is_behind_esr_does_not_suspend_a_starter_and_then_takes_over(
 
     run_user_feed(trust, [*staff, starter])
     assert run_user_feed(trust, [*staff, starter]) == []
-    trust.run_nights()
+    emails_before = len(trust.lms.emails())
+    trust.run_nights(2)
 
+    assert len(trust.lms.emails()) == emails_before + 1  # the user name that the feed has given them
     assert trust.lms.account(read_number(trust, starter)).username == f"hr{starter}"
     assert list_entries(trust) == []
 

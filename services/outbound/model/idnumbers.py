@@ -27,10 +27,8 @@ class IdnumberPattern(NamedTuple):
     def describe(self) -> str:
         """Return it in words."""
         words = "the " + self.source.replace("_id", " ID").replace("_", " ")
-        if self.prefix:
-            words = f"'{self.prefix}' and {words}"
-        if self.suffix:
-            words = f"{words} and '{self.suffix}'"
+        if self.prefix or self.suffix:
+            return f"{words}, written like {self.prefix}12345678{self.suffix},"
         return words
 
 

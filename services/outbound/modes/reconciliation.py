@@ -18,7 +18,7 @@ from services.outbound.model.idnumbers import IdnumberConvention
 from services.outbound.model.keys import make_idnumber
 from services.outbound.rules.drift import ObservedState, decide_drift
 from services.outbound.rules.idnumber_convention import IdnumberTally
-from services.outbound.rules.idnumbers import get_site_idnumber, observe_idnumber
+from services.outbound.rules.idnumbers import get_site_idnumber, is_renamed_by_import, observe_idnumber
 from services.outbound.rules.tracking import track
 from services.outbound.store.accounts import account_store, convention_store, people_store
 from services.outbound.store.accounts.account_store import Transition
@@ -236,7 +236,7 @@ class Reconciler(SyncWorker):
             ]
             convention = rows[0].convention
             if may_write:
-                await self._note_idnumbers([subject.row for subject in page], tally)
+                await self._note_identifiers(page, tally)
             drifts = await self._compare_page(page)
             if drifts or self._has_differences:
                 self._has_differences = True
@@ -252,16 +252,22 @@ class Reconciler(SyncWorker):
             result = msgspec.structs.replace(result, training=training)
         return msgspec.structs.replace(result, limit=self._trust.reconciliation.get_daily_limit(result.records))
 
-    async def _note_idnumbers(self, rows: Sequence[AccountRow], tally: IdnumberTally) -> None:
-        """Count the accounts' idnumbers, and store those that the LMS has changed."""
+    async def _note_identifiers(self, page: Sequence[_Subject], tally: IdnumberTally) -> None:
+        """Count the accounts' idnumbers, and store the idnumbers and user names that the LMS has changed."""
         changed = {}
-        for row in rows:
+        usernames = {}
+        for subject in page:
+            row = subject.row
+            observed = subject.observed.account
             tally.add(row.person, get_site_idnumber(row))
-            if row.seen and row.is_refreshed:
+            if row.is_refreshed:
                 changed[row.person_id] = {name: getattr(row.seen, name) for name in _OBSERVED_VALUES}
-        if changed:
+            if observed and is_renamed_by_import(self._trust, row, observed):
+                usernames[row.person_id] = observed.username
+        if changed or usernames:
             async with self._work.engine.begin() as connection:
                 await account_store.apply(connection, self._vpd, Transition.OBSERVE, changed)
+                await account_store.apply(connection, self._vpd, Transition.TELL_USERNAME, usernames)
 
     async def _update_convention(self, tally: IdnumberTally, stored: IdnumberConvention | None) -> None:
         convention = tally.find_convention(make_idnumber(self._vpd, ""))

@@ -65,7 +65,8 @@ def describe_convention(trust: TrustConfig, tally: IdnumberTally) -> str:
         )
     return (
         f"The ID number is {convention.pattern.describe()} in {tally.patterns[convention.pattern]:,} of "
-        f"{tally.accounts:,} linked employees' accounts. New accounts follow that as soon as ESR has the number."
+        f"{tally.accounts:,} linked employees' accounts. New accounts follow that as soon as ESR has the number. "
+        "Any unusual ones wait in the hold account-updates after the accounts stage."
     )
 
 

@@ -8,7 +8,7 @@ from services.outbound.model.accounts import AccountRow
 from services.outbound.model.changes import Change
 from services.outbound.model.drift import DifferenceCode, Drift, EditedValue
 from services.outbound.model.holds import Dependency, HoldKind
-from services.outbound.rules.ownership import keeps_idnumber
+from services.outbound.rules.ownership import is_working_address, keeps_idnumber, list_lms_owned
 from services.outbound.rules.updates import describe_renumbering, is_on_hold
 from shared.config import TrustConfig
 from shared.config.defaults import SITE_IDNUMBERS
@@ -89,6 +89,15 @@ def observe_idnumber(trust: TrustConfig, row: AccountRow, observed: Candidate | 
     if (is_merged or is_restored) and last.own_idnumber == build_site_idnumber(trust, row):
         seen = replace(seen, awaits_idnumber=True)
     return replace(row, seen=replace(seen, lms_id=observed.lms_id), is_refreshed=True)
+
+
+def is_renamed_by_import(trust: TrustConfig, row: AccountRow, observed: Candidate) -> bool:
+    """Whether the site's import has replaced a user name that the bridge told its owner. It tells nobody itself."""
+    if row.seen is None or row.is_linked or observed.username == row.seen.username:
+        return False
+    is_imports = observed.is_imported and "username" in list_lms_owned(trust, row.seen, is_linked=False)
+    can_be_told = observed.auth == "manual" and is_working_address(observed.email) and not observed.suspended
+    return is_imports and can_be_told and trust.has_default(SITE_IDNUMBERS)
 
 
 def may_keep(trust: TrustConfig, row: AccountRow, idnumber: str, *, is_imported: bool) -> bool:

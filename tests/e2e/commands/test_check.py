@@ -43,7 +43,9 @@ def test_no_secrets_option_skips_the_secret_files(tmp_path: Path) -> None:
     (tmp_path / "bridge.yaml").write_text(SETTINGS.replace("profile: ours.yaml", "name: First"))
     assert check(tmp_path).exit_code == 1
     result = check(tmp_path / "bridge.yaml", "--no-secrets", "--json")
-    assert (result.exit_code, json.loads(result.stdout)) == (0, {"trusts": ["991"], "faults": [], "warnings": []})
+    report = json.loads(result.stdout)
+    assert "short-breaks" in [default["code"] for default in report.pop("defaults")]
+    assert (result.exit_code, report) == (0, {"trusts": ["991"], "faults": [], "warnings": []})
 
 
 def test_valid_settings_pass(tmp_path: Path) -> None:
@@ -186,3 +188,11 @@ def test_unreadable_database_does_not_fail_the_check(tmp_path: Path, url: str) -
         result = run_cli("check", tmp_path, "--no-secrets", "--upgrade", env=environment)
     assert "The database was not read" in result.stdout
     assert "secret" not in result.output
+
+
+@pytest.mark.parametrize(("line", "is_told"), [("", True), ("defaults: 0.5", False), ("defaults: '0.5'", False)])
+def test_check_says_what_newer_defaults_would_change(tmp_path, line, is_told):
+    (tmp_path / "bridge.yaml").write_text(f"trusts:\n  - vpd: '999'\n    {line}\n", encoding="utf-8")
+    output = run_cli("check", tmp_path).output
+    assert ("returning within 14 days" in output) == is_told
+    assert "ID number" not in output  # it has no plugin

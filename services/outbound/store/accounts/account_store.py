@@ -36,6 +36,11 @@ class Transition(Enum):
     FOUND = ("refused = '', dirty = dirty OR :is_reattached", "(a.refused = 'unknown-account' OR :is_reattached)")
     OBSERVE = ("seen = seen || t.value, dirty = true", "a.seen IS NOT NULL")
     """The LMS has changed values that decide who owns the others."""
+    TELL_USERNAME = (
+        """seen = jsonb_set(seen, '{username}', t.value), dirty = true,
+    login_messages = trim(login_messages || ' username')""",
+        "a.seen IS NOT NULL",
+    )
     REFUSE = ("refused = t.value #>> '{}'", "true")
     REFUSE_LATER = (
         """refused = :code, seen = CASE WHEN CAST(seen->>'suspended' AS boolean)
