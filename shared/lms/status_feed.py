@@ -49,8 +49,12 @@ async def read_status_feed(
 
 def _drop_superseded(statuses: Sequence[ReadStatus]) -> list[ReadStatus]:
     """Drop rows that a later page contradicts, because the store does not keep removals in order with other rows."""
-    last_is_removal = {_identify_day(status): status.status == REMOVED for status in statuses}
-    return [status for status in statuses if (status.status == REMOVED) == last_is_removal[_identify_day(status)]]
+    last_is_removal: dict[tuple[str, str, str], bool] = {}
+    for status in statuses:
+        day = _identify_day(status)
+        if status.status == REMOVED or day in last_is_removal:  # few days have one, and a first read is large
+            last_is_removal[day] = status.status == REMOVED
+    return [item for item in statuses if (item.status == REMOVED) == last_is_removal.get(_identify_day(item), False)]
 
 
 def _identify_day(status: ReadStatus) -> tuple[str, str, str]:

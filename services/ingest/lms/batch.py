@@ -3,7 +3,7 @@
 import csv
 import hashlib
 import io
-from collections.abc import Container, Mapping, Sequence
+from collections.abc import Container, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date
 from typing import Any, Final
@@ -175,10 +175,11 @@ def _name_person(values: dict[str, str], vpd: str, index: int) -> list[BatchFaul
     return []
 
 
-def to_csv_bytes(columns: Sequence[str], items: Sequence[Mapping[str, str]]) -> bytes:
+def to_csv_bytes(columns: Sequence[str], items: Iterable[Mapping[str, str]]) -> bytes:
     """Return rows as CSV in the bridge's format. Equal rows always give equal bytes."""
-    text = io.StringIO(newline="")
+    content = io.BytesIO()  # StringIO would take four bytes a character
+    text = io.TextIOWrapper(content, "utf-8", newline="", write_through=True)
     rows = csv.writer(text)
     rows.writerow(columns)
     rows.writerows([fields.get(name, "") for name in columns] for fields in items)
-    return text.getvalue().encode()
+    return content.getvalue()

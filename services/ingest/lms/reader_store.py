@@ -185,7 +185,7 @@ def _format_completions(completions: Sequence[ReadCompletion]) -> bytes:
 
 
 def _format_statuses(statuses: Sequence[ReadStatus], cursor: str, *, is_relisted: bool) -> bytes:
-    rows = [
+    rows = (
         {
             "user_idnumber": status.user,
             "certification_idnumber": status.certification,
@@ -201,7 +201,7 @@ def _format_statuses(statuses: Sequence[ReadStatus], cursor: str, *, is_relisted
             "basis": status.basis,
         }
         for status in statuses
-    ]
+    )
     columns = list(STATUS_COLUMNS)
     if any(status.course for status in statuses):
         columns.append("course_idnumber")

@@ -1,7 +1,7 @@
 """Reads changes in people's certifications from the ESR Bridge plugin in Totara."""
 
 from collections.abc import Mapping
-from functools import partial
+from functools import lru_cache, partial
 
 import msgspec
 
@@ -81,16 +81,22 @@ class StatusReader:
         return [msgspec.convert(item | ability, ListedCertification) for item in items]
 
 
+@lru_cache(maxsize=4096)
+def _share(text: str) -> str:
+    """Return one object for equal texts. A poll holds all of its rows, which repeat a few names and dates."""
+    return text
+
+
 def _to_status(item: Mapping[str, str]) -> ReadStatus:
     return ReadStatus(
-        user=item["user"],
-        certification=item["certification"],
-        status=item["status"],
-        completed_at=item["completed_at"],
-        expires_on=item["expires_on"],
-        window_opens_on=item["window_opens_on"],
+        user=_share(item["user"]),
+        certification=_share(item["certification"]),
+        status=_share(item["status"]),
+        completed_at=_share(item["completed_at"]),
+        expires_on=_share(item["expires_on"]),
+        window_opens_on=_share(item["window_opens_on"]),
         replaces=item.get("replaces", ""),
-        origin=item.get("origin", ""),
+        origin=_share(item.get("origin", "")),
         is_relisted=bool(item.get("relisted")),
-        basis=item.get("basis", ""),
+        basis=_share(item.get("basis", "")),
     )
