@@ -64,6 +64,8 @@ class WriterContext(Generic[SettingsT]):
     """The clients that the trust's writers share, under names that their product chooses."""
     renews: bool = False
     """Whether the trust needs a plugin that counts training which the LMS ignores."""
+    links_listed_accounts: bool = False
+    """Whether a listing links the accounts that are known by their idnumber alone. An upgrade must not start that."""
 
 
 @dataclass(frozen=True, slots=True)

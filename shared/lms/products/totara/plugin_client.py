@@ -143,6 +143,9 @@ class PluginClient(ABC):
     if the outcome is unknown, and LmsMisconfiguredError if the plugin is missing or lacks permission.
     """
 
+    links_listed_accounts = False
+    """See ``WriterContext``. It holds for all the writers that share this client."""
+
     def __init__(self) -> None:
         self._site: PluginResponse = {}
         self._site_expires_at = 0.0

@@ -39,7 +39,7 @@ async def list_accounts(plugin: PluginClient, prefix: str, zone: ZoneInfo) -> As
     selection: dict[str, Any] = {"prefix": prefix}
     if protocol >= STARTERS_PROTOCOL_VERSION:
         operation = "accounts_with_bookings"
-        selection["link"] = True  # those that HR Import or an earlier release created
+        selection["link"] = plugin.links_listed_accounts  # those that HR Import or an earlier release created
     async for page in _fetch_pages(plugin, operation, selection):
         yield [read_account(account, zone) for account in page["items"]]
 

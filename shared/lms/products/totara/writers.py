@@ -39,5 +39,7 @@ def get_writer_client(context: Context) -> PluginClient:
     """Return the client with which a trust's writers call the plugin. They share its token and the plugin's version."""
     if NAME not in context.clients:
         secret = context.open_secret(context.settings.plugin_secret)
-        context.clients[NAME] = create_plugin_client(context.settings, secret, context.transport)
+        client = create_plugin_client(context.settings, secret, context.transport)
+        client.links_listed_accounts = context.links_listed_accounts
+        context.clients[NAME] = client
     return cast("PluginClient", context.clients[NAME])

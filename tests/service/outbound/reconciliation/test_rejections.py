@@ -59,4 +59,19 @@ async def test_changed_idnumbers_are_limited_and_can_be_put_back(start, changed,
 
     await outbound.finish((await outbound.call(contract.UNDO_REPAIRS, only=STAFF[0], expected=1)).run)
     await outbound.receive(outbound.person(first_name="Iris"))
-    assert site.account("HR9000001").first_name == "Iris"
+    assert site.account("HR9000001").first_name == ("Iris" if is_linked else "Ivy")
+
+
+@pytest.mark.parametrize(
+    ("settings", "repairs"), [({"accounts": {"owners": {"idnumber": "lms"}}}, 1), ({"defaults": "0.5"}, 0)]
+)
+async def test_typed_idnumber_stays_in_an_account_that_had_no_link(start, settings, repairs):
+    outbound = await start(**settings)
+    await outbound.receive(outbound.person())
+    outbound.site.totara.plugin.reinstall()
+    await outbound.reconcile()
+
+    outbound.site.edit_account(ACCOUNTS[0], idnumber="typed")
+    assert (await outbound.reconcile()).repaired == repairs
+    await outbound.receive(outbound.person(first_name="Ivy"))
+    assert outbound.site.account("typed").first_name == "Ivy"
