@@ -9,6 +9,8 @@ from typing import TYPE_CHECKING, Annotated, Final, Literal, get_args
 
 from pydantic import BeforeValidator
 
+from shared.lms.product import Capability
+
 if TYPE_CHECKING:
     from shared.config.bridge import TrustConfig
 
@@ -70,7 +72,7 @@ TOTARA_RENEWALS: Final = ChangedDefault(
     "0.5",
     "with plugin 7.0, a class or course before the renewal window, even a past one, renews the certification in Totara "
     "and ESR, and ESR's expired training is not overdue for someone who was never assigned (docs/lms-totara.md)",
-    concerns=lambda trust: trust.lms.learning_driver == "totara-plugin",
+    concerns=lambda trust: Capability.RENEWS_ON_REQUEST in trust.lms.learning_capabilities,
 )
 
 CHANGED_DEFAULTS: Final[tuple[ChangedDefault, ...]] = (

@@ -55,6 +55,8 @@ class Capability(Flag):
     """Recording training can assign the person, which makes it required. Before 0.4 it always did."""
     REPORTS_BASIS = auto()
     """The site's plugin can say what each completion rests on."""
+    RENEWS_ON_REQUEST = auto()
+    """The site's plugin counts training before the renewal window only if it is asked to."""
     ALWAYS_LINKED = auto()
     """The driver linked its own accounts before 0.5 too, so an edited idnumber was never repaired."""
 

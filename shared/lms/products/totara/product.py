@@ -66,7 +66,14 @@ class PluginDriver(Driver[TotaraSiteSettings]):
     """Writes completions and evidence through the ESR Bridge plugin."""
 
     name = "totara-plugin"
-    capabilities = Capability.LEARNING | Capability.LINKS | Capability.ASSIGNS | Capability.REPORTS_BASIS | _HTTPS
+    capabilities = (
+        Capability.LEARNING
+        | Capability.LINKS
+        | Capability.RENEWS_ON_REQUEST
+        | Capability.ASSIGNS
+        | Capability.REPORTS_BASIS
+        | _HTTPS
+    )
     companion = GraphqlDriver.name
     upgrade_note = (
         (

@@ -13,10 +13,13 @@ from services.outbound.rules.accounts import decide_account
 from services.outbound.rules.idnumber_convention import IdnumberTally
 from services.outbound.rules.idnumbers import decide_idnumber, observe_idnumber
 from services.outbound.rules.unused_accounts import is_unused_copy
+from shared.config import TrustConfig
 from shared.events import Person
-from shared.lms.writer_port import Candidate
-from tests.unit.services.outbound.test_ownership import IMPORTED, OURS, make_trust
+from shared.lms.writer_port import Account, Candidate
 
+LMS = {"driver": "moodle-plugin", "url": "https://moodle.example", "token_file": "token"}
+OURS = Account("999-9000001", "29000001", "Fern", "Placeholder", "fern@trust.example", "PERM", lms_id="17")
+IMPORTED = replace(OURS, own_idnumber="29000001", is_imported=True)
 TODAY = date(2026, 3, 10)
 FERN = Person("9000001", "employee", employee_number="29000001")
 BY_NUMBER = IdnumberConvention(IdnumberPattern("employee_number"), is_general=True)
@@ -24,7 +27,7 @@ ROW = AccountRow("9000001", 1, FERN, OURS, convention=BY_NUMBER)
 
 
 def make_versioned_trust(defaults="0.5", **owners):
-    return make_trust(**owners).model_copy(update={"defaults": defaults})
+    return TrustConfig.model_validate({"vpd": "999", "defaults": defaults, "lms": LMS, "accounts": {"owners": owners}})
 
 
 @pytest.mark.parametrize(
