@@ -17,7 +17,6 @@ if TYPE_CHECKING:
 Version = Literal["0.4", "0.5"]
 VERSIONS: Final[tuple[Version, ...]] = get_args(Version)
 FIRST_VERSION: Final = VERSIONS[0]
-LATEST_VERSION: Final = VERSIONS[-1]
 
 
 def _format_number(value: object) -> object:

@@ -149,6 +149,8 @@ def test_number_in_someone_elses_account_is_foreseen_and_given_once_it_is_free(t
     trust.run("accounts new", person, "--why", "mistyped")
     assert "'refused': 1" in str(trust.run("plan", "--json", code=None))
 
+    record = read_person(trust, person)
+    trust.lms.edit_account(other, first_name=record["first_name"], last_name=record["last_name"])  # even a namesake's
     trust.settings["mode"] = "live"
     trust.run_nights()
     user = trust.lms.account(account(person)).id

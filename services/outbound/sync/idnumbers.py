@@ -10,7 +10,7 @@ from services.outbound.rules.accounts import AccountDecision, decide_account
 from services.outbound.rules.idnumber_convention import IdnumberTally
 from services.outbound.rules.unused_accounts import decide_job_copies, decide_retirement, is_unused_copy
 from services.outbound.store import decision_store
-from services.outbound.store.accounts import convention_store
+from services.outbound.store.accounts import convention_store, match_store
 from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.sync.account_results import AccountRecorder
 from services.outbound.sync.context import SyncWorker
@@ -77,14 +77,19 @@ class IdnumberWriter(SyncWorker):
         self, refused: Sequence[Renumbering], decisions: Mapping[str, AccountDecision]
     ) -> list[Renumbering]:
         """Close the unused accounts that hold these idnumbers, and return the changes to try again."""
-        if self._trust.is_planning:  # no plan has listed it
+        if not refused or self._trust.is_planning:  # no plan lists a closure
             return []
         holders = await self._context.read_accounts([change.after.idnumber for change in refused if change.key])
+        async with self._work.reading() as connection:
+            matches = await match_store.load_matches(connection, self._vpd, [change.person_id for change in refused])
         freed = []
         for change in refused:
             other = holders.get(change.after.idnumber)
-            is_unused = other and is_unused_copy(other, decisions[change.person_id].desired, change.after.idnumber)
-            if other and is_unused and await self._retire(other, change):
+            match = matches.get(change.person_id)
+            if other is None or (match and other.lms_id in match.excluded):
+                continue
+            is_unused = is_unused_copy(other, decisions[change.person_id].desired, change.after.idnumber)
+            if is_unused and await self._retire(other, change):
                 freed.append(change)
         return freed
 
