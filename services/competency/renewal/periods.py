@@ -10,6 +10,7 @@ import re
 from dataclasses import dataclass
 from datetime import UTC, date, datetime, time, timedelta
 from enum import StrEnum
+from functools import lru_cache
 from typing import Final, Self
 from zoneinfo import ZoneInfo
 
@@ -58,6 +59,7 @@ class Period:
         return f"{self.count} {self.unit}{'' if self.count == 1 else 's'}"
 
     @classmethod
+    @lru_cache(maxsize=256)
     def parse(cls, text: str) -> Self | None:
         """Parse ``3 year``, ``6 months`` or ESR's ``3 Year``. Return None for empty text or a count of zero.
 

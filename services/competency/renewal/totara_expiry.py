@@ -9,6 +9,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from datetime import datetime
 from enum import StrEnum
+from functools import lru_cache
 from typing import Final
 
 from services.competency.renewal.periods import Period, add_period, subtract_period, to_utc
@@ -39,6 +40,7 @@ class RenewalRules:
     """Whether completions are recorded by a plugin that counts those from before the window under EXPIRY."""
 
     @classmethod
+    @lru_cache(maxsize=256)
     def parse(cls, method: str, active: str, window: str, minimum: str = "") -> "RenewalRules":
         """Parse a certification's settings as Totara stores them: ``3 year``, ``2 month``.
 
@@ -81,11 +83,20 @@ def calculate_dates(
     For ``expires`` and ``due``, see ``dates_for_learner``, ``dates_for_upload`` and ``dates_for_history``. Naive
     timestamps are UK time. Raises ConfigurationError if a date is out of range.
     """
-    completed_utc = to_utc(completed)
-    base, why = _base_date(renewal, completed_utc, to_utc(expires) if expires else None, to_utc(due) if due else None)
+    expires_utc = to_utc(expires) if expires else None
+    due_utc = to_utc(due) if due else None
+    return _calculate_from_utc(renewal, to_utc(completed), expires_utc, due_utc)
+
+
+@lru_cache(maxsize=4096)
+def _calculate_from_utc(
+    renewal: RenewalRules, completed: datetime, expires: datetime | None, due: datetime | None
+) -> CertificationDates:
+    """Calculate the dates once for all who trained on a day. As keys, local times would confuse a repeated hour."""
+    base, why = _base_date(renewal, completed, expires, due)
     expiry = add_period(base, renewal.active)
     return CertificationDates(
-        completed_utc,
+        completed,
         expiry,
         subtract_period(expiry, renewal.window),
         f"{renewal.active} from {_format_uk_time(base)}, {why}",
