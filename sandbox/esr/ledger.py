@@ -151,9 +151,9 @@ class Ledger:
 
     def list_for_person(self, kind: str, person_id: str) -> list[RecordValues]:
         """Return all slices of a person's records of one type, ordered by key and date."""
-        rows = self._db.execute(
-            "select body from record where person = ? and kind = ? order by key, start", (person_id, kind)
-        )
+        # Without statistics, SQLite prefers the primary key, and reads every record of the type.
+        query = "select body from record indexed by record_of_person where person = ? and kind = ? order by key, start"
+        rows = self._db.execute(query, (person_id, kind))
         return [json.loads(row["body"]) for row in rows]
 
     def list_records(self, kind: str) -> list[RecordValues]:
