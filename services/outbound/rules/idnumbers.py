@@ -129,13 +129,16 @@ def _follow_convention(trust: TrustConfig, row: AccountRow, current: Account) ->
         return Change(row.person_id, "set_idnumbers", change, current, key=current.idnumber) if is_due else None
     if awaits_idnumber(trust, row):
         return Change(row.person_id, "set_idnumbers", change, current, key=current.idnumber)
+    # An import cannot reopen a returner's account until it matches it.
+    if current.suspended and "suspended" not in list_lms_owned(trust, current, is_linked=row.is_linked):
+        return None
     return _propose_correction(row, current, change)
 
 
 def _propose_correction(row: AccountRow, current: Account, change: IdnumberChange) -> Change[IdnumberChange] | None:
     """Other systems may rely on an established account's idnumber, so replacing it always needs approval."""
     is_exception = current.own_idnumber is None or bool(row.convention and row.convention.is_general)
-    if not is_exception or row.person.state != "employee" or current.suspended:
+    if not is_exception or row.person.state != "employee":
         return None
     update = describe_renumbering(row.person_id, current.lms_idnumber, change.idnumber)
     if is_on_hold(update, row.held_updates):

@@ -4,10 +4,11 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import timedelta
 
-from services.outbound.model.changes import Change, SiteAbilities
+from services.outbound.model.changes import SiteAbilities
 from services.outbound.model.keys import make_idnumber
 from services.outbound.rules.accounts import AccountDecision, decide_account
 from services.outbound.rules.idnumber_convention import IdnumberTally
+from services.outbound.rules.idnumber_swaps import Renumbering, decide_releases, list_swaps
 from services.outbound.rules.unused_accounts import decide_job_copies, decide_retirement, is_unused_copy
 from services.outbound.store import decision_store
 from services.outbound.store.accounts import convention_store, match_store
@@ -16,10 +17,7 @@ from services.outbound.sync.account_results import AccountRecorder
 from services.outbound.sync.context import SyncWorker
 from services.outbound.sync.execute import admit_and_execute, execute_known
 from services.outbound.sync.takeover import TakeoverOutcome
-from shared.lms.linking_port import IdnumberChange
 from shared.lms.writer_port import Candidate, OperationResult
-
-Renumbering = Change[IdnumberChange]
 
 
 class IdnumberWriter(SyncWorker):
@@ -37,8 +35,8 @@ class IdnumberWriter(SyncWorker):
         """Return the decisions that can go on. One whose change has just been put on hold stays pending."""
         changes = [decision.idnumber for decision in decisions.values() if decision.idnumber]
         results = await self._execute(changes)
-        taken = {person_id for person_id, result in results.items() if result.code == "idnumber-taken"}
-        freed = await self._free_idnumbers([change for change in changes if change.person_id in taken], decisions)
+        results |= await self._swap(changes, results)
+        freed = await self._free_idnumbers(_list_taken(changes, results), decisions)
         results |= await self._execute(freed)
         day = self._work.clock.today()
         remaining = {person_id: decision for person_id, decision in decisions.items() if not decision.idnumber}
@@ -73,6 +71,16 @@ class IdnumberWriter(SyncWorker):
             results[outcome.change.person_id] = outcome.result
         return results
 
+    async def _swap(
+        self, changes: Sequence[Renumbering], results: Mapping[str, OperationResult]
+    ) -> dict[str, OperationResult]:
+        """Retry the changes that were only in each other's way."""
+        successful = {person_id for person_id, result in results.items() if result.is_successful}
+        written = [change for change in changes if change.person_id in successful]
+        swaps = list_swaps(_list_taken(changes, results), written)
+        await self._execute(decide_releases(swaps))
+        return await self._execute(swaps)
+
     async def _free_idnumbers(
         self, refused: Sequence[Renumbering], decisions: Mapping[str, AccountDecision]
     ) -> list[Renumbering]:
@@ -106,3 +114,8 @@ class IdnumberWriter(SyncWorker):
             await decision_store.record_decision(connection, self._vpd, decision, self._work.clock.now())
         await execute_known(self._context, decide_retirement(person_id, other, jobs))
         return True
+
+
+def _list_taken(changes: Sequence[Renumbering], results: Mapping[str, OperationResult]) -> list[Renumbering]:
+    taken = {person_id for person_id, result in results.items() if result.code == "idnumber-taken"}
+    return [change for change in changes if change.person_id in taken]
