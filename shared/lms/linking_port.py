@@ -30,6 +30,8 @@ class IdnumberChange:
     is_imported: bool
     offers_to_import: bool = False
     """Whether the site should let its import update the account as soon as that is safe."""
+    successor_id: str = ""
+    """If this unused account is being closed, the one that gets its cohorts and enrolments in Moodle."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -190,3 +190,47 @@ def test_corrected_idnumber_can_be_put_back(trust):
     trust.run("reconciliation undo", person, "--why", "payroll needs it")
     trust.run_nights(2)
     assert trust.lms.account("typed")
+
+
+def test_swapped_idnumbers_and_a_locked_out_employees_are_corrected(trust):
+    establish(trust)
+    first, second, locked = people = establish(trust)
+    establish(trust)
+    trust.settings["accounts"]["owners"]["suspended"] = "lms"
+    numbers = [read_number(trust, person) for person in people]
+    users = [trust.lms.account(number).id for number in numbers]
+    trust.run_nights()
+    trust.lms.edit_account(users[0], idnumber="")
+    trust.lms.edit_account(users[1], idnumber=read_number(trust, first))
+    trust.lms.edit_account(users[0], idnumber=read_number(trust, second))
+    trust.lms.edit_account(users[2], idnumber="earlier", suspended=True)
+    edit_person(trust, locked, last_name="Renamed")
+    trust.run_nights()
+    assert list_held(trust) == set(people)
+
+    for person in people:
+        decide(trust, "approve", person)
+    trust.run_nights()
+
+    assert [trust.lms.account(user).idnumber for user in users] == numbers
+    assert trust.lms.account(users[2]).suspended  # it is the import's to reopen
+    assert list_held(trust) == set()
+
+
+def test_hire_replaces_the_applicants_login_even_if_the_lms_owns_it(trust):
+    establish(trust)
+    trust.settings["accounts"]["owners"] |= {"username": "lms", "email": "lms"}
+    plain, uploaded, _ = people = [trust.esr.add_applicant(trust.first_day) for _ in range(3)]
+    trust.run_nights()
+    users = [trust.lms.account(account(person)).id for person in people]
+    for person in people:
+        trust.esr.hire(person)
+    second = add_old_account(trust, uploaded, username=read_number(trust, uploaded))
+    trust.lms.edit_account(users[2], username="chosen", email="chosen@trust.example")
+    trust.run_nights()
+
+    usernames = [trust.lms.account(user).username for user in users]
+    assert usernames == [read_number(trust, plain), read_number(trust, uploaded), "chosen"]
+    assert trust.lms.account(second).suspended
+    emails = [trust.lms.account(user).email for user in users[1:]]
+    assert emails == [read_person(trust, uploaded)["office_email"], "chosen@trust.example"]

@@ -152,17 +152,28 @@ final class links {
     /**
      * Sets users' own ID numbers.
      *
-     * @param array $rows id and idnumber
+     * @param array $rows id, idnumber and, for a second account that is being closed, successor
      * @return array outcomes: updated or refused
      */
     public static function set_idnumbers(array $rows): array {
         global $CFG;
         require_once($CFG->dirroot . '/user/lib.php');
-        $users = people::by_id(array_column($rows, 'id'));
+        $users = people::by_id([...array_column($rows, 'id'), ...array_column($rows, 'successor')]);
         return array_map(function (array $row) use ($users): array {
             $user = $users[$row['id']] ?? null;
             $code = self::check_user($user);
-            return $code ? writes::refuse($code) : writes::run_row(fn() => self::set_idnumber($user, $row['idnumber']));
+            if (!$code && isset($row['successor'])) {
+                $code = self::check_user($users[$row['successor']] ?? null);
+            }
+            if ($code) {
+                return writes::refuse($code);
+            }
+            return writes::run_row(function () use ($user, $row): array {
+                if (isset($row['successor'])) {
+                    memberships::copy($user->id, $row['successor']);
+                }
+                return self::set_idnumber($user, $row['idnumber']);
+            });
         }, $rows);
     }
 

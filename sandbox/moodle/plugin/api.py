@@ -56,7 +56,9 @@ _BY_SHORT_NAME: Final = {
     "set_suspended": Function(accounts.set_suspended, _values("suspended", rows=_rows("user")), _UPDATING),
     "link_accounts": Function(links.link_accounts, _values(rows=_rows("user", "id"))),
     "unlink_accounts": Function(links.unlink_accounts, _values("retract", rows=_rows("user", "id"))),
-    "set_idnumbers": Function(links.set_idnumbers, _values(rows=_rows("id", "idnumber")), _UPDATING),
+    "set_idnumbers": Function(
+        links.set_idnumbers, _values(rows=_rows("id", "idnumber", successor=ScalarParam("int"))), _UPDATING
+    ),
     "send_login_messages": Function(
         accounts.send_login_messages, _values(rows=_rows("user", "kind")), _UPDATING, takes_lock=False
     ),

@@ -57,7 +57,7 @@ def set_managed(context: Context, rows: list[Json], managed: bool, planned: bool
 
 def set_idnumbers(context: Context, rows: list[Json]) -> list[Json]:
     """Set users' own idnumbers. Moodle itself does not keep them unique."""
-    return [_set_idnumber(context, row["id"], row["idnumber"]) for row in rows]
+    return [_set_idnumber(context, row["id"], row["idnumber"], row.get("successor")) for row in rows]
 
 
 def link_by_idnumber(context: Context, users: Sequence[sqlite3.Row], prefix: str) -> None:
@@ -108,9 +108,13 @@ def _unlink_account(context: Context, key: str, user_id: int, *, retracts: bool)
     return build_outcome("unlinked")
 
 
-def _set_idnumber(context: Context, user_id: int, idnumber: str) -> Json:
+def _set_idnumber(context: Context, user_id: int, idnumber: str, successor: int | None) -> Json:
     if code := _check_user(context, user_id):
         return refuse(code)
+    if successor is not None:
+        if code := _check_user(context, successor):
+            return refuse(code)
+        _copy_enrolments(context, user_id, successor)
     query = 'select id from "user" where idnumber = ? and not deleted'
     if not context.db.execute(f"{query} and id = ?", (idnumber, user_id)).fetchone():
         if len(idnumber) > MAX_LENGTHS["idnumber"]:
@@ -120,6 +124,19 @@ def _set_idnumber(context: Context, user_id: int, idnumber: str) -> Json:
             return refuse("idnumber-taken")
         save_user(context.db, user_id, {"idnumber": idnumber})
     return build_outcome("updated")
+
+
+def _copy_enrolments(context: Context, source: int, target: int) -> None:
+    """Copy a newer account's enrolments. A cohort is simulated only by the enrolments that it gives."""
+    query = (
+        "select course, method from enrolment where user = ? and user > ? "
+        "and method in ('manual', 'cohort') and user not in (select userid from plugin_link)"
+    )
+    now = context.tick() // 1_000_000
+    for course, method in context.db.execute(query, (source, target)).fetchall():
+        context.db.execute("insert or ignore into enrolment values (?, ?, ?, ?)", (course, target, method, now))
+        if method == "manual":
+            context.db.execute("delete from plugin_enrolment where course = ? and user = ?", (course, target))
 
 
 def _update_statuses_of(context: Context, user_ids: Sequence[int]) -> None:

@@ -14,7 +14,7 @@ from sandbox.moodle.plugin.context import EXCHANGE, Context
 from sandbox.moodle.plugin.ledger import REMOVED, WITHDRAWN
 from shared.common.json_types import Json
 
-PROTOCOL: Final = 5
+PROTOCOL: Final = 6
 MAX_ACCOUNTS_PER_PAGE: Final = 1000
 MIN_RECORDS_PER_PAGE: Final = 4000
 """A page of training ends with the batch of users that takes it past this size."""

@@ -45,8 +45,8 @@ def build_desired_account(trust: TrustConfig, row: AccountRow, day: date) -> tup
     desired = _replace_taken_values(source, _list_unusable_values(trust, row, source))
     is_name_unusable = desired.username != source.username
     if row.seen is not None:
-        owned = list_owned_by_lms(trust, row)
         current = row.seen
+        owned = list_owned_by_lms(trust, row) - _list_provisional_parts(trust, row, current)
         if "email" not in owned and current.email.lower() in row.borrowed_emails:
             # It is not kept as the better address, because after an undo it is someone else's.
             current = replace(current, email="", has_work_email=False)
@@ -182,9 +182,24 @@ def keep_working_login(
             desired = replace(desired, username=current.username, auth=current.auth)
         elif lacks_directory_name and not row.is_linked:
             desired = replace(desired, auth=_choose_interim_auth(trust, current))
+        elif current is not None and current.auth and trust.has_default(SITE_IDNUMBERS):
+            desired = replace(desired, auth=current.auth)  # the staff's method may not know the key
     if current is not None and Capability.KEEPS_AUTH in trust.lms.accounts_capabilities:
         return replace(desired, auth=current.auth)
     return desired
+
+
+def _list_provisional_parts(trust: TrustConfig, row: AccountRow, current: Account) -> set[Part]:
+    """Return what the bridge has yet to fill in for a starter. No upload or directory can find the account before."""
+    parts: set[Part] = set()
+    if row.is_linked or current.is_imported or not trust.has_default(SITE_IDNUMBERS):
+        return parts
+    is_temporary = current.account_type == "TEMP"
+    if current.username == current.idnumber.lower() and (is_temporary or needs_directory_login(trust, row)):
+        parts.add("username")
+    if is_temporary and not current.has_work_email:  # an address that was entered in the LMS counts as a work address
+        parts.add("email")
+    return parts
 
 
 def _has_chosen_name(account: Account) -> bool:

@@ -35,19 +35,20 @@ def decide_job_copies(person_id: str, jobs: Sequence[ExistingJob], lms_id: str) 
     return [Change(person_id, "restore_jobs", replace(job, copied_to=lms_id), cause="link") for job in jobs]
 
 
-def decide_retirement(person_id: str, other: Candidate, jobs: Sequence[ExistingJob]) -> list[Change[Any]]:
+def decide_retirement(person_id: str, other: Candidate, jobs: Sequence[ExistingJob], kept_id: str) -> list[Change[Any]]:
     """Return the changes that suspend the other account, and free its idnumber, user name and address."""
     name = make_unlinked_idnumber(other)
     account = Account(
         name, other.username, other.first_name, other.last_name, other.email, "PERM", auth="", lms_id=other.lms_id
     )
+    renumbering = IdnumberChange(other.lms_id, name, is_imported=False, successor_id=kept_id)
     removals: list[Change[Any]] = [
         Change(person_id, "remove_job_assignment", replace(item.job, account=name), cause="link")
         for item in jobs
         if not item.team_size  # removing it would leave the team without a manager
     ]
     return [
-        Change(person_id, "set_idnumbers", IdnumberChange(other.lms_id, name, is_imported=False), cause="link"),
+        Change(person_id, "set_idnumbers", renumbering, cause="link"),
         Change(person_id, "update_account", build_retired(account), cause="link"),
         *removals,
         # Writing an account may link it.

@@ -6,6 +6,7 @@ from datetime import timedelta
 
 from services.outbound.model.changes import SiteAbilities
 from services.outbound.model.keys import make_idnumber
+from services.outbound.rules.account_values import build_desired_account
 from services.outbound.rules.accounts import AccountDecision, decide_account
 from services.outbound.rules.idnumber_convention import IdnumberTally
 from services.outbound.rules.idnumber_swaps import Renumbering, decide_releases, list_swaps
@@ -96,7 +97,9 @@ class IdnumberWriter(SyncWorker):
             match = matches.get(change.person_id)
             if other is None or (match and other.lms_id in match.excluded):
                 continue
-            is_unused = is_unused_copy(other, decisions[change.person_id].desired, change.after.idnumber)
+            row = replace(decisions[change.person_id].row, taken={})  # or it would make do without the other's login
+            desired, _ = build_desired_account(self._trust, row, self._work.clock.today())
+            is_unused = is_unused_copy(other, desired, change.after.idnumber)
             if is_unused and await self._retire(other, change):
                 freed.append(change)
         return freed
@@ -112,7 +115,7 @@ class IdnumberWriter(SyncWorker):
         decision = AuditedDecision(person_id, "close second account", "rule", "it has never been used", details)
         async with self._work.engine.begin() as connection:
             await decision_store.record_decision(connection, self._vpd, decision, self._work.clock.now())
-        await execute_known(self._context, decide_retirement(person_id, other, jobs))
+        await execute_known(self._context, decide_retirement(person_id, other, jobs, change.after.lms_id))
         return True
 
 

@@ -264,7 +264,10 @@ final class accounts extends base {
      * @return external_function_parameters
      */
     public static function set_idnumbers_parameters(): external_function_parameters {
-        return self::row_parameters(['id', 'idnumber']);
+        return self::row_parameters([
+            'id', 'idnumber',
+            'successor' => new external_value(PARAM_INT, 'User who gets the memberships of this unused account', VALUE_OPTIONAL),
+        ]);
     }
 
     /**

@@ -24,6 +24,7 @@ MAX_SLOW_ROWS_PER_CALL: Final = 50
 MAX_UPDATES_PER_CALL: Final = 250
 
 OPTIONAL_MIDDLE_NAMES_PROTOCOL_VERSION: Final = 5
+SUCCESSORS_PROTOCOL_VERSION: Final = 6
 
 
 class PluginAccounts:
@@ -120,7 +121,14 @@ class PluginAccounts:
 
     async def set_idnumbers(self, changes: Sequence[IdnumberChange]) -> list[OperationResult]:
         """Set accounts' own idnumbers."""
-        rows = [{"id": to_user_id(change.lms_id), "idnumber": change.idnumber} for change in changes]
+        if any(change.successor_id for change in changes) and self._plugin.protocol < SUCCESSORS_PROTOCOL_VERSION:
+            await self._plugin.fetch_site()  # it may have been upgraded, or not asked yet
+        rows = []
+        for change in changes:
+            row = {"id": to_user_id(change.lms_id), "idnumber": change.idnumber}
+            if change.successor_id and self._plugin.protocol >= SUCCESSORS_PROTOCOL_VERSION:
+                row["successor"] = to_user_id(change.successor_id)
+            rows.append(row)
         return await self._send_rows("set_idnumbers", rows)
 
     async def send_login_messages(self, messages: Sequence[LoginMessage]) -> list[OperationResult]:

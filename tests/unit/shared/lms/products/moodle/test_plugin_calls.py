@@ -7,7 +7,7 @@ import pytest
 from sandbox.moodle import access, mail
 from sandbox.moodle.plugin import comparison, listing
 from shared.errors import LmsBusyError, LmsMisconfiguredError, LmsUnavailableError
-from shared.lms.linking_port import CompletionPreview
+from shared.lms.linking_port import CompletionPreview, IdnumberChange
 from shared.lms.writer_port import AccountSearchCriteria, Evidence, OperationResult, ProfileField
 from tests.unit.shared.lms.conformance.rig_moodle import open_plugin_writer
 from tests.unit.shared.lms.conformance.rigs import LEARNER
@@ -167,3 +167,12 @@ async def test_unknown_middle_names_are_kept_and_only_an_old_plugin_needs_a_read
         assert len(list_calls(site, "find_accounts")) == reads
         stored = await writer.find_account(account.idnumber)
     assert (stored.middle_names, stored.last_name) == ("Ann", "Renamed")
+
+
+@pytest.mark.parametrize(("protocol", "code"), [(5, ""), (6, "unknown-account")])
+async def test_successor_is_named_only_to_a_plugin_that_accepts_one(writer, monkeypatch, protocol, code):
+    monkeypatch.setattr(listing, "PROTOCOL", protocol)
+    (created,) = await writer.ensure_account(build_accounts(1))
+    change = IdnumberChange(created.lms_id, "closed", is_imported=False, successor_id="9999")
+    (result,) = await writer.set_idnumbers([change])
+    assert result.code == code
