@@ -3,6 +3,7 @@
 Rows are always locked in the same order: mapping versions, the queue, people.
 """
 
+import asyncio
 from collections.abc import Iterable, Sequence
 from collections.abc import Mapping as Dictionary
 from dataclasses import dataclass, field
@@ -42,7 +43,7 @@ from shared.facts import Fact, newest
 LMS_ENTITIES: Final = ("completion", "certification")
 """Entities whose files are numbered separately from ESR's."""
 
-PEOPLE_IN_MEMORY: Final = 500
+PEOPLE_IN_MEMORY: Final = 200
 """People whose whole histories are loaded at once. A batch may concern a different person in each message."""
 
 
@@ -119,6 +120,9 @@ class DecisionDeriver:
             stored, person_facts = before.get(key, {}), facts.get(key, ())
             if not stored and not person_facts:  # no training facts now or in the past
                 continue
+            await asyncio.sleep(
+                0
+            )  # long histories take seconds in all, during which calls to the broker would time out
             earlier = all_decisions(stored)
             confirmed = {entry.decision.key: entry.confirmed_day for entry in stored.values() if entry.answer}
             decided = decide(
