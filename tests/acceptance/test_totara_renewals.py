@@ -20,6 +20,20 @@ def test_course_before_the_assignment_replaces_brought_training(trust):
     assert set(trust.esr.days(person, FIRE)) == {brought, trust.ago(1)}
 
 
+@pytest.mark.own_bridge
+def test_transfer_between_the_assignment_and_cron_does_not_hide_a_newer_course(trust):
+    person = trust.employ()
+    learner, brought = trust.account(person), trust.ago(100)
+    trust.run_nights()
+    trust.lms.study(learner, "FIRE", trust.ago(1), "activity")
+    trust.lms.assign(learner, "FIRE")
+    trust.esr.add(person, FIRE, brought)
+    trust.run_nights()
+    assert trust.lms.certified_on(learner, "FIRE") == trust.ago(1)
+    trust.run_nights(2)
+    assert set(trust.esr.days(person, FIRE)) == {brought, trust.ago(1)}
+
+
 def test_early_class_renews_under_the_new_defaults_until_its_register_is_corrected(trust):
     trust.settings["defaults"] = "0.4"
     person = trust.employ()

@@ -44,14 +44,16 @@ final class brought_training {
      * Saves users' own work from a completion that has become current with its window due. Cron would reset the courses.
      *
      * @param int[][] $programids by user id
+     * @param bool $wereuncertified then the window need not be due: cron may have been about to count a newer course
      */
-    public static function protect_work(array $programids): void {
+    public static function protect_work(array $programids, bool $wereuncertified = false): void {
         global $DB;
         if (!$programids) {
             return;
         }
         [$in, $params] = $DB->get_in_or_equal(array_keys($programids));
-        $records = array_filter(self::select_at_risk("r.userid $in", $params), function (\stdClass $record) use ($programids) {
+        $atrisk = self::select_at_risk("r.userid $in", $params, $wereuncertified);
+        $records = array_filter($atrisk, function (\stdClass $record) use ($programids) {
             return in_array($record->programid, $programids[$record->userid]);
         });
         $renewals = $records ? new renewals(array_column($records, 'userid')) : null;
@@ -79,7 +81,7 @@ final class brought_training {
     /**
      * Returns the bridge's current completions whose window is about to open on a course that the user has begun.
      */
-    private static function select_at_risk(string $where, array $params): array {
+    private static function select_at_risk(string $where, array $params, bool $withlaterwindows = false): array {
         global $DB;
         $sql = "SELECT DISTINCT r.id, r.userid, r.certifid, p.id AS programid
                   FROM {certif_completion} r
@@ -89,7 +91,8 @@ final class brought_training {
                   JOIN (" . course_sets::COURSES_SQL . ") c ON c.programid = p.id
                   JOIN {course_completions} w ON w.userid = r.userid AND w.course = c.courseid
                  WHERE $where AND r.renewalstatus = 0 AND r.timewindowopens <= ? AND w.status >= ?";
-        array_push($params, time() + window::LEAD_SECONDS, course_results::IN_PROGRESS);
+        $opensby = $withlaterwindows ? PHP_INT_MAX : time() + window::LEAD_SECONDS;
+        array_push($params, $opensby, course_results::IN_PROGRESS);
         return $DB->get_records_sql($sql, $params);
     }
 

@@ -40,13 +40,13 @@ class OwnWork:
         self._columns = {"userid": userid, "certifid": certifid}
         self._work = state.find(self._db, "course_work", **self._columns)
 
-    def protect(self) -> None:
-        """Save the work from a completion of the bridge's that was set aside, or is current with its window due."""
+    def protect(self, *, was_uncertified: bool = False) -> None:
+        """Save the work from a completion of the bridge's that was set aside, is the first, or has its window due."""
         if not self._is_over_brought_training():
             return
         if certs.get_record(self._db, *self._key).state == certs.ASSIGNED:
             courses.certify_if_complete(self._db, *self._key, self._calendar.zone)
-        elif self._is_window_due() and not self.renew():
+        elif (was_uncertified or self._is_window_due()) and not self.renew():
             self._keep_progress()
 
     def keep_unfinished(self) -> None:
