@@ -194,10 +194,10 @@ def _list_provisional_parts(trust: TrustConfig, row: AccountRow, current: Accoun
     parts: set[Part] = set()
     if row.is_linked or current.is_imported or not trust.has_default(SITE_IDNUMBERS):
         return parts
-    is_temporary = current.account_type == "TEMP"
-    if current.username == current.idnumber.lower() and (is_temporary or needs_directory_login(trust, row)):
+    if current.username == current.idnumber.lower():
         parts.add("username")
-    if is_temporary and not current.has_work_email:  # an address that was entered in the LMS counts as a work address
+    # An address that was entered in the LMS counts as a work address.
+    if current.account_type == "TEMP" and not current.has_work_email:
         parts.add("email")
     return parts
 

@@ -1,5 +1,7 @@
 """The bridge beside Moodle's own user upload."""
 
+import pytest
+
 from tests.acceptance.established import add_old_account, establish, read_number
 from tests.acceptance.trust import account
 
@@ -20,8 +22,10 @@ def test_starter_keeps_the_course_that_an_upload_gave_their_second_account(trust
     assert trust.lms.record(number, "FIRE") is not None
 
 
-def test_first_account_works_until_a_used_second_one_is_suspended(trust):
+@pytest.mark.parametrize("owner", ["auto", "lms"])
+def test_first_account_works_until_a_used_second_one_is_suspended(trust, owner):
     establish(trust)
+    trust.settings["accounts"]["owners"]["username"] = owner
     trust.settings["accounts"] |= {"auth": "ldap", "applicant_auth": "manual"}
     starter = trust.esr.add_applicant(trust.first_day)
     trust.run_nights()
