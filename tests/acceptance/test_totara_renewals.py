@@ -34,6 +34,18 @@ def test_transfer_between_the_assignment_and_cron_does_not_hide_a_newer_course(t
     assert set(trust.esr.days(person, FIRE)) == {brought, trust.ago(1)}
 
 
+def test_second_assignment_does_not_restore_brought_training_over_a_newer_course(trust):
+    person = trust.employ()
+    learner = trust.account(person)
+    trust.esr.add(person, FIRE, trust.ago(100))
+    trust.run_nights()
+    trust.lms.assign(learner, "FIRE")
+    trust.lms.study(learner, "FIRE", trust.ago(1), "activity")
+    trust.lms.unassign(learner, "FIRE")
+    trust.lms.assign(learner, "FIRE")
+    assert trust.lms.certified_on(learner, "FIRE") == trust.ago(1)
+
+
 def test_early_class_renews_under_the_new_defaults_until_its_register_is_corrected(trust):
     trust.settings["defaults"] = "0.4"
     person = trust.employ()

@@ -41,18 +41,17 @@ final class brought_training {
     }
 
     /**
-     * Saves users' own work from a completion that has become current with its window due. Cron would reset the courses.
+     * Saves users' own work from a completion that has just become current. Totara would ignore it, and then reset it.
      *
      * @param int[][] $programids by user id
-     * @param bool $wereuncertified then the window need not be due: cron may have been about to count a newer course
      */
-    public static function protect_work(array $programids, bool $wereuncertified = false): void {
+    public static function protect_work(array $programids): void {
         global $DB;
         if (!$programids) {
             return;
         }
         [$in, $params] = $DB->get_in_or_equal(array_keys($programids));
-        $atrisk = self::select_at_risk("r.userid $in", $params, $wereuncertified);
+        $atrisk = self::select_at_risk("r.userid $in", $params);
         $records = array_filter($atrisk, function (\stdClass $record) use ($programids) {
             return in_array($record->programid, $programids[$record->userid]);
         });
@@ -69,7 +68,8 @@ final class brought_training {
      * Saves unfinished work from the windows that cron is about to open. Finished work outlasts them in the history.
      */
     public static function keep_unfinished_work(): void {
-        $records = self::select_at_risk('r.userid IN (SELECT id FROM {user} WHERE deleted = 0)', []);
+        $where = 'r.timewindowopens <= ? AND r.userid IN (SELECT id FROM {user} WHERE deleted = 0)';
+        $records = self::select_at_risk($where, [time() + window::LEAD_SECONDS]);
         foreach (array_chunk($records, comparison::USERS_PER_BATCH) as $batch) {
             $renewals = new renewals(array_column($batch, 'userid'));
             foreach ($batch as $record) {
@@ -79,9 +79,9 @@ final class brought_training {
     }
 
     /**
-     * Returns the bridge's current completions whose window is about to open on a course that the user has begun.
+     * Returns the bridge's current completions whose window has yet to open on a course that the user has begun.
      */
-    private static function select_at_risk(string $where, array $params, bool $withlaterwindows = false): array {
+    private static function select_at_risk(string $where, array $params): array {
         global $DB;
         $sql = "SELECT DISTINCT r.id, r.userid, r.certifid, p.id AS programid
                   FROM {certif_completion} r
@@ -90,9 +90,8 @@ final class brought_training {
                        AND d.timecompleted = r.timecompleted AND d.origin = 'bridge' AND d.state = 'present'
                   JOIN (" . course_sets::COURSES_SQL . ") c ON c.programid = p.id
                   JOIN {course_completions} w ON w.userid = r.userid AND w.course = c.courseid
-                 WHERE $where AND r.renewalstatus = 0 AND r.timewindowopens <= ? AND w.status >= ?";
-        $opensby = $withlaterwindows ? PHP_INT_MAX : time() + window::LEAD_SECONDS;
-        array_push($params, $opensby, course_results::IN_PROGRESS);
+                 WHERE $where AND r.renewalstatus = 0 AND w.status >= ?";
+        array_push($params, course_results::IN_PROGRESS);
         return $DB->get_records_sql($sql, $params);
     }
 

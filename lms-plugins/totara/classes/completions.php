@@ -165,7 +165,7 @@ final class completions {
             self::assign($rows);
         }
         $writer = new record_writer();
-        $outcomes = $changes = $due = $first = [];
+        $outcomes = $changes = $atrisk = [];
         foreach (record::load($rows) as $index => $record) {
             $row = $rows[$index];
             $decision = $record->decide($row);
@@ -181,19 +181,15 @@ final class completions {
                 'priortimedue' => (int) ($record->progress->timedue ?? 0),
             ];
             $writer->write($row, $record, $decision);
-            if (!$decision->islatest || !$record->current) {
-                continue;
-            }
-            if ($changes[$index]->priorstate == CERTIFCOMPLETIONSTATE_ASSIGNED) {
-                $first[$row->user->id][] = $row->program->id;
-            } else if ($decision->completion->timewindowopens <= time()) {
-                $due[$row->user->id][] = $row->program->id;
+            $wouldcountwork = $changes[$index]->priorstate != CERTIFCOMPLETIONSTATE_CERTIFIED;
+            $isdue = $decision->completion->timewindowopens <= time();
+            if ($decision->islatest && $record->current && ($wouldcountwork || $isdue)) {
+                $atrisk[$row->user->id][] = $row->program->id;
             }
         }
         $writer->flush();
         self::compare_users(array_intersect_key($rows, $changes), $changes);
-        brought_training::protect_work($first, true);
-        brought_training::protect_work($due);
+        brought_training::protect_work($atrisk);
         return $outcomes;
     }
 

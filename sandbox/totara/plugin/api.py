@@ -80,7 +80,7 @@ class SandboxPlugin:
 
     def follow_assignment(self, db: sqlite3.Connection, userid: int, certifid: int, now: int) -> None:
         """Observe that Totara has assigned a user."""
-        OwnWork(Comparison(db, SiteCalendar(self._settings.zone), now), userid, certifid).protect()
+        OwnWork(Comparison(db, SiteCalendar(self._settings.zone), now), userid, certifid).protect(was_uncertified=True)
 
     def run_task(self, db: sqlite3.Connection, now: int) -> None:
         """Run the scheduled task that keeps unfinished work."""

@@ -40,8 +40,8 @@ class OwnWork:
         self._columns = {"userid": userid, "certifid": certifid}
         self._work = state.find(self._db, "course_work", **self._columns)
 
-    def protect(self, *, was_uncertified: bool = False) -> None:
-        """Save the work from a completion of the bridge's that was set aside, is the first, or has its window due."""
+    def protect(self, *, was_uncertified: bool) -> None:
+        """Save the work from the bridge's completion that was set aside, has certified anew, or has its window due."""
         if not self._is_over_brought_training():
             return
         if certs.get_record(self._db, *self._key).state == certs.ASSIGNED:

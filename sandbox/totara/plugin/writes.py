@@ -39,7 +39,7 @@ class UserWriter:
         outcome = self.store_completion(row, options)
         self._comparison.compare_user(self._user, BridgeChange(key[1], row["completed_on"], before))
         if outcome["outcome"] == "certified":
-            OwnWork(self._comparison, *key).protect(was_uncertified=before.state == certs.ASSIGNED)
+            OwnWork(self._comparison, *key).protect(was_uncertified=before.state != certs.CERTIFIED)
         return outcome
 
     def store_completion(self, row: Json, options: RecordingOptions) -> Json:
