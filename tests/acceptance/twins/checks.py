@@ -59,6 +59,7 @@ class Pair:
     twin: Learner
     has_brought_counted: bool = False
     """Whether the brought training has been valid while its owner was assigned."""
+    was_assigned: bool = False
     counted_days: set[date] = field(default_factory=set)
     """The days of own training that have certified the twin."""
     diary: list[str] = field(default_factory=list)
@@ -69,7 +70,10 @@ class Pair:
 
     def observe(self, morning: Morning) -> None:
         records = [morning.record(learner) for learner in self.learners]
-        if records[0] and self.bringer.brought:
+        # If the bridge ran first, it found yesterday's assignment, even one that the import then removed.
+        was_assigned_tonight = records[0] or (self.was_assigned and not morning.was_import_first)
+        self.was_assigned = bool(records[0])
+        if was_assigned_tonight and self.bringer.brought:
             was_valid = self.bringer.brought.expires_on >= morning.today - timedelta(days=1)
             self.has_brought_counted |= was_valid or morning.is_reported(self.bringer)
         if records[1] and records[1].completed_on:
