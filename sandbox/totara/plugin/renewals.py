@@ -41,7 +41,7 @@ class OwnWork:
         self._work = state.find(self._db, "course_work", **self._columns)
 
     def protect(self, *, was_uncertified: bool) -> None:
-        """Save the work from the bridge's completion that was set aside, has certified anew, or has its window due."""
+        """Keep a completion that the bridge recorded from hiding or resetting the user's own work."""
         if not self._is_over_brought_training():
             return
         if certs.get_record(self._db, *self._key).state == certs.ASSIGNED:
