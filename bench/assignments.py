@@ -10,9 +10,9 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from sandbox.catalogue import NATIONAL
 from sandbox.hospital.training import FIRE_SAFETY, REQUIRED
-from services.competency.compliance.loading import load_individuals
-from services.competency.compliance.staff import Individual
-from services.competency.lms_assignments import store
+from services.competency.reporting.compliance.loading import load_individuals
+from services.competency.reporting.lms_assignments import store
+from services.competency.reporting.requirements.staff import Individual
 from services.competency.schema import EXEMPTIONS
 from shared.events import AssignmentsChanged, AssignmentsRead, ListedAssignment
 from shared.events.terms import NO_CAUSE

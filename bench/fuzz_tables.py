@@ -22,10 +22,10 @@ from typing import Final
 
 import xlsxwriter
 
-from shared.contracts.match_sheet import read_decisions
-from shared.contracts.merger_sheet import read_pairs
 from shared.errors import DecisionError
 from shared.lms.files import LmsProfile, native_profile, non_staff_profile, read_completions, validate_lms_file
+from shared.sheets.match_sheet import read_decisions
+from shared.sheets.merger_sheet import read_pairs
 
 MAX_CPU_SECONDS: Final = 60
 """For one input, which is read several times."""

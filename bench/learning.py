@@ -31,7 +31,7 @@ from services.console.web.access.demo import DemoAccounts
 from services.console.web.access.rights import Caller
 from services.console.web.access.sessions import SessionStore
 from shared.common.clock import FixedClock, find_day_end
-from shared.contracts import compliance, months
+from shared.contracts.reporting import compliance, months
 from shared.platform.service.runtime import freeze_loaded_code
 
 VPD: Final = "999"

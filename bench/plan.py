@@ -22,7 +22,7 @@ from sandbox.totara import state
 from sandbox.totara.http import create_app
 from sandbox.totara.site import SandboxTotara
 from shared.common.clock import LONDON
-from shared.contracts import plan as contract
+from shared.contracts.lms import plan as contract
 from shared.network.service_client import ServiceClient
 from tests.support.serving import serve_app
 

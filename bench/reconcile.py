@@ -24,7 +24,7 @@ from sandbox.totara.http import create_app
 from sandbox.totara.site import SandboxTotara
 from sandbox.totara.state import TotaraSettings
 from shared.common.clock import LONDON
-from shared.contracts import reconciliation as contract
+from shared.contracts.lms import reconciliation as contract
 from shared.network.service_client import ServiceClient
 from tests.support.serving import serve_app
 

@@ -203,7 +203,7 @@ def _load_written(group: str) -> dict[str, Any]:
 
 @cache
 def _load_declared() -> dict[str, "Command"]:
-    from shared.contracts.catalogue import list_commands  # noqa: PLC0415 - imports every contract
+    from shared.catalogue import list_commands  # noqa: PLC0415 - imports every contract
 
     return {command.name: command for command in list_commands()}
 

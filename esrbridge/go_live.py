@@ -17,12 +17,12 @@ from esrbridge.reports import plan as report
 from esrbridge.targets.session import Session
 from esrbridge.targets.target import Target
 from shared.common.counts import format_count
-from shared.contracts import plan as contract
+from shared.contracts.administration.console import GET_ATTENTION
+from shared.contracts.attention.issues import IssueKind
 from shared.contracts.choices import PlanStage
-from shared.contracts.console import GET_ATTENTION
-from shared.contracts.issues import IssueKind
-from shared.contracts.outbound import WRITE_COMPLETION_FILE
-from shared.contracts.plan import Plan, PlanItem, PlanStatus
+from shared.contracts.completions.outbound import WRITE_COMPLETION_FILE
+from shared.contracts.lms import plan as contract
+from shared.contracts.lms.plan import Plan, PlanItem, PlanStatus
 from shared.errors import LmsBusyError
 from shared.platform.plan_workbook import FetchPage, build_workbook, iterate_items
 

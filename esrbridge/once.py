@@ -21,7 +21,7 @@ from services.console.notifications.recipients import list_channels
 from shared.common.clock import Clock
 from shared.common.transient_errors import get_error_code
 from shared.config import load_config
-from shared.contracts.issues import Issue
+from shared.contracts.attention.issues import Issue
 from shared.db.engine import autocommit
 from shared.errors import StorageUnavailableError
 from shared.settings.secrets import verify_secrets

@@ -20,7 +20,7 @@ from sandbox.simulate import default_mappings
 from sandbox.totara.http import create_app
 from sandbox.totara.site import SandboxTotara
 from shared.common.clock import FixedClock
-from shared.contracts import approvals, plan
+from shared.contracts.lms import approvals, plan
 from shared.messaging.topology import QUEUES
 from shared.network.service_client import ServiceClient
 from tests.support.serving import serve_app

@@ -17,8 +17,8 @@ from esrbridge.commands.options import (
     run_async,
     save_file,
 )
-from shared.contracts import accounts as contract
 from shared.contracts.command import Each
+from shared.contracts.lms import accounts as contract
 
 app = typer.Typer()
 
@@ -55,8 +55,8 @@ def matches(
     source = create_target(target, trust)
     questions = run_async(source.read(contract.LIST_MATCHES, reveal=reveal))
     if workbook is not None:
-        from shared.contracts.match_sheet import build_sheet
         from shared.formats.spreadsheets import write_xlsx
+        from shared.sheets.match_sheet import build_sheet
 
         with exit_on_error():
             save_file(workbook, write_xlsx([build_sheet(contract.LIST_MATCHES.parse(questions))]))

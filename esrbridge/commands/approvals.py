@@ -21,14 +21,14 @@ from esrbridge.commands.options import (
 )
 from esrbridge.commands.plan import Wait
 from esrbridge.exit_codes import SUCCESS
-from shared.contracts import recalls
-from shared.contracts.approvals import APPROVE_HOLD, GET_HOLD, LIST_HOLDS, MAX_CHANGES, REJECT_HOLD
+from shared.contracts.lms.approvals import APPROVE_HOLD, GET_HOLD, LIST_HOLDS, MAX_CHANGES, REJECT_HOLD
+from shared.contracts.training import recalls
 from shared.errors import BridgeError, DecisionError
 
 if TYPE_CHECKING:
     from esrbridge.targets.session import Session
-    from shared.contracts.approvals import Hold, HoldDetails
     from shared.contracts.base import ResponseModel
+    from shared.contracts.lms.approvals import Hold, HoldDetails
 
 app = typer.Typer()
 
@@ -152,7 +152,7 @@ def _decide(
 ) -> None:
     from esrbridge.go_live import GoLive
     from esrbridge.reports.approvals import describe_decision
-    from shared.contracts.plan import STAGE_LABELS
+    from shared.contracts.lms.plan import STAGE_LABELS
 
     chosen = [part.strip() for value in only or () for part in value.split(",")]
     if not all(chosen):  # a script's unset variable must not decide everything

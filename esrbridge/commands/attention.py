@@ -16,7 +16,7 @@ from esrbridge.commands.options import (
     returns,
     run_async,
 )
-from shared.contracts import console as contract
+from shared.contracts.administration import console as contract
 from shared.contracts.command import Each
 from shared.errors import DecisionError
 
@@ -48,7 +48,7 @@ def acknowledge(
 
     The exit code is 2 if no such issue needs attention.
     """
-    from shared.contracts.issues import IssueKind
+    from shared.contracts.attention.issues import IssueKind
 
     with exit_on_error():
         if kind not in list(IssueKind):

@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, Any, Final
 import typer
 
 from esrbridge.commands.options import exit_on_error, print_json, run_async, save_file
-from shared.contracts import pack_sheets
-from shared.contracts.board import GET_PACK, BoardPack
+from shared.contracts.reporting.board import GET_PACK, BoardPack
 from shared.errors import ConfigurationError
 from shared.formats.spreadsheets import write_xlsx
+from shared.sheets import pack_sheets
 
 if TYPE_CHECKING:
     from esrbridge.targets.target import Target

@@ -25,14 +25,14 @@ from esrbridge.commands.options import (
 )
 from esrbridge.reports.screen import Screen
 from shared.common.counts import format_count
-from shared.contracts import compliance as contract
-from shared.contracts.board import GET_PACK
 from shared.contracts.choices import MAX_COMPLIANCE_ROWS, ComplianceGrouping, ComplianceStatus
+from shared.contracts.reporting import compliance as contract
+from shared.contracts.reporting.board import GET_PACK
 from shared.errors import ConfigurationError
 
 if TYPE_CHECKING:
     from esrbridge.targets.session import Session
-    from services.competency.compliance.export import Report
+    from services.competency.reporting.compliance.export import Report
 
 Format = Literal["text", "json", "csv", "xlsx"]
 
@@ -136,7 +136,7 @@ def compliance(
 
 def _write_report(report: "Report", form: Format, output: Path | None) -> None:
     """Print a report, or write it to a file atomically."""
-    from services.competency.compliance.export import as_csv, export_report
+    from services.competency.reporting.compliance.export import as_csv, export_report
 
     if output is not None:
         save_file(output, export_report(report, form) if form in ("csv", "xlsx") else _render(report, form).encode())

@@ -17,9 +17,9 @@ from esrbridge.commands.options import (
     run_async,
     save_file,
 )
-from shared.contracts import lms_comparison as contract
 from shared.contracts.choices import MAX_COMPLIANCE_ROWS
 from shared.contracts.command import Table
+from shared.contracts.reporting import lms_comparison as contract
 from shared.formats.spreadsheets import write_csv, write_xlsx
 
 _CHANGES: Final = {"Required": "{required:,}", "Valid": "{valid:,}"}

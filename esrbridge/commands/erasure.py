@@ -20,12 +20,12 @@ from esrbridge.commands.options import (
 )
 from esrbridge.exit_codes import ATTENTION, SUCCESS
 from esrbridge.targets.address import is_url
-from shared.contracts import erasure as contract
+from shared.contracts.staff import erasure as contract
 from shared.errors import ConfigurationError
 
 if TYPE_CHECKING:
     from esrbridge.targets.session import Session
-    from shared.contracts.erasure import ErasureReport, RetentionReport
+    from shared.contracts.staff.erasure import ErasureReport, RetentionReport
 
 
 _POLL_SECONDS: Final = 0.5
@@ -106,7 +106,7 @@ def erase(
 
 async def _identify(session: "Session", person_id: str, *, reveal: bool) -> list[str]:
     """Return lines that say who a person is, so that a mistyped ID is noticed before it is too late."""
-    from shared.contracts.people import GET_PERSON
+    from shared.contracts.staff.people import GET_PERSON
     from shared.formats.positions import position_title
     from shared.network.service_client import ServiceError
 

@@ -20,8 +20,8 @@ from esrbridge.commands.options import (
 )
 from esrbridge.reports.screen import Screen
 from shared.common.counts import format_count
-from shared.contracts import ingest as contract
 from shared.contracts.choices import DEFAULT_PAGE_SIZE, MAX_ROWS, FileStatus
+from shared.contracts.feeds import ingest as contract
 
 if TYPE_CHECKING:
     from esrbridge.targets.session import Session

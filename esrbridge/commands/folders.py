@@ -85,8 +85,8 @@ def status(
 
 
 def _report_services(url: str, trust: str, *, json_: bool) -> NoReturn:
-    from shared.contracts import console as contract
-    from shared.contracts.issues import has_current_issues
+    from shared.contracts.administration import console as contract
+    from shared.contracts.attention.issues import has_current_issues
 
     destination = create_target(url, trust)
     if trust:

@@ -20,7 +20,7 @@ from esrbridge.commands.options import (
     returns,
     run_async,
 )
-from shared.contracts import mappings as contract
+from shared.contracts.training import mappings as contract
 from shared.errors import ConfigurationError, DecisionError
 
 if TYPE_CHECKING:

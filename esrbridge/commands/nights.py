@@ -22,9 +22,9 @@ from esrbridge.commands.options import (
 )
 from esrbridge.exit_codes import ATTENTION, SUCCESS
 from esrbridge.reports.screen import Screen
-from shared.contracts import common as contract
+from shared.contracts.administration import common as contract
+from shared.contracts.administration.console import GET_WHOLE_NIGHT, RUN_STEP_EVERYWHERE
 from shared.contracts.command import Each
-from shared.contracts.console import GET_WHOLE_NIGHT, RUN_STEP_EVERYWHERE
 
 if TYPE_CHECKING:
     from esrbridge.targets.session import Session

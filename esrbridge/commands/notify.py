@@ -14,7 +14,7 @@ from esrbridge.commands.options import (
     run_async,
 )
 from esrbridge.exit_codes import ATTENTION, SUCCESS
-from shared.contracts import console as contract
+from shared.contracts.administration import console as contract
 from shared.contracts.command import Table
 
 app = typer.Typer()

@@ -21,9 +21,9 @@ from esrbridge.commands.options import (
     run_async,
 )
 from shared.common.atomic_files import create_private_file
-from shared.contracts import console
-from shared.contracts import people as contract
+from shared.contracts.administration import console
 from shared.contracts.command import Details, Each
+from shared.contracts.staff import people as contract
 from shared.errors import ConfigurationError
 
 if TYPE_CHECKING:

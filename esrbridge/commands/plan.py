@@ -7,7 +7,7 @@ import typer
 
 from esrbridge.commands.options import JsonOption, Now, TargetArgument, Trust, Why, create_target, returns, run_async
 from shared.contracts.choices import PlanStage
-from shared.contracts.plan import GET_PLAN_STATUS, LIST_PLAN_ITEMS
+from shared.contracts.lms.plan import GET_PLAN_STATUS, LIST_PLAN_ITEMS
 
 StageOption = Annotated[PlanStage, typer.Option("--stage", help="The stage.")]
 Organisation = Annotated[

@@ -21,7 +21,7 @@ from esrbridge.commands.options import (
 )
 from shared.common.counts import format_count
 from shared.contracts.command import Table, Text
-from shared.contracts.recalls import GET_RECALL, LIST_LABELS, UNDO_RECALL, RowList
+from shared.contracts.training.recalls import GET_RECALL, LIST_LABELS, UNDO_RECALL, RowList
 from shared.errors import ConfigurationError
 
 if TYPE_CHECKING:
@@ -64,8 +64,8 @@ def show(
     now: Now = None,
 ) -> None:
     """Show what each side holds of a recall, who is now untrained, and who has left with the record."""
-    from shared.contracts.recall_sheet import build_sheet
     from shared.formats.spreadsheets import write_csv
+    from shared.sheets.recall_sheet import build_sheet
 
     with exit_on_error():
         if output is not None and (json_ or output.suffix.lower() != ".csv"):

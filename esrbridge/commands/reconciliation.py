@@ -22,8 +22,8 @@ from esrbridge.commands.options import (
     run_async,
 )
 from esrbridge.exit_codes import ATTENTION, FAILED, SUCCESS
-from shared.contracts import reconciliation as contract
 from shared.contracts.command import Each
+from shared.contracts.lms import reconciliation as contract
 from shared.formats.cstf import format_competence_name
 
 if TYPE_CHECKING:

@@ -19,7 +19,7 @@ from esrbridge.commands.options import (
     returns,
     run_async,
 )
-from shared.contracts import requirements as contract
+from shared.contracts.reporting import requirements as contract
 from shared.errors import ConfigurationError
 
 if TYPE_CHECKING:

@@ -18,7 +18,7 @@ from esrbridge.commands.options import (
     run_async,
 )
 from esrbridge.exit_codes import ATTENTION, SUCCESS
-from shared.contracts.connections import CHECK_ALL_CONNECTIONS
+from shared.contracts.administration.connections import CHECK_ALL_CONNECTIONS
 
 
 def _days_option(what: str) -> Any:  # noqa: ANN401 - as in typer.Option

@@ -19,9 +19,10 @@ from esrbridge.commands.options import (
     run_async,
 )
 from esrbridge.exit_codes import FAILED
-from shared.contracts import ingest, posts
-from shared.contracts import staff_list as contract
 from shared.contracts.choices import MAX_ROWS
+from shared.contracts.feeds import ingest
+from shared.contracts.feeds import staff_list as contract
+from shared.contracts.staff import posts
 from shared.errors import ConfigurationError
 
 if TYPE_CHECKING:

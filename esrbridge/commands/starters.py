@@ -21,11 +21,11 @@ from esrbridge.commands.options import (
 )
 from esrbridge.reports.screen import Screen
 from shared.common.counts import format_count
-from shared.contracts import starters as contract
+from shared.contracts.reporting import starters as contract
 from shared.errors import ConfigurationError
 
 if TYPE_CHECKING:
-    from shared.contracts.starters import StartersReport
+    from shared.contracts.reporting.starters import StartersReport
 
 
 @returns(contract.GET_STARTERS)
@@ -75,8 +75,8 @@ def starters(
 
 
 def _write_file(report: "StartersReport", output: Path) -> None:
-    from shared.contracts.starters_sheet import build_sheets
     from shared.formats.spreadsheets import write_csv, write_xlsx
+    from shared.sheets.starters_sheet import build_sheets
 
     sheets = build_sheets(report, has_people=True)
     is_csv = output.suffix.lower() == ".csv"

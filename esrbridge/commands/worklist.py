@@ -19,7 +19,7 @@ from esrbridge.commands.options import (
 )
 from shared.common.counts import format_count
 from shared.contracts.command import Each
-from shared.contracts.outbound import LIST_WORKLIST
+from shared.contracts.completions.outbound import LIST_WORKLIST
 from shared.errors import ConfigurationError
 
 _TEXT: Final = Each(
@@ -39,8 +39,8 @@ def worklist(
     now: Now = None,
 ) -> None:
     """List the records that ESR's administrator has to change or delete, because ESR's interface cannot."""
-    from shared.contracts.worklist_sheet import build_sheet, fetch_all
     from shared.formats.spreadsheets import write_csv
+    from shared.sheets.worklist_sheet import build_sheet, fetch_all
 
     with exit_on_error():
         if output is not None and (json_ or output.suffix.lower() != ".csv"):

@@ -4,7 +4,7 @@ import random
 from datetime import date, timedelta
 from typing import Final
 
-from shared.contracts import board, compliance
+from shared.contracts.reporting import board, compliance
 from shared.network.service_client import ServiceClient
 
 MONTHS: Final = 24

@@ -19,7 +19,7 @@ from esrbridge.reports.starters import print_figures
 from esrbridge.simulation import trust_section, write_config
 from sandbox.hospital.structure import MEDICINE_ID
 from sandbox.hospital.training import build_compliance_settings
-from shared.contracts import starters
+from shared.contracts.reporting import starters
 
 STARTER_PERIODS: Final = ((date(2026, 1, 1), date(2026, 3, 3)), (date(2026, 4, 1), date(2026, 4, 30)))
 """The year so far, and next month."""

@@ -19,7 +19,7 @@ from sandbox.hospital.training import build_acceptance_rules
 from sandbox.lms.site import SandboxLms
 from services.ingest.lms.certification_list import publish_json_if_changed
 from shared.common.clock import FixedClock
-from shared.contracts import mappings
+from shared.contracts.training import mappings
 from shared.events import ListedCertification
 
 VPD: Final = "999"

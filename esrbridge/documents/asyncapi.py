@@ -6,7 +6,7 @@ import msgspec
 
 from shared import events
 from shared.common.upgrade import RELEASE
-from shared.contracts.outcomes import Outcomes
+from shared.contracts.feeds.outcomes import Outcomes
 from shared.messaging.audit import AuditEntry
 from shared.messaging.topology import AUDIT, BUNDLES, DEAD, EVENTS, LMS, OUTCOMES, RECORDS, Topology
 from shared.platform.bundles.bundle import Bundle

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from services.competency.renewal.renewal_warnings import RenewalCode
+from services.competency.training.renewal.renewal_warnings import RenewalCode
 from shared import errors
 from shared.accounting import REASONS
 from shared.codes import AccountCode, Code, CompletionCode, ConfirmationCode, LmsCode, MessageCode

@@ -6,8 +6,8 @@ from typing import Final
 from esrbridge.documents.markdown import format_codes, render_page, render_table
 from services.console.web.access import rights
 from services.ingest.main import SENDER_ROUTES
+from shared.catalogue import list_operations
 from shared.common.json_types import Json
-from shared.contracts.catalogue import list_operations
 from shared.contracts.rights import Right
 
 _CALLERS: Final = (

@@ -9,10 +9,10 @@ from esrbridge.readiness import sheets as layouts
 from esrbridge.readiness.full_file import ListedPerson
 from esrbridge.readiness.lms_copy import LmsCopy
 from esrbridge.targets.session import Session
-from shared.contracts.accounts import MATCH_REASONS
 from shared.contracts.choices import MAX_ROWS
-from shared.contracts.people import LIST_DUPLICATES
-from shared.contracts.plan import KIND_LABELS, LIST_PLAN_ITEMS, Plan, PlanItem
+from shared.contracts.lms.accounts import MATCH_REASONS
+from shared.contracts.lms.plan import KIND_LABELS, LIST_PLAN_ITEMS, Plan, PlanItem
+from shared.contracts.staff.people import LIST_DUPLICATES
 from shared.platform.plan_workbook import SheetLayout, SpooledSheets, iterate_items
 
 _TRAINING_SHEETS: Final = {

@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 from esrbridge.readiness.dates import find_date_problem
 from esrbridge.readiness.sheets import DUPLICATES, MATCH_NOBODY, PEOPLE, UNREADABLE
 from esrbridge.readiness.spreadsheet import Spreadsheet
-from services.competency.translation.catalogue import Definition
+from services.competency.training.translation.catalogue import Definition
 from shared.common.counts import format_count
 from shared.esr import load_profile, write_records
 from shared.esr.reports.columns import ReportRow

@@ -6,12 +6,12 @@ from datetime import date
 
 from esrbridge.readiness.lms_copy import LmsCopy
 from esrbridge.readiness.sheets import MAPPINGS, UNMAPPED_COMPETENCES, UNMAPPED_COURSES
-from services.competency.mappings.name_matching import find_levels, find_subjects, split_words
-from services.competency.mappings.proposal import build_proposal
-from services.competency.mappings.validation import check_names, find_contradictions
-from services.competency.translation.catalogue import Catalogue, Definition, version_family
+from services.competency.training.mappings.name_matching import find_levels, find_subjects, split_words
+from services.competency.training.mappings.proposal import build_proposal
+from services.competency.training.mappings.validation import check_names, find_contradictions
+from services.competency.training.translation.catalogue import Catalogue, Definition, version_family
 from shared.config.mappings import MappingRow, MappingSet
-from shared.contracts.mappings import ProposedMapping
+from shared.contracts.training.mappings import ProposedMapping
 from shared.errors import ConfigurationError
 from shared.platform.plan_workbook import SpooledSheets
 

@@ -12,7 +12,7 @@ from esrbridge.folder import archive_of
 from esrbridge.readiness.full_file import PROFILE, VPD
 from esrbridge.readiness.lms_copy import Completion, LmsCopy
 from esrbridge.targets.session import Session
-from services.competency.translation.catalogue import Catalogue
+from services.competency.training.translation.catalogue import Catalogue
 from services.ingest import store as ingest_store
 from services.ingest.arrival.archive import Archive
 from services.ingest.lms.reader_store import DatabaseReaderStore
@@ -21,7 +21,7 @@ from services.outbound.model.keys import make_idnumber
 from shared.common.clock import Clock
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.mappings import MappingSet
-from shared.contracts import plan as contract
+from shared.contracts.lms import plan as contract
 from shared.errors import BridgeError
 from shared.lms.product import FeedContent
 from shared.lms.reader_port import Changes, ReadStatus

@@ -25,7 +25,7 @@ from esrbridge.report_columns import describe_preview
 from esrbridge.reports.printable import make_printable
 from esrbridge.setup.answers import Answers
 from esrbridge.targets.local import FolderSession
-from services.competency.translation.catalogue import Catalogue
+from services.competency.training.translation.catalogue import Catalogue
 from shared.common.clock import Clock
 from shared.common.credentials import FOLDER, use_credential
 from shared.formats.spreadsheets import write_xlsx

@@ -7,8 +7,8 @@ import msgspec
 
 from esrbridge.rehearsal.sample_files import RehearsalError, Sample, SampleExchange, Subject
 from esrbridge.rehearsal.sample_lines import Facts
-from services.competency import record_parsing as training
-from services.competency.domain import Catalogue, Definition, decide
+from services.competency.training.derivation import record_parsing as training
+from services.competency.training.translation.domain import Catalogue, Definition, decide
 from services.people import record_parsing as people
 from services.people.derivation.result import DerivationRules
 from services.people.domain import derive_person

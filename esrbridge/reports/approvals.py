@@ -4,8 +4,8 @@ import shlex
 from collections.abc import Iterator, Sequence
 
 from shared.common.counts import format_count
-from shared.contracts.approvals import DecidedHold, HeldChange, Hold, HoldDetails
-from shared.contracts.plan import MASK
+from shared.contracts.lms.approvals import DecidedHold, HeldChange, Hold, HoldDetails
+from shared.contracts.lms.plan import MASK
 from shared.formats.cstf import format_competence_name
 
 

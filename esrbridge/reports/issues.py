@@ -18,7 +18,7 @@ from services.outbound.store.reports import backlogs as outbound_backlogs
 from services.outbound.store.reports import report_store
 from services.people import attention as people
 from shared.config import TrustConfig
-from shared.contracts.issues import Issue
+from shared.contracts.attention.issues import Issue
 from shared.db.conditions import ALWAYS
 from shared.db.releases import SERVICES
 from shared.platform.progress.model import WorkState, find_stopped_work

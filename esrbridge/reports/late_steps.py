@@ -20,7 +20,7 @@ from services.outbound.store import schema as outbound
 from services.people import schema as people
 from shared.common.clock import Clock
 from shared.config import TrustConfig
-from shared.contracts.issues import Issue, IssueKind
+from shared.contracts.attention.issues import Issue, IssueKind
 from shared.formats.parsing.names import is_ignored_name
 from shared.platform.scheduler.store import SchedulerStore, has_due_runs
 

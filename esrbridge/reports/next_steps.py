@@ -4,7 +4,7 @@ import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from shared.contracts.issues import IssueKind
+from shared.contracts.attention.issues import IssueKind
 
 FILE_STATUSES_BY_ISSUE_KIND: Final[Mapping[str, tuple[str, ...]]] = {
     IssueKind.FILE_HELD: ("held",),

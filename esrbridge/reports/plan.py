@@ -7,7 +7,7 @@ from typing import Final
 from esrbridge.reports.printable import make_printable
 from shared.common.counts import format_count
 from shared.contracts.choices import PlanStage
-from shared.contracts.plan import KIND_LABELS, MASK, STAGE_LABELS, Plan, PlanItem, PlanStatus, StageStatus
+from shared.contracts.lms.plan import KIND_LABELS, MASK, STAGE_LABELS, Plan, PlanItem, PlanStatus, StageStatus
 from shared.formats.cstf import format_competence_name
 
 MAX_EXAMPLES: Final = 3

@@ -18,7 +18,7 @@ from esrbridge.reports.late_steps import (
     has_overdue_work,
     list_late_steps,
 )
-from services.competency import summary as competency
+from services.competency.training.store import summary as competency
 from services.confirmations import stats
 from services.console import store as console
 from services.console.attention import list_paused_issues
@@ -35,7 +35,7 @@ from services.outbound.store.to_lms import site_store
 from services.people import store as people
 from shared.common.clock import LONDON, Clock
 from shared.config import BridgeConfig, TrustConfig
-from shared.contracts.issues import Issue, IssueKind, has_current_issues
+from shared.contracts.attention.issues import Issue, IssueKind, has_current_issues
 from shared.db.conditions import check_conditions, has_rows
 from shared.platform.progress.model import Direction, WorkState
 

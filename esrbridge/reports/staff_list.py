@@ -5,10 +5,10 @@ from collections.abc import Iterator
 
 from shared.common.clock import LONDON, format_day
 from shared.common.counts import format_count
-from shared.contracts.ingest import FileSummary
-from shared.contracts.post_coverage_sheet import list_sections
-from shared.contracts.posts import PostCoverage
-from shared.contracts.staff_list import FEED_MESSAGE, NO_SOURCE_MESSAGE, StaffListStatus
+from shared.contracts.feeds.ingest import FileSummary
+from shared.contracts.feeds.staff_list import FEED_MESSAGE, NO_SOURCE_MESSAGE, StaffListStatus
+from shared.contracts.staff.posts import PostCoverage
+from shared.sheets.post_coverage_sheet import list_sections
 
 
 def describe_status(status: StaffListStatus, target: str, limit: int) -> Iterator[str]:

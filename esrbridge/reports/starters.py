@@ -6,9 +6,9 @@ from rich import box
 from rich.console import Console
 from rich.table import Table
 
-from shared.contracts.starters import Starter, StartersReport
-from shared.contracts.starters_sheet import ACCOUNTS, RESULTS, describe_need, list_caveats, list_figures
+from shared.contracts.reporting.starters import Starter, StartersReport
 from shared.formats.cstf import format_competence_name
+from shared.sheets.starters_sheet import ACCOUNTS, RESULTS, describe_need, list_caveats, list_figures
 
 
 def print_starters(report: StartersReport, screen: Console) -> None:

@@ -14,7 +14,7 @@ from esrbridge.reports.report import needs_attention
 from shared.accounting import WORDS, Fate
 from shared.codes import AccountCode
 from shared.common.counts import format_count
-from shared.contracts.issues import ADVANCE_KINDS, IssueKind
+from shared.contracts.attention.issues import ADVANCE_KINDS, IssueKind
 from shared.esr.faults import is_warning
 
 NAME_WIDTH: Final = 40

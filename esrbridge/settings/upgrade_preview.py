@@ -17,9 +17,9 @@ from esrbridge.local.postgres import postgres
 from esrbridge.settings import upgrade_notes as notes
 from esrbridge.settings.passwords import ADMINISTRATORS_URL, administrators_url
 from esrbridge.settings.upgrade_notes import UpgradeNote
-from services.competency.mappings.active import load_active
-from services.competency.mappings.validation import MappingFinding, check_names
-from services.competency.translation.catalogue import Catalogue
+from services.competency.training.mappings.active import load_active
+from services.competency.training.mappings.validation import MappingFinding, check_names
+from services.competency.training.translation.catalogue import Catalogue
 from shared.common.transient_errors import get_error_code
 from shared.config import TrustConfig
 from shared.config.loading import LoadedSettings

@@ -9,9 +9,9 @@ from esrbridge.folder import CONFIG, archive_of, clock_at, select_trusts
 from esrbridge.targets.session import Session
 from shared.common.counts import format_count
 from shared.config import load_config
-from shared.contracts import connections as contract
-from shared.contracts import console as console_contract
-from shared.contracts.connections import ConnectionCheck
+from shared.contracts.administration import connections as contract
+from shared.contracts.administration import console as console_contract
+from shared.contracts.administration.connections import ConnectionCheck
 from shared.errors import ConfigurationError
 
 Results = Mapping[str, Sequence[ConnectionCheck]]

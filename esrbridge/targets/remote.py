@@ -6,7 +6,7 @@ from functools import cached_property
 from http import HTTPStatus
 
 from esrbridge.targets.session import Session, convert_refusal
-from shared.contracts.console import GET_CALLER, TokenHolder
+from shared.contracts.administration.console import GET_CALLER, TokenHolder
 from shared.errors import BridgeError, ConfigurationError
 from shared.network.service_client import ServiceClient, ServiceError
 from shared.network.tls import describe_failure

@@ -13,7 +13,7 @@ from services.console import store
 from services.console.dead_letters.validation import RecordValidator
 from services.console.dead_letters.views import to_detail, to_edit_history
 from shared.config import BridgeConfig
-from shared.contracts.dead_letters import GET_LETTER, LIST_EDITS, LetterDetail, LetterEdit
+from shared.contracts.administration.dead_letters import GET_LETTER, LIST_EDITS, LetterDetail, LetterEdit
 from shared.contracts.operation import Audit
 from shared.db.engine import TrustReader
 from shared.platform.service.component import Component

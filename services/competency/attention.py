@@ -7,18 +7,18 @@ from typing import Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.competency.closing.waits import ATTENTION_AFTER
-from services.competency.lms_assignments.attention import find_unread
-from services.competency.mappings.active import count_settings_faults, load_active
-from services.competency.mappings.questions import UNANSWERED
-from services.competency.recalls.store import FALSE_ORIGINALS
-from services.competency.renewal.renewal_warnings import MAX_WRITE_ATTEMPTS, NOT_SHOWN_WARNING
+from services.competency.reporting.lms_assignments.attention import find_unread
+from services.competency.reporting.month_closing.waits import ATTENTION_AFTER
 from services.competency.schema import IS_DOUBTED_LATE
+from services.competency.training.mappings.active import count_settings_faults, load_active
+from services.competency.training.mappings.questions import UNANSWERED
+from services.competency.training.recalls.store import FALSE_ORIGINALS
+from services.competency.training.renewal.renewal_warnings import MAX_WRITE_ATTEMPTS, NOT_SHOWN_WARNING
 from services.competency.versioning.store import BRIDGE_YAML
 from shared.common.basis import Basis
 from shared.config import TrustConfig
 from shared.config.mappings import mappings_from_config
-from shared.contracts.issues import Issue, IssueKind
+from shared.contracts.attention.issues import Issue, IssueKind
 
 
 async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Issue]:

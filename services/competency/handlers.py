@@ -12,28 +12,30 @@ from datetime import date
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Final
 
-from services.competency import esr_confirmations, lms_certifications, queue, reinstatement, store
-from services.competency.closing.reports import save_reports
-from services.competency.comparison.comparer import FullFileComparer
-from services.competency.compliance import store as compliance
-from services.competency.deriver import DecisionDeriver, Mappings
-from services.competency.employee_numbers.joining import join_batch, join_waiting
-from services.competency.employee_numbers.store import HAS_NEW_HOLDERS, remember_changes
-from services.competency.lms_assignments import store as lms_assignments
-from services.competency.mappings.commands import MappingCommands
-from services.competency.record_parsing import (
+from services.competency.reporting.compliance.store import staff as compliance
+from services.competency.reporting.lms_assignments import store as lms_assignments
+from services.competency.reporting.month_closing.store.reports import save_reports
+from services.competency.reporting.requirement_changes import store as watch
+from services.competency.training.derivation import reinstatement
+from services.competency.training.derivation.deriver import DecisionDeriver, Mappings
+from services.competency.training.derivation.record_parsing import (
     add_named_deletions,
     drop_repeated_definitions,
     list_unreadable_periods,
     parse_deletion,
     parse_fact,
 )
-from services.competency.sharing import store as sharing
-from services.competency.store import PersonKey
-from services.competency.translation.catalogue import competence_names
-from services.competency.uploads.verifier import UploadVerifier
+from services.competency.training.employee_numbers.joining import join_batch, join_waiting
+from services.competency.training.employee_numbers.store import HAS_NEW_HOLDERS, remember_changes
+from services.competency.training.full_file_check.comparer import FullFileComparer
+from services.competency.training.mappings.commands import MappingCommands
+from services.competency.training.sharing import store as sharing
+from services.competency.training.store import esr_confirmations, lms_certifications, queue
+from services.competency.training.store import people as store
+from services.competency.training.store.people import PersonKey
+from services.competency.training.translation.catalogue import competence_names
+from services.competency.training.uploads.verifier import UploadVerifier
 from services.competency.versioning.store import MAPPINGS, REQUIREMENTS
-from services.competency.watch import store as watch
 from shared import events, records
 from shared.accounting import Fate
 from shared.config import BridgeConfig
@@ -51,7 +53,7 @@ from shared.platform.erasure.screening import ERASED_OUTCOME
 from shared.records import Batch, Record
 
 if TYPE_CHECKING:
-    from services.competency.rules.commands import RequirementCommands
+    from services.competency.reporting.requirement_editing.commands import RequirementCommands
 
 RECORDS_QUEUE: Final = "competency.records"
 BUNDLES_QUEUE: Final = "competency.bundles"
@@ -92,7 +94,7 @@ class CompetencyHandlers:
     @cached_property
     def requirement_commands(self) -> RequirementCommands:
         """The commands on requirements, which most runs never load."""
-        from services.competency.rules.commands import RequirementCommands  # noqa: PLC0415
+        from services.competency.reporting.requirement_editing.commands import RequirementCommands  # noqa: PLC0415
 
         return RequirementCommands(self._work, self._config)
 

@@ -6,16 +6,16 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from services.competency import attention, handlers
-from services.competency.closing.closer import JOB as CLOSE_JOB
-from services.competency.closing.closer import MonthCloser
-from services.competency.comparison import store as comparisons
 from services.competency.handlers import CompetencyHandlers
-from services.competency.mappings import publisher
-from services.competency.republish import build_publishers
+from services.competency.reporting.month_closing.closer import JOB as CLOSE_JOB
+from services.competency.reporting.month_closing.closer import MonthCloser
+from services.competency.reporting.requirement_changes.watcher import RequirementWatcher
 from services.competency.schema import METADATA
 from services.competency.subject_access import PERSONAL_DATA, erase_people
-from services.competency.uploads import store as uploads
-from services.competency.watch.watcher import RequirementWatcher
+from services.competency.training.decisions.republish import build_publishers
+from services.competency.training.full_file_check import store as comparisons
+from services.competency.training.mappings import publisher
+from services.competency.training.uploads import store as uploads
 from shared.messaging.consumer import Consumer
 from shared.platform.bundles import unchanged_filter
 from shared.platform.erasure.eraser import JOB as ERASE_JOB
@@ -40,16 +40,16 @@ def build(context: Context) -> Component:
     competency = CompetencyHandlers(context.work, context.config)
 
     def build_router() -> APIRouter:
-        from services.competency.api import make_router
-        from services.competency.board.api import add_board_routes
-        from services.competency.closing.api import add_month_routes
-        from services.competency.compliance.api import add_compliance_routes
-        from services.competency.exemptions.api import add_exemption_routes
-        from services.competency.lms_comparison.api import add_comparison_route
-        from services.competency.recalls.api import make_recall_router
-        from services.competency.rules.api import add_requirement_routes
-        from services.competency.starters.api import add_starter_routes
-        from services.competency.training_record.api import add_training_record_route
+        from services.competency.reporting.board.api import add_board_routes
+        from services.competency.reporting.compliance.api import add_compliance_routes
+        from services.competency.reporting.exemptions.api import add_exemption_routes
+        from services.competency.reporting.lms_differences.api import add_comparison_route
+        from services.competency.reporting.month_closing.api import add_month_routes
+        from services.competency.reporting.requirement_editing.api import add_requirement_routes
+        from services.competency.reporting.starters.api import add_starter_routes
+        from services.competency.reporting.training_record.api import add_training_record_route
+        from services.competency.training.decisions.api import make_router
+        from services.competency.training.recalls.api import make_recall_router
         from shared.platform.erasure.api import add_erasure_route
         from shared.platform.subject_access_api import add_export_route
 

@@ -4,9 +4,7 @@ from typing import Final
 
 from sqlalchemy import ColumnElement, select
 
-from services.competency import store
-from services.competency.employee_numbers.store import mark_erased
-from services.competency.lms_assignments.store import HISTORY_DAYS
+from services.competency.reporting.lms_assignments.store import HISTORY_DAYS
 from services.competency.schema import (
     ANSWERS,
     DECISIONS,
@@ -27,6 +25,8 @@ from services.competency.schema import (
     UPGRADE_QUEUE,
     UPLOADS,
 )
+from services.competency.training.employee_numbers.store import mark_erased
+from services.competency.training.store import people as store
 from shared.db.conditions import one_of
 from shared.db.unit_of_work import UnitOfWork
 from shared.platform.erasure.eraser import DeleteRows

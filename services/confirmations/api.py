@@ -11,8 +11,8 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.confirmations import stats, store, texts
 from services.confirmations.ledger import completions as ledger
 from shared.config import BridgeConfig
-from shared.contracts import confirmations as contract
 from shared.contracts.base import Counts, RevealQuery
+from shared.contracts.completions import confirmations as contract
 from shared.db.engine import TrustReader
 from shared.platform.service.routing import Vpd, handle
 

@@ -20,8 +20,8 @@ import msgspec
 
 from shared.accounting import Fate
 from shared.codes import ConfirmationCode as C
-from shared.contracts.confirmation_codes.descriptions import is_classified
-from shared.contracts.confirmation_codes.remedies import get_remedy
+from shared.contracts.completions.confirmation_codes.descriptions import is_classified
+from shared.contracts.completions.confirmation_codes.remedies import get_remedy
 from shared.facts import Version
 
 ItemState = Literal["open", "confirmed", "rejected"]

@@ -10,9 +10,9 @@ from services.confirmations.schema import ANSWERS, FILE_ANSWERS, FINDINGS, ITEMS
 from services.confirmations.stats import IS_LATER, LATER, count_where, was_resent
 from services.confirmations.texts import ITEM_TEXTS, group_unknown_texts, show_text
 from shared.codes import ConfirmationCode as C
-from shared.contracts import confirmations as contract
 from shared.contracts.choices import MAX_ROWS
-from shared.contracts.confirmation_codes.descriptions import describe_code
+from shared.contracts.completions import confirmations as contract
+from shared.contracts.completions.confirmation_codes.descriptions import describe_code
 
 REFUSAL_LOOKBACK_DAYS: Final = 400
 """Days after which a refusal no longer counts as unresolved."""

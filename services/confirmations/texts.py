@@ -9,8 +9,8 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.confirmations.schema import ANSWERS, FILE_ANSWERS, ITEMS
 from services.confirmations.text_patterns import find_pattern
-from shared.contracts import confirmations as contract
-from shared.contracts.confirmation_codes.descriptions import CLASSIFIED_CODES
+from shared.contracts.completions import confirmations as contract
+from shared.contracts.completions.confirmation_codes.descriptions import CLASSIFIED_CODES
 
 MAX_GROUPED_ITEMS: Final = 10_000
 """The newest rejections whose texts are grouped."""

@@ -10,8 +10,8 @@ from services.console.peers import SERVICES
 from services.console.subject_access import IncompleteExportError, export_and_audit
 from shared.common.clock import Clock
 from shared.common.credentials import get_token_name
-from shared.contracts import common
-from shared.contracts import console as contract
+from shared.contracts.administration import common
+from shared.contracts.administration import console as contract
 from shared.contracts.base import Reason
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory

@@ -13,7 +13,7 @@ from services.console.dead_letters.age import AgeMonitor
 from services.console.dead_letters.grouping import list_groups_by_cause
 from services.console.dead_letters.search import Search, Selection, list_page
 from services.console.dead_letters.validation import RecordValidator
-from shared.contracts import dead_letters as contract
+from shared.contracts.administration import dead_letters as contract
 from shared.contracts.base import Reason
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory

@@ -12,7 +12,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.console.comparison.store import BACKLOGS
 from services.console.erasure import attention as erasures
 from shared.config import BridgeConfig, TrustConfig
-from shared.contracts.issues import Issue, IssueKind
+from shared.contracts.attention.issues import Issue, IssueKind
 from shared.db.conditions import any_of, has_rows
 from shared.platform.progress.store import WorkReader
 

@@ -19,7 +19,7 @@ from services.console.schema import ACTIONS, AUDIT_EVENTS
 from services.console.search_hashes import hash_staff_number
 from shared.common.clock import LONDON
 from shared.common.credentials import describe_credential
-from shared.contracts import console as contract
+from shared.contracts.administration import console as contract
 from shared.db.engine import TrustReader
 from shared.messaging.audit import parse_outcome
 from shared.platform.service.routing import Vpd, handle, reject_nul_characters

@@ -7,9 +7,9 @@ from typing import Final
 from fastapi import APIRouter, Depends, HTTPException, Request, Response
 
 from services.console.peers import SERVICES
+from shared.catalogue import list_operations
 from shared.contracts.base import NoParameters, RequestModel
-from shared.contracts.catalogue import list_operations
-from shared.contracts.ingest import MAX_UPLOAD_BYTES
+from shared.contracts.feeds.ingest import MAX_UPLOAD_BYTES
 from shared.contracts.operation import AnyOperation
 from shared.contracts.rights import Right
 from shared.network.service_client import RefusedError, ServiceClient, ServiceError

@@ -11,7 +11,7 @@ from services.console.dead_letters.intake import backfill_causes, store_letters
 from services.console.dead_letters.validation import RecordValidator
 from services.console.erasure.dead_letters import screen_letters
 from shared.accounting import Fate, LineFate
-from shared.contracts import outcomes
+from shared.contracts.feeds import outcomes
 from shared.db.ledger import FileKey
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.message import Message, derived_id

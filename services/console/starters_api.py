@@ -6,8 +6,8 @@ from datetime import date
 from fastapi import APIRouter, Depends, HTTPException
 
 from shared.common.clock import Clock
-from shared.contracts import starters as contract
-from shared.contracts.starters import AccountStatus, StartersQuery, StartersReport, resolve_period
+from shared.contracts.reporting import starters as contract
+from shared.contracts.reporting.starters import AccountStatus, StartersQuery, StartersReport, resolve_period
 from shared.network.service_client import ServiceClient, ServiceError
 from shared.platform.service.routing import Vpd, handle, reject_nul_characters
 

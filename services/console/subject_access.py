@@ -18,9 +18,9 @@ from services.console.schema import ACTIONS, AUDIT_EVENTS, LETTERS, STAFF
 from services.console.search_hashes import STAFF_NUMBER_FIELDS as NUMBERS
 from services.console.search_hashes import hash_staff_number
 from shared.common.clock import Clock
-from shared.contracts.common import GET_PERSONAL_DATA, PersonalData, PersonalDataSection
-from shared.contracts.console import SubjectAccessExport
-from shared.contracts.erasure import GET_RECORDS
+from shared.contracts.administration.common import GET_PERSONAL_DATA, PersonalData, PersonalDataSection
+from shared.contracts.administration.console import SubjectAccessExport
+from shared.contracts.staff.erasure import GET_RECORDS
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.network.service_client import ServiceClient, ServiceError

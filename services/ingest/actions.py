@@ -12,7 +12,7 @@ from services.ingest.schema import ACTIONS, FILES
 from services.ingest.store import AnyRow, is_arrival, lock_trust
 from services.ingest.to_esr.full_file_requests import FileActionError
 from shared import events
-from shared.contracts.ingest import FileActionResult
+from shared.contracts.feeds.ingest import FileActionResult
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.esr.faults import FileCode
 

@@ -12,9 +12,9 @@ from services.ingest.actions import FileAction, FileCommands
 from services.ingest.arrival import calendar_monitor
 from services.ingest.checking import roster
 from services.ingest.to_esr.full_file_requests import FullFileRequester, list_requests
-from shared.contracts import ingest as contract
-from shared.contracts import recalls
 from shared.contracts.base import Reason
+from shared.contracts.feeds import ingest as contract
+from shared.contracts.training import recalls
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.platform.service.routing import Vpd, handle

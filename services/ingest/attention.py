@@ -16,7 +16,7 @@ from services.ingest.schema import WITH_PARKED_COMPLETIONS
 from shared.accounting import Fate
 from shared.config import TrustConfig
 from shared.config.trust_profiles import load_profiles
-from shared.contracts.issues import Issue, IssueKind
+from shared.contracts.attention.issues import Issue, IssueKind
 from shared.esr.faults import FileCode
 from shared.esr.specification.layout import SEQUENCE_SPAN
 

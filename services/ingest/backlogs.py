@@ -4,7 +4,7 @@ from datetime import timedelta
 from typing import Final
 
 from services.ingest.schema import UNANSWERED
-from shared.contracts.issues import IssueKind
+from shared.contracts.attention.issues import IssueKind
 from shared.esr.faults import FileCode
 from shared.platform.progress.model import BOTH, Backlog, Direction
 from shared.platform.progress.store import to_business_time

@@ -11,7 +11,7 @@ from services.ingest.arrival.used_folders import UsedFolders
 from shared.common.config_types.connections import Connection
 from shared.common.counts import format_count
 from shared.config import TrustConfig
-from shared.contracts.connections import ConnectionCheck
+from shared.contracts.administration.connections import ConnectionCheck
 from shared.errors import StorageUnavailableError
 from shared.formats.parsing.names import is_ignored_name
 from shared.network.transport.remote import make_remote

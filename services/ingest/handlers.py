@@ -14,7 +14,7 @@ from services.ingest.to_esr.store import save_error_codes
 from shared import events
 from shared.accounting import Fate, Range
 from shared.codes import MessageCode
-from shared.contracts import outcomes
+from shared.contracts.feeds import outcomes
 from shared.db.ledger import FileKey
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import RecordError

@@ -13,8 +13,8 @@ from services.ingest.to_esr import store
 from shared.accounting import Fate
 from shared.common.clock import LONDON
 from shared.contracts.choices import DEFAULT_PAGE_SIZE, FileStatus
-from shared.contracts.ingest import FileConfirmation, FileDetail, FileSummary, LineOutcome
-from shared.contracts.recalls import ArrivalQuery
+from shared.contracts.feeds.ingest import FileConfirmation, FileDetail, FileSummary, LineOutcome
+from shared.contracts.training.recalls import ArrivalQuery
 from shared.db.ledger import OutcomeLedger
 
 FINAL_STATUSES: Final[frozenset[FileStatus]] = frozenset({"complete", "quarantined", "refused", "discarded"})

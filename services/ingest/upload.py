@@ -13,8 +13,8 @@ from services.ingest.arrival.accept import ArchivePathResolver, accept_file
 from services.ingest.posts.store import is_earlier_list
 from services.ingest.source import FileSource
 from services.ingest.store import Arrival
-from shared.contracts import ingest as contract
-from shared.contracts.ingest import MAX_UPLOAD_BYTES
+from shared.contracts.feeds import ingest as contract
+from shared.contracts.feeds.ingest import MAX_UPLOAD_BYTES
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.formats.parsing.names import is_ignored_name
 from shared.platform.service.routing import Vpd, handle

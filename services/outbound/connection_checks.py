@@ -11,7 +11,7 @@ from services.outbound.lms.directory import make_directory
 from services.outbound.lms.drivers import DriverFactory, describe_plugins
 from shared.common.clock import Clock
 from shared.config import TrustConfig
-from shared.contracts.connections import ConnectionCheck
+from shared.contracts.administration.connections import ConnectionCheck
 from shared.errors import BridgeError
 from shared.lms.driver_state import DriverStateStorage, StateEntries
 from shared.lms.writer_port import Account, PluginDescription

@@ -8,8 +8,8 @@ from services.people.projection import PersonProjector
 from services.people.schema import SCHEMA
 from services.people.search import profiles
 from services.people.search.index_cache import SearchIndexCache
-from shared.contracts import people as contract
 from shared.contracts.base import Counts, Reason, RevealQuery
+from shared.contracts.staff import people as contract
 from shared.db.engine import TrustReader
 from shared.db.facts import FactStore
 from shared.platform.service.routing import Vpd, handle

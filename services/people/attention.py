@@ -13,7 +13,7 @@ from services.people.restriction_store import parse_settings
 from services.people.schema import RESTRICTIONS
 from shared.common.clock import LONDON
 from shared.config import TrustConfig
-from shared.contracts.issues import Issue, IssueKind
+from shared.contracts.attention.issues import Issue, IssueKind
 
 
 async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Issue]:

@@ -15,7 +15,7 @@ from services.people.schema import SCHEMA
 from services.people.store import PersonKey
 from shared.common.credentials import describe_credential
 from shared.config.people import PeopleSettings
-from shared.contracts.people import (
+from shared.contracts.staff.people import (
     ActiveRestriction,
     PairState,
     Restriction,

@@ -11,7 +11,7 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people.projection import PersonProjector
-from shared.contracts import starters as contract
+from shared.contracts.reporting import starters as contract
 from shared.events import Person
 from shared.events.month_ends import MonthPerson
 from shared.facts import Fact

@@ -12,7 +12,7 @@ from services.people.day_staff import POST_FIELDS, list_starts, load_staff_page
 from services.people.org_units import derive_org_units
 from services.people.projection import PersonProjector
 from services.people.schema import HIERARCHY
-from shared.contracts.starters import OtherStartsQuery
+from shared.contracts.reporting.starters import OtherStartsQuery
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.events.month_ends import MonthOrganisation, MonthPerson, MonthStaffListed, MonthStaffRequested
 from shared.events.terms import NO_CAUSE, Person

@@ -6,8 +6,8 @@ from fastapi import APIRouter
 from services.people.day_staff import POST_FIELDS, list_starts, load_staff_page
 from services.people.projection import PersonProjector
 from shared.common.clock import Clock
-from shared.contracts import month_ends
-from shared.contracts import starters as contract
+from shared.contracts.reporting import month_ends
+from shared.contracts.reporting import starters as contract
 from shared.db.engine import TrustReader
 from shared.platform.service.routing import Vpd, handle
 

@@ -12,7 +12,7 @@ from services.people.duplicates import pairs
 from services.people.duplicates.rules import build_identity
 from services.people.links.placements import REMEDIES
 from services.people.schema import PEOPLE
-from shared.contracts.people import (
+from shared.contracts.staff.people import (
     DuePerson,
     DuplicateCandidate,
     DuplicatePair,

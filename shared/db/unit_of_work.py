@@ -12,7 +12,7 @@ from shared.accounting import Fate
 from shared.codes import MessageCode
 from shared.common.clock import Clock
 from shared.common.metrics.registry import Metrics
-from shared.contracts import outcomes
+from shared.contracts.feeds import outcomes
 from shared.db.engine import autocommit
 from shared.db.ledger import FileKey, OutcomeLedger
 from shared.db.outbox import Outbox

@@ -8,8 +8,8 @@ from fastapi import APIRouter, HTTPException
 
 from shared import errors
 from shared.config import BridgeConfig, TrustConfig
-from shared.contracts import connections as contract
-from shared.contracts.connections import ConnectionCheck
+from shared.contracts.administration import connections as contract
+from shared.contracts.administration.connections import ConnectionCheck
 from shared.network.tls import UNTRUSTED_FINDING
 from shared.platform.service.routing import Vpd, handle
 

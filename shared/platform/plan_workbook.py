@@ -9,7 +9,7 @@ from itertools import islice
 from typing import IO, Any, Final, NamedTuple
 
 from shared.contracts.choices import MAX_ROWS
-from shared.contracts.plan import KIND_LABELS, STAGE_LABELS, Plan, PlanItem
+from shared.contracts.lms.plan import KIND_LABELS, STAGE_LABELS, Plan, PlanItem
 from shared.formats.spreadsheets import Sheet, write_xlsx
 
 FetchPage = Callable[[int], Awaitable[list[PlanItem]]]

@@ -9,7 +9,7 @@ from fastapi import APIRouter, Path
 from sqlalchemy import select
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from shared.contracts import common
+from shared.contracts.administration import common
 from shared.db.engine import TrustReader
 from shared.platform.service.routing import Vpd, handle, join_routers
 from shared.platform.subject_access import DataSubject, PersonalDataTable

@@ -10,7 +10,7 @@ import pytest
 from fastapi import APIRouter, FastAPI
 from playwright.sync_api import Browser, expect
 
-from services.competency.compliance.api import add_compliance_routes
+from services.competency.reporting.compliance.api import add_compliance_routes
 from shared.config import BridgeConfig
 from tests.browser.conftest import RunningConsole
 from tests.browser.page_checks import open_console_page, sign_in

@@ -9,8 +9,8 @@ import pytest
 from fastapi import APIRouter, FastAPI
 from playwright.sync_api import expect
 
-from services.competency.closing.api import add_month_routes
-from services.competency.closing.open_months import open_month
+from services.competency.reporting.month_closing.api import add_month_routes
+from services.competency.reporting.month_closing.store.open_months import open_month
 from shared.config import BridgeConfig
 from tests.browser.page_checks import open_console_page, sign_in
 from tests.service.competency.compliance_rig import VPD, running_rig

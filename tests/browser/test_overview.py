@@ -3,7 +3,7 @@
 import pytest
 from playwright.sync_api import Browser, expect
 
-from shared.contracts.issues import IssueKind
+from shared.contracts.attention.issues import IssueKind
 from tests.browser.conftest import RunningConsole
 from tests.browser.page_checks import open_console_page, sign_in
 

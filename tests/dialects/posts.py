@@ -12,7 +12,7 @@ from esrbridge.reports.report import collect_report
 from services.ingest.arrival.archive import Archive
 from services.ingest.posts.store import save_choice
 from shared.common.clock import LONDON
-from shared.contracts.console import GET_ATTENTION
+from shared.contracts.administration.console import GET_ATTENTION
 from shared.esr.profile import load_profile
 from shared.esr.writer import write_file
 from tests.e2e import feed

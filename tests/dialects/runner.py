@@ -11,9 +11,9 @@ import yaml
 from esrbridge.local_client import create_local_client
 from esrbridge.once import log_file
 from shared.common.clock import LONDON
-from shared.contracts.console import GET_ATTENTION
-from shared.contracts.mappings import APPLY_DRAFT, SAVE_DRAFT
-from shared.contracts.outbound import DECIDE_COMPLETION, LIST_CASES, LIST_WORKLIST
+from shared.contracts.administration.console import GET_ATTENTION
+from shared.contracts.completions.outbound import DECIDE_COMPLETION, LIST_CASES, LIST_WORKLIST
+from shared.contracts.training.mappings import APPLY_DRAFT, SAVE_DRAFT
 from tests.dialects import story
 from tests.dialects.known import CSTF
 from tests.dialects.profiles import build_profile

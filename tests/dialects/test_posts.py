@@ -5,8 +5,9 @@ import asyncio
 import pytest
 
 from services.ingest.posts.staff_lists import StaffListSource
-from shared.contracts import erasure, ingest
-from shared.contracts.posts import GET_POST_COVERAGE
+from shared.contracts.feeds import ingest
+from shared.contracts.staff import erasure
+from shared.contracts.staff.posts import GET_POST_COVERAGE
 from tests.dialects.posts import FIRST_DAY, REASON, WITH_GO, WITH_LIST, PostTrust
 from tests.e2e import feed
 from tests.e2e.trusts import open_folder, perform_file_action, write_settings

@@ -3,7 +3,7 @@
 import json
 
 from sandbox.esr.system import SandboxEsr
-from shared.contracts.board import GET_PACK
+from shared.contracts.reporting.board import GET_PACK
 from shared.esr.reader import read_records
 from tests.dialects.posts import FIRST_DAY, WITH_GO, WITH_JOBS, WITH_LIST, PostTrust
 from tests.e2e import feed, story

@@ -20,7 +20,9 @@ from esrbridge.local.processes import free_ports
 from esrbridge.local_client import create_local_client
 from sandbox.lms.site import SandboxLms
 from services.console.web.access.demo import DemoAccounts
-from shared.contracts import mappings, outbound, people
+from shared.contracts.completions import outbound
+from shared.contracts.staff import people
+from shared.contracts.training import mappings
 from tests.e2e import feed, story
 from tests.e2e.story import FIRE, RESUSCITATION
 from tests.e2e.trusts import open_folder

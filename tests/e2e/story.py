@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from sandbox.lms.site import SandboxLms
-from services.competency import summary
+from services.competency.training.store import summary
 from services.confirmations import store as confirmations
 from services.console import store as console
 from services.ingest import store as ingest

@@ -7,7 +7,9 @@ import asyncpg
 import pytest
 
 from esrbridge.local_client import create_local_client
-from shared.contracts import approvals, console, dead_letters, erasure, people
+from shared.contracts.administration import console, dead_letters
+from shared.contracts.lms import approvals
+from shared.contracts.staff import erasure, people
 from shared.messaging.topology import EVENTS, RECORDS
 from shared.network.service_client import RefusedError, ServiceClient, ServiceError
 from shared.platform.service.attention import collect_service_issues

@@ -20,7 +20,7 @@ from esrbridge.folder import CONFIG
 from esrbridge.lms import IN_PROCESS, embedded_site
 from esrbridge.reports.report import collect_report
 from sandbox.lms.site import SandboxLms
-from services.competency import store as competency
+from services.competency.training.store import people as competency
 from services.confirmations import schema as confirmations
 from services.console import store as console
 from services.console.dead_letters.actions import DeadLetterCommands

@@ -11,8 +11,8 @@ from esrbridge.targets.target import Target
 from services.console.web.access.oidc import IdentityProvider
 from shared.config.console import ConsoleSettings, SignIn
 from shared.config.lms import LmsSettings
-from shared.contracts.common import LIST_ALL_ISSUES
-from shared.contracts.people import LIST_DUE_PEOPLE
+from shared.contracts.administration.common import LIST_ALL_ISSUES
+from shared.contracts.staff.people import LIST_DUE_PEOPLE
 from shared.errors import BridgeError, LmsUnavailableError
 from shared.lms.products.sandbox.writer import SandboxDriver
 from shared.lms.products.totara.client import TotaraClient

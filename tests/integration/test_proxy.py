@@ -12,8 +12,8 @@ from esrbridge.targets.target import Target
 from services.outbound.lms.drivers import create_drivers
 from shared.common.clock import FixedClock
 from shared.config import TrustConfig
-from shared.contracts.common import LIST_ALL_ISSUES
-from shared.contracts.people import LIST_DUE_PEOPLE
+from shared.contracts.administration.common import LIST_ALL_ISSUES
+from shared.contracts.staff.people import LIST_DUE_PEOPLE
 from shared.errors import BridgeError
 from shared.network.service_client import ServiceClient
 from tests.integration.network.transport.servers import make_authority

@@ -8,7 +8,7 @@ import pytest
 
 from shared.common.credentials import SHARED_TOKEN, SIGN_IN, use_credential
 from shared.config import BridgeConfig
-from shared.contracts.ingest import REQUEST_FULL_FILE
+from shared.contracts.feeds.ingest import REQUEST_FULL_FILE
 from shared.network.service_client import ServiceClient
 from tests.service.console.web.rig import open_console_rig
 from tests.service.harness import TOKEN, bearer, running

@@ -21,7 +21,10 @@ from services.console.web.access.sessions import SessionStore
 from shared.common.clock import FixedClock
 from shared.common.credentials import FOLDER, use_credential
 from shared.config import BridgeConfig
-from shared.contracts import accounts, common, console, ingest, people
+from shared.contracts.administration import common, console
+from shared.contracts.feeds import ingest
+from shared.contracts.lms import accounts
+from shared.contracts.staff import people
 from shared.network.service_client import ServiceError
 from shared.platform.service.in_process import connect_in_process
 from tests.service.console.web.rig import NOON

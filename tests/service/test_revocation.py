@@ -6,7 +6,7 @@ import pytest
 from structlog.testing import capture_logs
 
 from services.console import main as console_main
-from shared.contracts.console import GET_CALLER
+from shared.contracts.administration.console import GET_CALLER
 from shared.db.releases import SERVICES
 from shared.errors import ConfigurationError
 from shared.network.service_client import ServiceClient

@@ -11,7 +11,7 @@ from sqlalchemy import Table, insert, null, select
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from esrbridge.embedded import as_role
-from services.competency import store as competency
+from services.competency.training.store import people as competency
 from services.confirmations import schema as confirmations
 from services.console import store as console
 from services.console.dead_letters import intake

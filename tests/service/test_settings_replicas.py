@@ -12,7 +12,7 @@ from esrbridge.local.processes import free_ports
 from services.console.peers import SERVICES as PEERS
 from services.outbound.store.reports import report_store
 from shared.common import upgrade
-from shared.contracts.issues import Issue, IssueKind
+from shared.contracts.attention.issues import Issue, IssueKind
 from shared.db.engine import make_engine
 from shared.db.purge_trust import purge_trust
 from shared.platform.service import metrics_collector

@@ -10,16 +10,16 @@ from sqlalchemy import insert
 
 from esrbridge.embedded import as_role
 from esrbridge.reports.issues import CHECKS, WORK, list_issues
-from services.competency.renewal.renewal_warnings import NOT_SHOWN_WARNING
-from services.competency.translation.decision import Verdict
-from services.competency.watch.store import accept_findings
+from services.competency.reporting.requirement_changes.store import accept_findings
+from services.competency.training.renewal.renewal_warnings import NOT_SHOWN_WARNING
+from services.competency.training.translation.decision import Verdict
 from services.console.issues.acknowledgements import acknowledge, load_all, split_acknowledged
 from services.outbound.model.completions import CompletionState
 from services.outbound.store.to_esr import case_store
 from shared.accounting import GROUPS
 from shared.config import TrustConfig
+from shared.contracts.attention.issues import ACCEPTABLE_KINDS, IssueKind
 from shared.contracts.choices import DeadLetterState, FileStatus
-from shared.contracts.issues import ACCEPTABLE_KINDS, IssueKind
 from shared.db.conditions import check_conditions
 from shared.db.engine import TrustReader, make_engine
 from shared.db.releases import SERVICES

@@ -5,7 +5,7 @@ from typing import Any
 
 from esrbridge.reports.screen import Screen
 from esrbridge.reports.text import print_report
-from shared.contracts.issues import IssueKind
+from shared.contracts.attention.issues import IssueKind
 
 FOLDER = "/srv/esr"
 NAME = "CS_951_CST_CSC_20260309_00000006.DAT"

@@ -8,7 +8,7 @@ from msgspec.structs import replace
 from sqlalchemy import func, select
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.competency.lms_assignments import store
+from services.competency.reporting.lms_assignments import store
 from services.competency.schema import LMS_ASSIGNMENT_READS as READS
 from shared.events import AssignmentsChanged, AssignmentsRead, ListedAssignment
 from shared.events.terms import NO_CAUSE

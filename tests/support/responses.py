@@ -13,9 +13,9 @@ import shared.contracts
 from shared.contracts.operation import Operation
 
 OPERATIONS = {
-    f"{module.name}.{name}": value
-    for module in pkgutil.iter_modules(shared.contracts.__path__)
-    for name, value in vars(importlib.import_module(f"shared.contracts.{module.name}")).items()
+    f"{module.name.rpartition('.')[2]}.{name}": value
+    for module in pkgutil.walk_packages(shared.contracts.__path__, "shared.contracts.")
+    for name, value in vars(importlib.import_module(module.name)).items()
     if isinstance(value, Operation)
 }
 _MISSING = object()

@@ -4,9 +4,9 @@ import json
 
 import pytest
 
+from shared.catalogue import list_operations
 from shared.common.upgrade import RELEASE, is_earlier
-from shared.contracts.catalogue import list_operations
-from shared.contracts.issue_kinds import IssueKind
+from shared.contracts.attention.issue_kinds import IssueKind
 from tests.released.interface import BOTH, INPUT, OUTPUT, SEPARATOR, describe_interface, describe_schema, find_breaks
 from tests.released.recordings import list_releases, read_recording
 

@@ -21,8 +21,8 @@ from services.ingest.esr.files import EsrFileSource
 from services.ingest.source import FileOffset
 from services.ingest.splitting.chunks import ChunkReader
 from services.ingest.splitting.leases import SplitLease
-from shared.contracts.dead_letter_runs import PLAN_RUN, START_RUN
-from shared.contracts.dead_letters import LetterFilter
+from shared.contracts.administration.dead_letter_runs import PLAN_RUN, START_RUN
+from shared.contracts.administration.dead_letters import LetterFilter
 from shared.esr.profile import load_profile
 from shared.messaging.message import Message
 from shared.messaging.rabbitmq import RabbitBroker

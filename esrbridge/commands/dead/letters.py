@@ -23,10 +23,10 @@ from esrbridge.commands.options import (
     run_async,
 )
 from esrbridge.reports.screen import Screen
-from shared.contracts import dead_letters as contract
+from shared.contracts.administration import dead_letters as contract
+from shared.contracts.administration.dead_letter_runs import UNDO_RUN
 from shared.contracts.choices import DeadLetterState
 from shared.contracts.command import Each, Table
-from shared.contracts.dead_letter_runs import UNDO_RUN
 from shared.errors import ConfigurationError
 
 app = typer.Typer()

@@ -18,10 +18,10 @@ from esrbridge.commands.options import (
     returns,
     run_async,
 )
-from shared.contracts import dead_letter_runs as contract
+from shared.contracts.administration import dead_letter_runs as contract
+from shared.contracts.administration.dead_letters import ADD_NOTE, ASSIGN_LETTERS, HOLD_LETTERS, LINK_TICKET
 from shared.contracts.choices import DEFAULT_PAGE_SIZE, MAX_ROWS
 from shared.contracts.command import Table, Text
-from shared.contracts.dead_letters import ADD_NOTE, ASSIGN_LETTERS, HOLD_LETTERS, LINK_TICKET
 from shared.errors import ConfigurationError
 
 if TYPE_CHECKING:

@@ -9,8 +9,8 @@ from esrbridge.targets.session import Session
 from esrbridge.targets.target import Target
 from services.console.limits import DeadLetterLimits
 from shared.common.json_types import Json
-from shared.contracts import dead_letter_runs as runs
-from shared.contracts import dead_letters as contract
+from shared.contracts.administration import dead_letter_runs as runs
+from shared.contracts.administration import dead_letters as contract
 from shared.contracts.choices import MAX_ROWS
 from shared.contracts.operation import AnyOperation
 from shared.errors import ConfigurationError

@@ -19,7 +19,7 @@ from shared.common.json_types import Json
 from shared.errors import DecisionError
 
 if TYPE_CHECKING:
-    from shared.contracts.mappings import (
+    from shared.contracts.training.mappings import (
         AppliedVersion,
         DiscardedDraft,
         Draft,
@@ -72,7 +72,7 @@ class VersionCommands(ABC, Generic[Content]):
 
     async def show(self, vpd: str) -> Mappings:
         """Return the active content, the scheduled version and the draft."""
-        from shared.contracts.mappings import Mappings, ScheduledVersion  # noqa: PLC0415
+        from shared.contracts.training.mappings import Mappings, ScheduledVersion  # noqa: PLC0415
 
         async with self._work.unit() as uow:
             status = await self.versions.get_active(uow.connection, vpd)
@@ -103,7 +103,7 @@ class VersionCommands(ABC, Generic[Content]):
 
     async def discard(self, vpd: str, who: str, why: str, checksum: str | None = None) -> DiscardedDraft:
         """Discard the draft. Raises DecisionError if there is none."""
-        from shared.contracts.mappings import DiscardedDraft  # noqa: PLC0415
+        from shared.contracts.training.mappings import DiscardedDraft  # noqa: PLC0415
 
         _require_reason(who, why)
         async with self._work.unit() as uow:
@@ -127,7 +127,7 @@ class VersionCommands(ABC, Generic[Content]):
 
         Raises DecisionError if there is no draft, or it is based on another version, has errors or needs confirmation.
         """
-        from shared.contracts.mappings import AppliedVersion  # noqa: PLC0415
+        from shared.contracts.training.mappings import AppliedVersion  # noqa: PLC0415
 
         _require_reason(who, why)
         clock = self._work.clock
@@ -159,7 +159,7 @@ class VersionCommands(ABC, Generic[Content]):
         self, vpd: str, who: str, why: str, checksum: str | None = None, *, confirmed: bool = False
     ) -> UndoneVersion:
         """Restore the previous version or cancel a scheduled one. Raises DecisionError if there is neither."""
-        from shared.contracts.mappings import UndoneVersion  # noqa: PLC0415
+        from shared.contracts.training.mappings import UndoneVersion  # noqa: PLC0415
 
         _require_reason(who, why)
         async with self._work.unit() as uow:
@@ -246,7 +246,7 @@ def _compute_checksum(status: ActiveVersion, active: Json, draft: Row[Any] | Non
 
 
 def _describe_draft(row: Row[Any]) -> Draft:
-    from shared.contracts.mappings import Draft  # noqa: PLC0415
+    from shared.contracts.training.mappings import Draft  # noqa: PLC0415
 
     return Draft(version=row.version, who=row.who, why=row.why, at=row.at.replace(microsecond=0), content=row.content)
 

@@ -16,7 +16,7 @@ from shared.common.credentials import describe_credential
 from shared.db.bulk import build_bulk_insert
 
 if TYPE_CHECKING:
-    from shared.contracts.mappings import MappingAction
+    from shared.contracts.training.mappings import MappingAction
 
 BRIDGE_YAML: Final = 0
 """The version of a trust that has never applied one: what is in ``bridge.yaml``."""
@@ -126,7 +126,7 @@ class VersionStore:
 
     async def list_history(self, connection: AsyncConnection, vpd: str, limit: int = 1000) -> list[MappingAction]:
         """Return the audit history, newest first."""
-        from shared.contracts.mappings import MappingAction  # noqa: PLC0415
+        from shared.contracts.training.mappings import MappingAction  # noqa: PLC0415
 
         query = select(self._actions).where(self._actions.c.vpd == vpd).order_by(self._actions.c.id.desc())
         return [

@@ -10,7 +10,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.confirmations import stats
 from services.confirmations.schema import FINDINGS
 from shared.config import TrustConfig
-from shared.contracts.issues import Issue, IssueKind
+from shared.contracts.attention.issues import Issue, IssueKind
 
 _ZERO_COUNTS: Final = {"overdue": 0, "unmatched": 0}
 _LATEST: Final = select(func.max(FINDINGS.c.found_at)).where(FINDINGS.c.stands)

@@ -3,9 +3,9 @@
 from collections.abc import Sequence
 from typing import Any
 
-from shared.contracts.confirmation_codes.descriptions import NEXT_STEPS
-from shared.contracts.confirmation_codes.remedies import get_remedy
-from shared.contracts.confirmations import CompletionStatus, FullFileDifference, LedgerItem
+from shared.contracts.completions.confirmation_codes.descriptions import NEXT_STEPS
+from shared.contracts.completions.confirmation_codes.remedies import get_remedy
+from shared.contracts.completions.confirmations import CompletionStatus, FullFileDifference, LedgerItem
 
 
 def describe_status(

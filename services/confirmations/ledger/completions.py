@@ -15,9 +15,9 @@ from services.confirmations.stats import FILE_ORDER
 from services.confirmations.store import describe_item
 from services.confirmations.texts import ITEM_TEXTS, show_text
 from shared.config import CompletionPolicy, FileCalendar, TrustConfig
-from shared.contracts import confirmations as contract
 from shared.contracts.choices import MAX_COMPLETION_HISTORIES
-from shared.contracts.confirmation_codes.descriptions import describe_code
+from shared.contracts.completions import confirmations as contract
+from shared.contracts.completions.confirmation_codes.descriptions import describe_code
 
 CompletionKey = tuple[str, str]
 """Identifies a completion within a trust by (person ID, key)."""

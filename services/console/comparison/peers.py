@@ -26,7 +26,7 @@ class RemotePeer:
 
     async def read_digests(self, vpd: str) -> Digests | None:
         """See ``Peer``."""
-        from shared.contracts import common  # noqa: PLC0415
+        from shared.contracts.administration import common  # noqa: PLC0415
 
         response = await self._client.call(common.GET_DIGESTS.on(self._service).at(vpd))
         if response.digests is None:
@@ -35,6 +35,6 @@ class RemotePeer:
 
     async def request(self, vpd: str, who: str, why: str) -> object:
         """See ``Peer``."""
-        from shared.contracts import common  # noqa: PLC0415
+        from shared.contracts.administration import common  # noqa: PLC0415
 
         return await self._client.call(common.START_RESYNC.on(self._service).at(vpd), who=who, why=why)

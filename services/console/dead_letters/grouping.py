@@ -7,8 +7,8 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.dead_letters.validation import get_advice, get_meaning
+from shared.contracts.administration.dead_letters import LetterGroup
 from shared.contracts.choices import DeadLetterState
-from shared.contracts.dead_letters import LetterGroup
 
 MAX_COUNTED: Final = 20_000
 """The count of one cause stops here."""

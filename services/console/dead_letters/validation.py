@@ -17,7 +17,7 @@ from shared import events, records
 from shared.codes import Code, LmsCode, MessageCode
 from shared.config import BridgeConfig
 from shared.config.trust_profiles import load_trust_profile
-from shared.contracts import outcomes
+from shared.contracts.feeds import outcomes
 from shared.esr.faults import RecordCode
 from shared.esr.profile import Profile
 from shared.esr.specification.layout import ANSWER_STREAM, FEED_STREAM

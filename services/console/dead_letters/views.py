@@ -11,7 +11,7 @@ from services.console import store
 from services.console.dead_letters.validation import RecordValidator, get_advice, get_meaning
 from services.console.schema import ACTIONS
 from shared.common.credentials import describe_credential
-from shared.contracts import dead_letters as contract
+from shared.contracts.administration import dead_letters as contract
 from shared.messaging.message import Message
 
 MASK: Final = "***"

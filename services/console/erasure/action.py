@@ -7,7 +7,7 @@ from services.console.erasure import dead_letters
 from services.console.schema import AUDIT_EVENTS
 from services.console.search_hashes import hash_staff_number
 from shared.common.clock import Clock
-from shared.contracts.erasure import ERASE_ACTION, FORCED_ERASE_ACTION
+from shared.contracts.staff.erasure import ERASE_ACTION, FORCED_ERASE_ACTION
 from shared.db.unit_of_work import UnitOfWork
 from shared.platform.erasure.eraser import DeleteRows
 from shared.platform.subject_access import DataSubject

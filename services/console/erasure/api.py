@@ -7,7 +7,7 @@ from fastapi import APIRouter, Depends, HTTPException
 
 from services.console.erasure.requests import ErasureRequests
 from services.console.erasure.retention import Retention
-from shared.contracts import erasure as contract
+from shared.contracts.staff import erasure as contract
 from shared.network.service_client import ServiceError
 from shared.platform.service.routing import Vpd, handle, reject_nul_characters
 

@@ -8,7 +8,7 @@ from sqlalchemy import select
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from shared.config import TrustConfig
-from shared.contracts.issues import GRACE_PERIOD, Issue, IssueKind
+from shared.contracts.attention.issues import GRACE_PERIOD, Issue, IssueKind
 from shared.db.conditions import any_of
 from shared.platform.erasure import history, register
 from shared.settings.schema import ERASURES

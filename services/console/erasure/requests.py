@@ -14,8 +14,8 @@ from services.console.erasure import dead_letters
 from services.console.peers import SERVICES
 from services.console.schema import AUDIT_EVENTS
 from services.console.search_hashes import hash_staff_number
-from shared.contracts import erasure as contract
-from shared.contracts.erasure import ErasureProgress, ErasureReport, PersonRecords, ServiceCheck
+from shared.contracts.staff import erasure as contract
+from shared.contracts.staff.erasure import ErasureProgress, ErasureReport, PersonRecords, ServiceCheck
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError
 from shared.esr.specification.layout import SEQUENCE_SPAN

@@ -6,7 +6,7 @@ from typing import Final
 import structlog
 
 from services.console.erasure.requests import ErasureRequests
-from shared.contracts import erasure as contract
+from shared.contracts.staff import erasure as contract
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.network.service_client import ServiceClient, ServiceError
 from shared.platform.erasure import history

@@ -12,8 +12,8 @@ from services.console.erasure.requests import ErasureRequests
 from services.console.schema import ACTIONS, AUDIT_EVENTS, LETTERS
 from shared.config.bridge import BridgeConfig, TrustConfig
 from shared.config.retention import RetentionSettings
-from shared.contracts import erasure as contract
-from shared.contracts.erasure import PersonRecords, RetentionQuery, RetentionReport
+from shared.contracts.staff import erasure as contract
+from shared.contracts.staff.erasure import PersonRecords, RetentionQuery, RetentionReport
 from shared.db.conditions import check_condition, one_of
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.network.service_client import ServiceClient
@@ -149,7 +149,7 @@ class Retention:
 
     async def _admit(self, vpd: str, due: _DuePeople, *, is_preview: bool = False) -> list[PersonRecords]:
         """Return who may be erased now. ``outbound`` holds the others, and drops those who are no longer due."""
-        from shared.contracts.approvals import ADMIT_ERASURES  # noqa: PLC0415
+        from shared.contracts.lms.approvals import ADMIT_ERASURES  # noqa: PLC0415
 
         people = {min(person.file_numbers): person for person in due.people}
         reasons = {person_id: str(person.status) for person_id, person in people.items()}

@@ -17,7 +17,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.schema import ACKNOWLEDGEMENTS, AUDIT_EVENTS
 from shared.config import TrustConfig
-from shared.contracts.issues import ACCEPTABLE_KINDS, Issue, IssueCause, IssueKind, merge_issues
+from shared.contracts.attention.issues import ACCEPTABLE_KINDS, Issue, IssueCause, IssueKind, merge_issues
 from shared.db.conditions import has_rows
 from shared.errors import DecisionError
 
@@ -134,7 +134,7 @@ async def accept_changes(client: ServiceClient, created: Iterable[Acknowledgemen
 
     Call it in the transaction of ``acknowledge``, so that a failure leaves no audit entry of an acknowledgement.
     """
-    from shared.contracts.requirements import ACCEPT_CHANGES  # noqa: PLC0415 - a quiet night needs no API models
+    from shared.contracts.reporting.requirements import ACCEPT_CHANGES  # noqa: PLC0415 - a quiet night needs no API models
     from shared.network.service_client import ServiceError  # noqa: PLC0415
 
     for item in created:

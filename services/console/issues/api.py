@@ -4,8 +4,8 @@ from fastapi import APIRouter, Depends, HTTPException
 
 from services.console.issues import acknowledgements
 from services.console.issues.collection import AttentionReport, collect_issues
-from shared.contracts import console as contract
-from shared.contracts.issues import Issue
+from shared.contracts.administration import console as contract
+from shared.contracts.attention.issues import Issue
 from shared.network.service_client import ServiceClient
 from shared.platform.service.component import Context, IssueReader
 from shared.platform.service.routing import Vpd, handle, reject_nul_characters

@@ -12,8 +12,8 @@ from services.console.issues.acknowledgements import Acknowledgement, load_all, 
 from services.console.peers import SERVICES
 from services.console.schema import ISSUES
 from shared.config import TrustConfig
-from shared.contracts import common
-from shared.contracts.issues import Issue, IssueKind
+from shared.contracts.administration import common
+from shared.contracts.attention.issues import Issue, IssueKind
 from shared.network.service_client import ServiceClient, ServiceError
 
 _CAUSE: Final = (ISSUES.c.vpd, ISSUES.c.what, ISSUES.c.code)

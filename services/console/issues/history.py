@@ -11,12 +11,12 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.schema import NIGHT_ISSUES
 from shared.common.clock import LONDON
-from shared.contracts.issues import Issue, IssueKind, merge_issues
+from shared.contracts.attention.issues import Issue, IssueKind, merge_issues
 from shared.db.conditions import one_of
 from shared.network.service_client import ServiceClient, ServiceError
 
 if TYPE_CHECKING:
-    from shared.contracts.ingest import FeedDay
+    from shared.contracts.feeds.ingest import FeedDay
 
 NIGHTS_SHOWN: Final = 14
 """The number of nights shown on the history pages."""
@@ -73,7 +73,7 @@ async def record_night_issues(connection: AsyncConnection, issues: Iterable[Issu
 
 async def fetch_feed_days(client: ServiceClient, vpds: Sequence[str]) -> FeedDays | None:
     """Fetch file data for the displayed nights, or return None if ``ingest`` is unavailable."""
-    from shared.contracts import ingest  # noqa: PLC0415
+    from shared.contracts.feeds import ingest  # noqa: PLC0415
 
     operation = ingest.LIST_FEED_DAYS.at(vpds[0]) if len(vpds) == 1 else ingest.LIST_ALL_FEED_DAYS
     try:

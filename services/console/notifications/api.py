@@ -4,7 +4,7 @@ from fastapi import APIRouter, Depends
 
 from services.console.notifications.notifier import Notifier
 from services.console.notifications.recipients import HOSTING
-from shared.contracts import console as contract
+from shared.contracts.administration import console as contract
 from shared.contracts.base import Reason
 from shared.platform.service.routing import Vpd, handle, reject_nul_characters
 

@@ -13,7 +13,7 @@ from services.console.notifications.channels.failures import DeliveryFailure
 from services.console.notifications.recipients import HOSTING, Channel, list_trust_channels
 from services.console.schema import FAILING_RECIPIENTS as FAILING
 from shared.config import TrustConfig
-from shared.contracts.issues import Issue, IssueKind
+from shared.contracts.attention.issues import Issue, IssueKind
 
 
 @dataclass(frozen=True, slots=True)

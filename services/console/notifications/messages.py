@@ -8,7 +8,7 @@ from typing import NamedTuple
 from services.console.notifications.recipients import HOSTING
 from services.console.notifications.rules import Notification
 from shared.config import BridgeConfig
-from shared.contracts.issues import Issue, IssueCause
+from shared.contracts.attention.issues import Issue, IssueCause
 
 
 @dataclass(frozen=True, slots=True)

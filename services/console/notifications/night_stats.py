@@ -7,7 +7,8 @@ from typing import Final
 
 from services.console.notifications.messages import FileStats, NightStats, SentStats
 from shared.common.clock import LONDON
-from shared.contracts import confirmations, ingest
+from shared.contracts.completions import confirmations
+from shared.contracts.feeds import ingest
 from shared.network.service_client import ServiceClient, ServiceError
 
 PERIOD: Final = timedelta(days=1)

@@ -18,14 +18,14 @@ from services.console.notifications.night_stats import read_night_stats
 from services.console.notifications.recipients import HOSTING, Channel, list_channels
 from shared.common.clock import LONDON
 from shared.config import BridgeConfig
-from shared.contracts.issues import IssueCause
+from shared.contracts.attention.issues import IssueCause
 from shared.db.conditions import ALWAYS
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.network.service_client import ServiceClient, ServiceError
 from shared.platform.service.component import IssueReader
 
 if TYPE_CHECKING:
-    from shared.contracts.console import ChannelTest
+    from shared.contracts.administration.console import ChannelTest
 
 JOB: Final = "notices"
 
@@ -149,7 +149,7 @@ class Notifier:
         """Return each trust's last stored month, if the channel wants its board pack and has not been told of it."""
         if not channel.settings.board_pack or "competency" in unavailable:
             return []
-        from shared.contracts.board import LIST_MONTH_ENDS  # noqa: PLC0415 - most nights do not need it
+        from shared.contracts.reporting.board import LIST_MONTH_ENDS  # noqa: PLC0415 - most nights do not need it
 
         announced, months = await store.list_announced(connection, channel), []
         for vpd in (trust.vpd for trust in self._config.trusts if channel.vpd in (HOSTING, trust.vpd)):
@@ -158,7 +158,7 @@ class Notifier:
         return [month for month in months if month not in announced]
 
     async def _test_channel(self, channel: Channel) -> "ChannelTest":
-        from shared.contracts.console import ChannelTest  # noqa: PLC0415 - a folder's night does not need it
+        from shared.contracts.administration.console import ChannelTest  # noqa: PLC0415 - a folder's night does not need it
 
         results = await self._dispatcher.send_test(channel, MessageWriter(self._config, channel.vpd).write_test())
         failures = [results[key] for key in channel.recipients]

@@ -11,7 +11,7 @@ from typing import Literal
 
 from shared.common.clock import LONDON
 from shared.config.notifications import NotificationChannel
-from shared.contracts.issues import Issue, IssueCause, IssueKind
+from shared.contracts.attention.issues import Issue, IssueCause, IssueKind
 
 NotificationKind = Literal["alert", "over", "summary", "board_pack"]
 

@@ -11,7 +11,7 @@ from services.console.notifications.messages import NotificationText
 from services.console.notifications.recipients import HOSTING, Channel
 from services.console.notifications.rules import DueNotifications, StoredMonth, TrackedIssue
 from services.console.schema import ISSUES, NOTICES, NOTIFIED
-from shared.contracts.issues import Issue, IssueCause, IssueKind
+from shared.contracts.attention.issues import Issue, IssueCause, IssueKind
 from shared.db import locks
 
 RETENTION: Final = timedelta(days=30)

@@ -7,7 +7,7 @@ from fastapi import APIRouter, Depends, Path
 from services.console.api import to_selection
 from services.console.runs.planning import BulkPlanner, RunOptions
 from services.console.runs.views import get_operation, list_items, list_operations
-from shared.contracts import dead_letter_runs as contract
+from shared.contracts.administration import dead_letter_runs as contract
 from shared.contracts.base import MAX_BIGINT, Reason
 from shared.db.engine import TrustReader
 from shared.platform.service.routing import Vpd, handle, reject_nul_characters

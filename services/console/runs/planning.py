@@ -42,7 +42,7 @@ from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 
 if TYPE_CHECKING:
     from services.console.limits import DeadLetterLimits
-    from shared.contracts.dead_letter_runs import RunDetail
+    from shared.contracts.administration.dead_letter_runs import RunDetail
 
 
 @dataclass(frozen=True, slots=True)

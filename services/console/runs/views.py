@@ -7,7 +7,7 @@ from services.console.domain import DeadLetterError
 from services.console.runs.operations import count_items, match_items
 from services.console.schema import ITEMS, OPERATIONS
 from services.console.store import AnyRow
-from shared.contracts.dead_letter_runs import RunDetail, RunItem, RunSummary
+from shared.contracts.administration.dead_letter_runs import RunDetail, RunItem, RunSummary
 
 
 async def list_operations(

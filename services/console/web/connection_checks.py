@@ -9,8 +9,8 @@ from services.console.notifications.channels.mail import Mailer
 from services.console.web.access.oidc import create_identity_provider
 from shared.config import BridgeConfig
 from shared.config.notifications import MailServer
-from shared.contracts import connections as contract
-from shared.contracts.connections import ConnectionCheck
+from shared.contracts.administration import connections as contract
+from shared.contracts.administration.connections import ConnectionCheck
 from shared.network.service_client import ServiceClient, ServiceError
 from shared.platform.connection_checks import Probe, get_served_trust, report_failure, run_probes
 from shared.platform.service.routing import Vpd, handle, reject_nul_characters

@@ -13,7 +13,7 @@ from shared.common.clock import LONDON, format_day
 from shared.common.counts import format_count
 from shared.common.credentials import VIA_CONSOLE
 from shared.contracts.base import Attributed
-from shared.contracts.confirmation_codes import descriptions as answer_words
+from shared.contracts.completions.confirmation_codes import descriptions as answer_words
 from shared.esr.faults import FileCode, RecordCode
 from shared.formats.cstf import format_competence_name
 

@@ -6,8 +6,8 @@ from typing import Final
 from jinja2 import Environment, FileSystemLoader, StrictUndefined
 
 from services.console.web import formatting
-from shared.contracts.post_gaps import HOW_TO_SUPPLY, describe_missing
 from shared.contracts.rights import Right
+from shared.contracts.staff.post_gaps import HOW_TO_SUPPLY, describe_missing
 
 WEB_DIR: Final = Path(__file__).parent
 

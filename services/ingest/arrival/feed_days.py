@@ -7,7 +7,7 @@ from typing import Final
 
 from shared.common.clock import LONDON
 from shared.config import WEEKDAYS, FileCalendar
-from shared.contracts.issues import IssueKind
+from shared.contracts.attention.issues import IssueKind
 
 NIGHT_ENDS: Final = time(12)
 

@@ -19,8 +19,8 @@ from services.ingest.store import outcome_counts
 from shared.accounting import Fate
 from shared.common.clock import LONDON
 from shared.config import TrustConfig
-from shared.contracts import ingest as contract
-from shared.contracts.month_ends import GET_FEED_PROGRESS, FeedProgress
+from shared.contracts.feeds import ingest as contract
+from shared.contracts.reporting.month_ends import GET_FEED_PROGRESS, FeedProgress
 from shared.db.conditions import one_of
 from shared.esr.specification.layout import SEQUENCE_SPAN
 from shared.platform.service.component import Context

@@ -21,7 +21,7 @@ from shared.accounting import Fate, LineFate
 from shared.common.credentials import get_credential
 from shared.config import BridgeConfig
 from shared.config.shared_sites import list_neighbours
-from shared.contracts import ingest as contract
+from shared.contracts.feeds import ingest as contract
 from shared.db.engine import TrustReader
 from shared.db.ledger import OutcomeLedger
 from shared.db.unit_of_work import UnitOfWorkFactory

@@ -9,7 +9,7 @@ from services.ingest.arrival.accept import ArchivePathResolver
 from services.ingest.lms.api import BATCH_ERRORS, read_body, respond_to_batch
 from services.ingest.lms.batch import MAX_BATCH_RECORDS, BatchTooLargeError
 from services.ingest.non_staff.batch import COLUMNS, read_people
-from shared.contracts import ingest as contract
+from shared.contracts.feeds import ingest as contract
 from shared.platform.service.component import Context
 from shared.platform.service.routing import Vpd, handle, require_trust
 

@@ -9,8 +9,8 @@ from fastapi import APIRouter
 from services.ingest.arrival.accept import ArchivePathResolver
 from services.ingest.posts import store
 from services.ingest.store import describe
-from shared.contracts import staff_list as contract
-from shared.contracts.ingest import FileSummary
+from shared.contracts.feeds import staff_list as contract
+from shared.contracts.feeds.ingest import FileSummary
 from shared.errors import DecisionError
 from shared.esr.reports.columns import STAFF_LIST, ColumnChoice
 from shared.esr.reports.preview import ReportPreview, preview_report

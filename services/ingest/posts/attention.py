@@ -10,7 +10,7 @@ from services.ingest.schema import FILES
 from services.ingest.store import outcome_counts
 from shared.accounting import Fate
 from shared.config import TrustConfig
-from shared.contracts.issues import Issue, IssueKind
+from shared.contracts.attention.issues import Issue, IssueKind
 
 
 async def find_post_issues(connection: AsyncConnection, trust: TrustConfig, now: datetime) -> list[Issue]:

@@ -7,9 +7,9 @@ from fastapi import APIRouter, HTTPException
 from services.outbound.store.reports import report_store, view_store
 from services.outbound.store.to_lms import retry_store, site_store
 from shared.config import BridgeConfig
-from shared.contracts import accounts as contract
-from shared.contracts import starters, training_record
 from shared.contracts.base import StrictReason
+from shared.contracts.lms import accounts as contract
+from shared.contracts.reporting import starters, training_record
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.platform.service.routing import Vpd, handle, require_trust

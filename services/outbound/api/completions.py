@@ -7,8 +7,8 @@ from services.outbound.store.to_esr import case_store, worklist_store
 from services.outbound.store.to_esr.case_store import CompletionCommands
 from services.outbound.to_esr.completions import CompletionFileService
 from shared.config import BridgeConfig
-from shared.contracts import outbound as contract
-from shared.contracts import recalls
+from shared.contracts.completions import outbound as contract
+from shared.contracts.training import recalls
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.platform.service.routing import Vpd, handle, require_trust

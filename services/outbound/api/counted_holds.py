@@ -13,8 +13,8 @@ from services.outbound.store.holds import hold_store, suspension_store, withdraw
 from services.outbound.store.reconciliation import run_store
 from services.outbound.store.reports import view_store
 from shared.config import TrustConfig
-from shared.contracts import accounts, reconciliation, suspensions, withdrawals
 from shared.contracts.base import Reason
+from shared.contracts.lms import accounts, reconciliation, suspensions, withdrawals
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.platform.service.routing import TrustLookup, Vpd, handle

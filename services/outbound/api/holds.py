@@ -16,10 +16,10 @@ from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.store.go_live import plan_store, stage_store
 from services.outbound.store.reports import report_store
 from shared.config import TrustConfig
-from shared.contracts import approvals as contract
 from shared.contracts.base import Identifier, PersonLabel
 from shared.contracts.choices import MAX_ROWS
-from shared.contracts.plan import MASK, STAGE_LABELS, PlanItemQuery, StageApproval
+from shared.contracts.lms import approvals as contract
+from shared.contracts.lms.plan import MASK, STAGE_LABELS, PlanItemQuery, StageApproval
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError
 from shared.platform.service.routing import TrustLookup, Vpd, handle

@@ -19,11 +19,11 @@ from services.outbound.store.accounts import handover_store, match_store, people
 from services.outbound.store.reports import report_store, view_store
 from shared.common.json_types import Json
 from shared.config import BridgeConfig
-from shared.contracts import accounts as contract
-from shared.contracts import mergers
 from shared.contracts.base import PersonLabel, RevealQuery
 from shared.contracts.choices import MAX_ROWS
-from shared.contracts.plan import MASK
+from shared.contracts.lms import accounts as contract
+from shared.contracts.lms import mergers
+from shared.contracts.lms.plan import MASK
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError

@@ -22,9 +22,9 @@ from services.outbound.store.reports import report_store
 from services.outbound.store.to_lms import site_store
 from shared.common.counts import format_count
 from shared.config import TrustConfig
-from shared.contracts import plan as contract
 from shared.contracts.base import StrictReason
-from shared.contracts.plan import CANNOT_WITHDRAW_NOTE, KIND_LABELS, MASK, STAGE_LABELS, PlanItemQuery
+from shared.contracts.lms import plan as contract
+from shared.contracts.lms.plan import CANNOT_WITHDRAW_NOTE, KIND_LABELS, MASK, STAGE_LABELS, PlanItemQuery
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError

@@ -20,9 +20,9 @@ from services.outbound.store.reports import entry_store, view_store
 from services.outbound.store.reports.reconciliation_report import describe_run
 from services.outbound.store.to_lms import site_store
 from shared.common.clock import LONDON, find_day_end
-from shared.contracts import month_ends
-from shared.contracts import reconciliation as contract
 from shared.contracts.base import Counts
+from shared.contracts.lms import reconciliation as contract
+from shared.contracts.reporting import month_ends
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError

@@ -19,7 +19,7 @@ from shared.common.json_types import Json
 from shared.config import BridgeConfig
 from shared.config.accounts import AccountPolicy
 from shared.config.shared_sites import list_same_site
-from shared.contracts.accounts import HOW_TO_CONFIRM_IN_BULK, MatchResult
+from shared.contracts.lms.accounts import HOW_TO_CONFIRM_IN_BULK, MatchResult
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
 from shared.events import Person, PersonLinked

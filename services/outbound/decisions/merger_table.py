@@ -8,7 +8,7 @@ from services.outbound.model.keys import make_idnumber
 from services.outbound.model.mergers import FormerOwner
 from services.outbound.store.accounts import handover_store, match_store, people_store
 from services.outbound.store.desired_store import Policies
-from shared.contracts.mergers import ImportedNumbers, NumberPair, NumberTable, build_refusal
+from shared.contracts.lms.mergers import ImportedNumbers, NumberPair, NumberTable, build_refusal
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError
 from shared.events import Person

@@ -20,7 +20,7 @@ from services.outbound.store.locks import WRITE_LOCK, trust_lock
 from services.outbound.store.to_esr import completion_store
 from shared.config import TrustConfig
 from shared.contracts.base import Reason
-from shared.contracts.plan import STAGE_LABELS, PlanState, StageApproval, StageRollback
+from shared.contracts.lms.plan import STAGE_LABELS, PlanState, StageApproval, StageRollback
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError
 from shared.settings import live_trusts

@@ -31,7 +31,7 @@ from shared.common.read_ahead import read_ahead
 from shared.common.transient_errors import get_error_code
 from shared.config import TrustConfig
 from shared.config.trust_profiles import load_profiles
-from shared.contracts.plan import PlanState
+from shared.contracts.lms.plan import PlanState
 from shared.db.engine import autocommit
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.lms.writer_port import Candidate, SupportsWithdrawal

@@ -31,7 +31,7 @@ from services.outbound.model.esr_state import (
 )
 from services.outbound.rules.esr_limits import LimitedEsrPlan
 from shared.config import CompletionPolicy
-from shared.contracts.confirmation_codes.remedies import get_remedy
+from shared.contracts.completions.confirmation_codes.remedies import get_remedy
 
 LEAVER_STATES: Final = ("leaver", "out_of_scope")
 
@@ -229,7 +229,7 @@ def _step_for_refused(
 ) -> NextStep:
     """Decide on a rejected item that is still desired unchanged.
 
-    ``shared.contracts.confirmation_codes.remedies`` lists the possible fixes.
+    ``shared.contracts.completions.confirmation_codes.remedies`` lists the possible fixes.
     """
     fix = get_remedy(last.code)
     if desired.resend_requested:

@@ -23,7 +23,7 @@ from shared.esr.profile import Profile
 from shared.network.transport.sent_files import SentFileMarker, build_sent_marker, find_last_sent_file, record_sent_file
 
 if TYPE_CHECKING:
-    from shared.contracts.outbound import FileNumbering
+    from shared.contracts.completions.outbound import FileNumbering
 
 REFERENCES_SKIPPED_PER_FILE: Final = 1_000_000
 """More than a file can hold (``completions.rows_per_file``), so more than any lost file used."""
@@ -89,7 +89,7 @@ class SequenceGuard:
 
         Raises DecisionError if the name is not a numbered file, or its number is already used.
         """
-        from shared.contracts.outbound import FileNumbering  # noqa: PLC0415
+        from shared.contracts.completions.outbound import FileNumbering  # noqa: PLC0415
 
         sent_file, kind = self._parse_sent_file(vpd, name, until)
         now = self._work.clock.now()

@@ -10,7 +10,7 @@ from services.people.schema import FACTS, LINKS
 from services.people.store import count_by_state
 from services.people.subject_access import PERSONAL_DATA
 from shared.common.clock import Clock
-from shared.contracts import erasure as contract
+from shared.contracts.staff import erasure as contract
 from shared.db.conditions import one_of
 from shared.db.engine import TrustReader
 from shared.platform.erasure.api import add_erasure_route

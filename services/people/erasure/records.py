@@ -12,7 +12,7 @@ from services.people.duplicates.pairs import load_duplicate_groups
 from services.people.erasure.restored import LISTED
 from services.people.erasure.status import StoredRecord, classify_person
 from services.people.schema import DELETIONS, FACTS, PEOPLE, SCHEMA
-from shared.contracts.erasure import ExpiredQuery, PersonRecords, RestoredPeople
+from shared.contracts.staff.erasure import ExpiredQuery, PersonRecords, RestoredPeople
 from shared.db.conditions import one_of
 from shared.db.facts import FactStore
 from shared.events import Person

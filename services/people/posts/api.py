@@ -4,8 +4,8 @@ from fastapi import APIRouter
 
 from services.people.posts.coverage import load_coverage
 from shared.common.clock import Clock
-from shared.contracts.people import LimitQuery
-from shared.contracts.posts import GET_POST_COVERAGE, PostCoverage
+from shared.contracts.staff.people import LimitQuery
+from shared.contracts.staff.posts import GET_POST_COVERAGE, PostCoverage
 from shared.db.engine import TrustReader
 from shared.platform.service.routing import Vpd, handle
 

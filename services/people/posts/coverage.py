@@ -9,8 +9,8 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.people.derivation.slices import POST_ENTITY, UNMATCHED_ENTITY
 from services.people.posts.joining import HOLDER_NUMBER
 from services.people.store import count_by_state
-from shared.contracts.issues import Issue, IssueKind
-from shared.contracts.posts import PostCoverage, UnlistedPerson, UnmatchedRow
+from shared.contracts.attention.issues import Issue, IssueKind
+from shared.contracts.staff.posts import PostCoverage, UnlistedPerson, UnmatchedRow
 from shared.esr.specification.layout import SEQUENCE_SPAN
 from shared.esr.translation.vocabulary import LISTED_POSTS
 from shared.platform.erasure.rules import MANAGER_ID, MANAGER_NUMBER

@@ -12,7 +12,7 @@ from services.people.schema import DUPLICATES, HIERARCHY, PEOPLE
 from services.people.search.index_cache import PeopleLoader, SearchIndexCache
 from services.people.search.loading import is_future_dated
 from services.people.search.matching import CURRENT_STATES, EXACT, list_organisation_ids
-from shared.contracts.people import NamedPerson, PersonFinder, PersonMatch, PersonMatches, PersonProfile, Post
+from shared.contracts.staff.people import NamedPerson, PersonFinder, PersonMatch, PersonMatches, PersonProfile, Post
 from shared.events import Job, Person
 from shared.formats.positions import position_title
 

@@ -6,7 +6,7 @@ from fastapi import APIRouter
 from sqlalchemy import func, select
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from shared.contracts import erasure as contract
+from shared.contracts.staff import erasure as contract
 from shared.db.engine import TrustReader
 from shared.platform.erasure.findings import Findings
 from shared.platform.service.routing import Vpd, handle

@@ -7,7 +7,7 @@ from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Final
 
-from shared.contracts.issues import GRACE_PERIOD, Issue, IssueKind
+from shared.contracts.attention.issues import GRACE_PERIOD, Issue, IssueKind
 from shared.errors import LmsBusyError, LmsUnavailableError
 
 NOT_RUNNING: Final = "not-running"

@@ -10,7 +10,7 @@ from sqlalchemy import TextClause, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from shared.config import TrustConfig
-from shared.contracts.issues import GRACE_PERIOD, Issue
+from shared.contracts.attention.issues import GRACE_PERIOD, Issue
 from shared.db.bulk import build_unnest, execute_bulk, to_json
 from shared.platform.progress.model import BOTH, Backlog, Direction, Mark, WaitingWork, WorkState, find_stopped_work
 

@@ -7,7 +7,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from shared.common.clock import LONDON, Clock
 from shared.common.credentials import describe_credential
-from shared.contracts.common import ManualRun, Night, ScheduledStep, StepResult
+from shared.contracts.administration.common import ManualRun, Night, ScheduledStep, StepResult
 from shared.platform.scheduler.schedule import Step, is_late
 from shared.platform.scheduler.store import PENDING, AnyRow, AttemptResult, SchedulerStore, StepKey
 

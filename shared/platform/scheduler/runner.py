@@ -38,7 +38,7 @@ from shared.platform.scheduler.store import AnyRow, AttemptResult, IdleCandidate
 from shared.platform.scheduler.tasks import ScheduledTask, StepRun
 
 if TYPE_CHECKING:
-    from shared.contracts.common import StepResult
+    from shared.contracts.administration.common import StepResult
     from shared.platform.scheduler.history import RunHistory
 
 JOB: Final = "nights"

@@ -7,8 +7,8 @@ from fastapi import APIRouter, HTTPException
 
 from shared.common.upgrade import Upgrade
 from shared.config import TrustConfig
-from shared.contracts import common
-from shared.contracts.issues import Issue, IssueKind
+from shared.contracts.administration import common
+from shared.contracts.attention.issues import Issue, IssueKind
 from shared.platform.progress.store import WorkReader
 from shared.platform.service.component import Component
 from shared.platform.service.routing import Vpd, handle

@@ -14,7 +14,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from shared.common.clock import Clock
 from shared.common.metrics.snapshot import GaugeReading
 from shared.config import BridgeConfig, TrustConfig
-from shared.contracts.issues import Issue
+from shared.contracts.attention.issues import Issue
 from shared.db.conditions import ALWAYS
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory

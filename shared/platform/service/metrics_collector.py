@@ -11,7 +11,7 @@ import structlog
 from shared.common.metrics.snapshot import ATTENTION, ATTENTION_SECONDS, COMPLETE_UP_TO, GaugeReading
 from shared.common.transient_errors import get_error_code, is_transient
 from shared.config import TrustConfig
-from shared.contracts.issues import Issue
+from shared.contracts.attention.issues import Issue
 from shared.messaging.broker import Broker
 from shared.platform.progress.store import WorkReader
 from shared.platform.service.attention import collect_service_issues

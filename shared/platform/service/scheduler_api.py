@@ -6,7 +6,7 @@ from typing import Annotated
 from fastapi import APIRouter, HTTPException, Path
 
 from shared.common.clock import Clock
-from shared.contracts import common
+from shared.contracts.administration import common
 from shared.contracts.base import Reason
 from shared.db.engine import TrustReader
 from shared.platform.scheduler.runner import Scheduler

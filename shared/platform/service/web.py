@@ -14,7 +14,7 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 from shared.common.transient_errors import get_error_code
 from shared.common.upgrade import NO_UPGRADE, Upgrade
 from shared.config import TrustConfig
-from shared.contracts import common
+from shared.contracts.administration import common
 from shared.contracts.base import ERROR_RESPONSES, Reason
 from shared.db.engine import TrustReader
 from shared.errors import ConfigurationError, DecisionError

@@ -7,7 +7,7 @@ import pytest
 from sqlalchemy.exc import OperationalError
 
 from services.ingest.non_staff.files import NonStaffFileSource
-from shared.contracts.confirmation_codes.descriptions import describe_code
+from shared.contracts.completions.confirmation_codes.descriptions import describe_code
 from shared.errors import StorageUnavailableError
 from tests.e2e import feed
 from tests.e2e.trusts import (

@@ -4,7 +4,8 @@ from datetime import date, timedelta
 
 import pytest
 
-from shared.contracts import board, months, recalls
+from shared.contracts.reporting import board, months
+from shared.contracts.training import recalls
 from shared.network.service_client import ServiceError
 from tests.e2e import feed
 from tests.e2e.months.trust import REASON, STRUCTURE, MonthTrust, day, morning, training
@@ -122,7 +123,7 @@ async def test_a_month_that_cannot_be_recorded_delays_later_files_only_briefly(t
     async def fail(*_):
         raise ValueError
 
-    monkeypatch.setattr("services.competency.closing.counting.record_training", fail)
+    monkeypatch.setattr("services.competency.reporting.month_closing.counting.record_training", fail)
     async with trust.running(morning(0)):
         trust.send_esr(day(1))
         trust.send_esr(day(2), feed.staff([5]))

@@ -8,7 +8,7 @@ from esrbridge.targets.local import FolderSession
 from services.competency.attention import find_issues
 from shared.common.clock import FixedClock
 from shared.config import BridgeConfig
-from shared.contracts import board, months
+from shared.contracts.reporting import board, months
 from tests.e2e import feed, story
 
 VPD = "999"

@@ -16,7 +16,7 @@ import yaml
 
 from esrbridge.embedded import as_role
 from shared.accounting import Fate, LineFate
-from shared.contracts import outcomes
+from shared.contracts.feeds import outcomes
 from shared.errors import TransientError
 from shared.messaging.message import Message, derived_id
 from shared.messaging.rabbitmq import RabbitBroker

@@ -10,9 +10,9 @@ from typing import Any
 from sqlalchemy import text
 
 from esrbridge.embedded import as_role
-from services.competency.compliance import reports
-from services.competency.compliance.reports import ComplianceScope
 from services.competency.handlers import CompetencyHandlers
+from services.competency.reporting.compliance import reports
+from services.competency.reporting.compliance.reports import ComplianceScope
 from shared import events, records
 from shared.common.clock import FixedClock
 from shared.config import BridgeConfig

@@ -7,12 +7,12 @@ from types import SimpleNamespace
 import httpx2
 from fastapi import APIRouter, FastAPI
 
-from services.competency.compliance.api import add_compliance_routes
-from services.competency.exemptions.api import add_exemption_routes
-from services.competency.lms_comparison.api import add_comparison_route
-from services.competency.rules.api import add_requirement_routes
-from services.competency.starters.api import add_starter_routes
-from services.competency.training_record.api import add_training_record_route
+from services.competency.reporting.compliance.api import add_compliance_routes
+from services.competency.reporting.exemptions.api import add_exemption_routes
+from services.competency.reporting.lms_differences.api import add_comparison_route
+from services.competency.reporting.requirement_editing.api import add_requirement_routes
+from services.competency.reporting.starters.api import add_starter_routes
+from services.competency.reporting.training_record.api import add_training_record_route
 from shared.config import BridgeConfig
 from tests.service.competency.compliance_rig import MAPPINGS, VPD, ComplianceRig, running_rig
 from tests.support.lms_assignments import save_read

@@ -5,7 +5,7 @@ from sqlalchemy import text
 from services.competency.attention import find_issues
 from shared import events
 from shared.config import TrustConfig
-from shared.contracts.issues import Issue, IssueKind
+from shared.contracts.attention.issues import Issue, IssueKind
 from tests.support.competency.confirmations import SECOND, confirmation, deliver_events
 from tests.support.competency.mapping_rig import VPD, running_rig
 

@@ -4,8 +4,8 @@ from collections.abc import Mapping
 from datetime import datetime
 from typing import Any
 
-from services.competency import views
-from services.competency.comparison import store as comparisons
+from services.competency.training.decisions import views
+from services.competency.training.full_file_check import store as comparisons
 from shared import events
 from tests.support.competency.confirmations import FIRST, NO_CAUSE, SECOND, confirmation, deliver_events, key_of
 from tests.support.competency.mapping_rig import VPD, MappingRig, RawRecord, running_rig

@@ -13,8 +13,8 @@ import pytest
 import yaml
 from sqlalchemy import text
 
-from services.competency.compliance.export import MEDIA_TYPES, as_csv, as_xlsx
-from shared.contracts.compliance import CompliancePeople
+from services.competency.reporting.compliance.export import MEDIA_TYPES, as_csv, as_xlsx
+from shared.contracts.reporting.compliance import CompliancePeople
 from shared.db.engine import make_engine
 from tests.e2e import feed, story
 from tests.service.conftest import Serve

@@ -11,10 +11,10 @@ from openpyxl import load_workbook
 from rich.console import Console
 
 from esrbridge.commands.compliance_tables import print_report
-from services.competency.compliance import loading, reports
-from services.competency.compliance.export import as_csv, as_xlsx
-from services.competency.compliance.figure_cache import FigureCache
-from services.competency.compliance.trend import compute_trend
+from services.competency.reporting.compliance import loading, reports
+from services.competency.reporting.compliance.export import as_csv, as_xlsx
+from services.competency.reporting.compliance.figure_cache import FigureCache
+from services.competency.reporting.compliance.trend import compute_trend
 from shared.events import Job
 from tests.service.competency.compliance_rig import (
     FIRE,

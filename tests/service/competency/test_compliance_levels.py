@@ -2,8 +2,8 @@
 
 import pytest
 
-from services.competency.compliance import reports
-from services.competency.compliance.figure_cache import FigureCache
+from services.competency.reporting.compliance import reports
+from services.competency.reporting.compliance.figure_cache import FigureCache
 from tests.service.competency.compliance_rig import SAFE1, SAFE2, achieved, person, running_rig
 
 SUBJECT = "safeguarding_adults"

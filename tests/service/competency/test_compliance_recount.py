@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from sqlalchemy import text
 
-from services.competency.compliance import reports
+from services.competency.reporting.compliance import reports
 from shared.db.engine import make_engine
 from shared.events import Person
 from shared.formats.cstf import SUBJECTS

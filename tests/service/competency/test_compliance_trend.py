@@ -3,8 +3,8 @@
 from collections.abc import Mapping
 from datetime import date
 
-from services.competency.compliance.reports import ComplianceScope
-from services.competency.compliance.trend import FORECAST_MONTHS, compute_trend
+from services.competency.reporting.compliance.reports import ComplianceScope
+from services.competency.reporting.compliance.trend import FORECAST_MONTHS, compute_trend
 from tests.service.competency.compliance_rig import DAY, FIRE, SAFE1, VPD, ComplianceRig, achieved, person, running_rig
 
 RULES = {"rules": [{"subject": "fire_safety"}, {"subject": "safeguarding_adults"}], "target_percent": 90}

@@ -4,11 +4,11 @@ from datetime import date
 
 import pytest
 
-from services.competency.board import imports
-from services.competency.compliance.loading import build_requirements
-from shared.contracts.board import ImportRequest
-from shared.contracts.figure_reader import read_rows
+from services.competency.reporting.board import imports
+from services.competency.reporting.compliance.loading import build_requirements
+from shared.contracts.reporting.board import ImportRequest
 from shared.errors import DecisionError
+from shared.sheets.figure_reader import read_rows
 from tests.service.competency.compliance_rig import DAY, LIFTING, NAMES, VPD, running_rig
 
 RULES = {"rules": [{"subject": "safeguarding_adults", "level": "2"}, {"competence": NAMES[LIFTING]}]}

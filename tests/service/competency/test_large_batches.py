@@ -2,7 +2,7 @@
 
 import asyncio
 
-from services.competency.domain import decide
+from services.competency.training.translation.domain import decide
 from shared.db.facts import FactStore
 from tests.service.competency.compliance_rig import FIRE, achieved, person, running_rig
 
@@ -14,7 +14,7 @@ async def test_everyone_in_a_batch_is_decided_with_a_few_loaded_at_a_time(databa
         loaded.append(len(owners))
         return await load_live(self, connection, owners)
 
-    monkeypatch.setattr("services.competency.deriver.PEOPLE_IN_MEMORY", 2)
+    monkeypatch.setattr("services.competency.training.derivation.deriver.PEOPLE_IN_MEMORY", 2)
     async with running_rig(database, passwords) as rig:
         await rig.deliver_people(*map(person, people))
         monkeypatch.setattr(FactStore, "load_live", record_load)
@@ -33,6 +33,6 @@ async def test_other_work_runs_between_two_people(database, passwords, monkeypat
 
     async with running_rig(database, passwords) as rig:
         await rig.deliver_people(*map(person, "12"))
-        monkeypatch.setattr("services.competency.deriver.decide", record_decision)
+        monkeypatch.setattr("services.competency.training.derivation.deriver.decide", record_decision)
         await rig.deliver_records(*(achieved(key, FIRE, "2025-01-10", key=key) for key in "12"))
     assert steps == ["person", "other work"] * 2

@@ -5,7 +5,7 @@ from datetime import date, timedelta
 
 import pytest
 
-from shared.contracts.lms_comparison import CAUSES
+from shared.contracts.reporting.lms_comparison import CAUSES
 from tests.service.competency.compliance_rig import (
     DAY,
     FIRE,

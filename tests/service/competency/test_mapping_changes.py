@@ -7,7 +7,7 @@ from sqlalchemy import text
 
 from services.competency import attention
 from services.competency.handlers import CompetencyHandlers
-from services.competency.recalls import store as recalls
+from services.competency.training.recalls import store as recalls
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.mappings import mappings_from_json
 from shared.errors import DecisionError

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 
-from services.competency import queue
+from services.competency.training.store import queue
 from shared import events
 from shared.config.mappings import mappings_from_json
 from shared.messaging.message import Message

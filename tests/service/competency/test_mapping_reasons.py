@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Any
 
-from services.competency import views
+from services.competency.training.decisions import views
 from shared import events
 from shared.config.mappings import MappingSet, mappings_from_json
 from tests.support.competency.mapping_rig import FIRE, VPD, MappingRig, RawRecord, achieved, running_rig

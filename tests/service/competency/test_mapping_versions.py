@@ -5,9 +5,10 @@ from datetime import date, datetime
 
 import pytest
 
-from services.competency import queue, summary, views
 from services.competency.handlers import CompetencyHandlers
-from services.competency.mappings.publisher import publish_changes, republish_mapped
+from services.competency.training.decisions import views
+from services.competency.training.mappings.publisher import publish_changes, republish_mapped
+from services.competency.training.store import queue, summary
 from services.competency.versioning.store import MAPPINGS as MAPPING_VERSIONS
 from shared import events
 from shared.common.upgrade import NO_UPGRADE, Upgrade

@@ -7,25 +7,25 @@ from typing import Any
 import pytest
 from sqlalchemy import insert
 
-from services.competency.board.history import load_history
-from services.competency.board.pack import build_pack
-from services.competency.board.verification import describe_verification
-from services.competency.closing import decisions
-from services.competency.closing.closer import MonthCloser
-from services.competency.closing.reports import load_verification
-from services.competency.closing.views import list_months
-from services.competency.compliance import reports
-from services.competency.compliance.month_ends import load_month_ends
-from services.competency.compliance.reporting.scope import ComplianceScope
-from services.competency.compliance.trend import compute_trend
+from services.competency.reporting.board.history import load_history
+from services.competency.reporting.board.pack import build_pack
+from services.competency.reporting.board.verification import describe_verification
+from services.competency.reporting.compliance import reports
+from services.competency.reporting.compliance.store.month_ends import load_month_ends
+from services.competency.reporting.compliance.trend import compute_trend
+from services.competency.reporting.month_closing import decisions
+from services.competency.reporting.month_closing.closer import MonthCloser
+from services.competency.reporting.month_closing.store.reports import load_verification
+from services.competency.reporting.month_closing.views import list_months
+from services.competency.reporting.statistics.scope import ComplianceScope
 from services.competency.schema import METADATA, MONTH_ENDS
 from services.competency.versioning.store import REQUIREMENTS
 from services.console.web.pages.compliance.pack_layout import render_file
 from shared import events
 from shared.config import BridgeConfig
 from shared.config.compliance import RequirementSet
-from shared.contracts.month_ends import Verification
-from shared.contracts.months import RestateRequest
+from shared.contracts.reporting.month_ends import Verification
+from shared.contracts.reporting.months import RestateRequest
 from shared.events.month_ends import MonthOrganisation, MonthPerson, SourceMark
 from shared.events.terms import NO_CAUSE
 from shared.platform.scheduler.runner import Scheduler

@@ -2,12 +2,12 @@
 
 import pytest
 
-from services.competency.board.pack import build_pack
-from services.competency.compliance import loading, reports
-from services.competency.rules.checks import find_warnings, measure_rules
-from services.competency.rules.population import Population
+from services.competency.reporting.board.pack import build_pack
+from services.competency.reporting.compliance import loading, reports
+from services.competency.reporting.requirement_editing.checks import find_warnings, measure_rules
+from services.competency.reporting.requirement_editing.population import Population
 from services.console.web.pages.compliance.pack_layout import render_file
-from shared.contracts.pack_sheets import build_sheets
+from shared.sheets.pack_sheets import build_sheets
 from tests.service.competency.compliance_rig import DAY, FIRE, SAFE2, VPD, achieved, person, required, running_rig
 
 RULES = [{"subject": "fire_safety"}, {"subject": "safeguarding_adults", "level": "1", "staff_groups": ["Nursing"]}]

@@ -4,11 +4,11 @@ from datetime import date, timedelta
 
 import pytest
 
-from services.competency.compliance.loading import count_figures
-from services.competency.compliance.reporting.scope import ComplianceScope
-from services.competency.compliance.reporting.tables import FigureTables
+from services.competency.reporting.compliance.loading import count_figures
+from services.competency.reporting.statistics.scope import ComplianceScope
+from services.competency.reporting.statistics.tables import FigureTables
 from shared.config.mappings import mappings_from_json
-from shared.contracts.requirement_source import ASSUMED_WARNING, UNREAD_WARNING
+from shared.contracts.reporting.requirement_source import ASSUMED_WARNING, UNREAD_WARNING
 from tests.service.competency.compliance_rig import (
     DAY,
     FIRE,

@@ -7,15 +7,15 @@ from pkgutil import iter_modules
 import pytest
 
 from services.competency.attention import find_issues
-from services.competency.compliance.loading import build_requirements
 from services.competency.migrations import versions
-from services.competency.rules.commands import RequirementCommands
-from services.competency.watch import store
-from services.competency.watch.watcher import RequirementWatcher
+from services.competency.reporting.compliance.loading import build_requirements
+from services.competency.reporting.requirement_changes import store
+from services.competency.reporting.requirement_changes.watcher import RequirementWatcher
+from services.competency.reporting.requirement_editing.commands import RequirementCommands
 from shared import events
 from shared.config import BridgeConfig
 from shared.config.requirements import requirements_from_yaml
-from shared.contracts.issues import IssueKind
+from shared.contracts.attention.issues import IssueKind
 from shared.errors import DecisionError
 from tests.service.competency.compliance_rig import (
     DAY,

@@ -6,8 +6,9 @@ from typing import Any
 
 import pytest
 
-from services.competency import queue, views
-from services.competency.uploads.verifier import MAX_WRITE_ATTEMPTS, REPORT_GRACE_PERIOD
+from services.competency.training.decisions import views
+from services.competency.training.store import queue
+from services.competency.training.uploads.verifier import MAX_WRITE_ATTEMPTS, REPORT_GRACE_PERIOD
 from shared import events
 from tests.support.competency.confirmations import deliver_events
 from tests.support.competency.mapping_rig import VPD, MappingRig, RawRecord, running_rig

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 
 from services.confirmations.ledger import attention
 from shared.config import TrustConfig
-from shared.contracts.issues import IssueKind
+from shared.contracts.attention.issues import IssueKind
 from tests.service.confirmations.rig import (
     VPD,
     ConfirmationsRig,

@@ -7,7 +7,7 @@ from services.confirmations import store
 from services.confirmations.ledger.completions import load_ledger
 from services.confirmations.subject_access import PERSONAL_DATA
 from services.confirmations.texts import load_text
-from shared.contracts.confirmations import TextQuery
+from shared.contracts.completions.confirmations import TextQuery
 from shared.platform.subject_access import DataSubject
 from tests.service.confirmations.rig import OTHER, SENT, VPD, answer_file, cmc, completion_sent, running_rigs
 

@@ -12,8 +12,8 @@ from services.console.notifications.notifier import Notifier
 from services.console.peers import SERVICES as PEERS
 from shared.common.clock import LONDON, FixedClock
 from shared.config import BridgeConfig
-from shared.contracts.confirmations import NightTotals
-from shared.contracts.ingest import FileSummary
+from shared.contracts.completions.confirmations import NightTotals
+from shared.contracts.feeds.ingest import FileSummary
 from shared.db.engine import make_engine
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.memory import MemoryBroker

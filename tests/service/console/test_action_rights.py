@@ -11,8 +11,10 @@ import pytest
 
 from esrbridge.documents.cli_page import list_commands
 from services.console.web.access.rights import ROLES, SHARED_TOKEN_RIGHTS
-from shared.contracts import accounts, compliance, ingest, plan
-from shared.contracts.catalogue import list_commands as list_declared_commands
+from shared.catalogue import list_commands as list_declared_commands
+from shared.contracts.feeds import ingest
+from shared.contracts.lms import accounts, plan
+from shared.contracts.reporting import compliance
 from shared.contracts.rights import Right
 from shared.platform.service import routing
 from tests.service.console.guarded_bridge import (

@@ -10,7 +10,7 @@ from services.console.issues.acknowledgements import acknowledge
 from services.console.notifications.channels import mail
 from services.console.notifications.health import failing_channels
 from services.console.notifications.queue import LEASE
-from shared.contracts.issues import Issue, IssueKind
+from shared.contracts.attention.issues import Issue, IssueKind
 from tests.service.console.notice_rig import MORNING, issue, open_rig
 from tests.support.notifications import run_mail_server, run_receiver
 from tests.support.waiting import TIMEOUT_SECONDS, eventually

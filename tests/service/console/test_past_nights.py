@@ -12,8 +12,8 @@ from esrbridge.once import log_file
 from services.console.issues import history
 from services.console.web.access.demo import DemoAccounts
 from shared.common.clock import LONDON
-from shared.contracts.ingest import FeedDay
-from shared.contracts.issues import Issue, IssueKind
+from shared.contracts.attention.issues import Issue, IssueKind
+from shared.contracts.feeds.ingest import FeedDay
 from tests.e2e.trusts import advance_clock, open_trust, perform_file_action, put
 from tests.service.console.web.rig import NOON, open_console_rig
 

@@ -13,7 +13,7 @@ from services.ingest import attention, metrics
 from services.ingest.backlogs import BACKLOGS
 from shared.common.metrics.snapshot import FILES, LINES, TRUSTS
 from shared.config import TrustConfig
-from shared.contracts.issues import IssueKind
+from shared.contracts.attention.issues import IssueKind
 from shared.db.engine import make_engine
 from shared.platform.progress.store import WorkReader
 

@@ -17,7 +17,7 @@ from sqlalchemy import insert, select, update
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from esrbridge.embedded import as_role
-from services.competency import store as competency
+from services.competency.training.store import people as competency
 from services.ingest.lms.api import MAX_BODY_BYTES
 from services.ingest.lms.batch import MAX_BATCH_RECORDS
 from services.ingest.schema import FILES, LINE_CODES

@@ -8,7 +8,7 @@ from sqlalchemy import delete, select
 from sandbox import database as sandbox_database
 from sandbox import plugin_requirements
 from services.competency import subject_access as competency_data
-from services.competency.lms_assignments import store
+from services.competency.reporting.lms_assignments import store
 from services.competency.schema import LMS_ASSIGNMENTS
 from services.ingest import subject_access as ingest_data
 from services.ingest.lms.assignment_store import DatabaseAssignmentStore, republish_assignments

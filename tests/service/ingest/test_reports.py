@@ -10,7 +10,7 @@ from sqlalchemy import text
 
 from sandbox.totara.certifications.upload_file import UploadSettings
 from sandbox.totara.site import SandboxTotara
-from services.competency.record_parsing import parse_fact
+from services.competency.training.derivation.record_parsing import parse_fact
 from services.ingest import store
 from services.ingest.lms.files import LmsFileSource
 from services.ingest.splitting import report_diff

@@ -12,7 +12,7 @@ from services.outbound.api.accounts import make_people_router
 from services.outbound.store.to_lms import retry_store
 from shared import events
 from shared.config import BridgeConfig
-from shared.contracts.issues import IssueKind
+from shared.contracts.attention.issues import IssueKind
 from shared.db.engine import TrustReader
 from shared.lms.writer_port import DeferredResult
 from tests.service.outbound.accounts.conftest import count_suspended, make_people

@@ -5,7 +5,7 @@ from typing import Any
 
 from services.people import attention
 from shared.config import TrustConfig
-from shared.contracts.issues import IssueKind
+from shared.contracts.attention.issues import IssueKind
 from tests.service.people.rig import VPD, PeopleRig, assignment, people_rigs, person
 
 IDENTITY = {"last_name": "Mockford", "date_of_birth": "1990-01-15", "ni_number": "QQ123456C"}

@@ -7,7 +7,7 @@ from services.people.projection import PersonProjector
 from services.people.search.index_cache import SearchIndexCache
 from services.people.search.loading import load_people
 from services.people.search.profiles import find_people
-from shared.contracts.people import PersonFinder
+from shared.contracts.staff.people import PersonFinder
 from tests.service.people.rig import VPD, assignment, people_rigs, person
 
 

@@ -21,7 +21,7 @@ from services.outbound.store.personal_data import PERSONAL_DATA
 from services.outbound.store.schema import METADATA as OUTBOUND
 from services.people import subject_access as people
 from services.people.schema import METADATA as PEOPLE
-from shared.contracts.common import PersonalDataSection
+from shared.contracts.administration.common import PersonalDataSection
 from shared.db.engine import TrustReader, make_engine
 from shared.platform.subject_access import PersonalDataTable
 from shared.platform.subject_access_api import add_export_route

@@ -3,8 +3,8 @@
 from collections.abc import Mapping
 from datetime import date
 
-from services.competency.decision_events import publish_decision
-from services.competency.domain import Catalogue, Decision, Definition, decide
+from services.competency.training.derivation.decision_events import publish_decision
+from services.competency.training.translation.domain import Catalogue, Decision, Definition, decide
 from shared import config, events
 from shared.db.unit_of_work import UnitOfWork
 from shared.events import Cause

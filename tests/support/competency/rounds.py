@@ -4,9 +4,9 @@ from datetime import date
 
 from msgspec.structs import replace
 
-from services.competency.compliance.holdings import compute_holdings
-from services.competency.domain import PersonState, decide
-from services.competency.translation.history import summarise_history
+from services.competency.training.translation.domain import PersonState, decide
+from services.competency.training.translation.history import summarise_history
+from services.competency.training.translation.holdings import compute_holdings
 from shared.facts import Fact, Version
 from tests.support.competency.facts import MAPPED
 

@@ -2,9 +2,9 @@
 
 from datetime import date
 
-from services.competency.domain import PersonState, decide
-from services.competency.translation.lms_records import read_lms_records
-from services.competency.translation.shared_exports import TrainingSource, list_exports
+from services.competency.training.translation.domain import PersonState, decide
+from services.competency.training.translation.lms_records import read_lms_records
+from services.competency.training.translation.shared_exports import TrainingSource, list_exports
 from shared.events import RecordLink
 from tests.support.competency.facts import (
     MAPPED,

@@ -3,7 +3,7 @@
 from datetime import date
 from typing import Any
 
-from services.competency.board.series import Month, MonthFigure, build_series
+from services.competency.reporting.board.series import Month, MonthFigure, build_series
 
 COUNTS = {"compliant": 5, "due_30": 1, "due_60": 1, "due_90": 1, "expired": 1, "never": 1}
 ROW = {

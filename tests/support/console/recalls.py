@@ -1,6 +1,6 @@
 """Sample responses for the console's recalls pages."""
 
-from shared.contracts.recalls import LIST_LABELS, RecallRow
+from shared.contracts.training.recalls import LIST_LABELS, RecallRow
 
 PAGE = "/trusts/991/recalls"
 ROW = dict.fromkeys(RecallRow.model_fields, "1") | {

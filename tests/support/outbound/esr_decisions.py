@@ -2,7 +2,7 @@
 
 from services.outbound.holds.trust_holds import TrustHolds
 from services.outbound.store.go_live import stage_store
-from shared.contracts.withdrawals import WithdrawalDecision
+from shared.contracts.lms.withdrawals import WithdrawalDecision
 from tests.service.outbound.to_esr.bench import VPD, CompletionBench
 
 

@@ -3,7 +3,7 @@
 from services.outbound.store.reports import report_store
 from services.outbound.store.reports.backlogs import BACKLOGS
 from shared.config import TrustConfig
-from shared.contracts.issues import IssueKind
+from shared.contracts.attention.issues import IssueKind
 from shared.platform.progress.store import WorkReader
 from tests.service.outbound.bench import VPD, OutboundBench
 

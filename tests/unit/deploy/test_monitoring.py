@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from shared.contracts.issues import URGENT_KINDS, IssueKind
+from shared.contracts.attention.issues import URGENT_KINDS, IssueKind
 
 ROOT = Path(__file__).parents[3]
 MONITORING_DIR = ROOT / "deploy" / "monitoring"

@@ -3,7 +3,7 @@
 import pytest
 
 from esrbridge.targets.session import Session
-from shared.contracts.approvals import HeldChange, HoldDetails
+from shared.contracts.lms.approvals import HeldChange, HoldDetails
 from tests.support.cli import run_cli
 
 SHOW = ("approvals", "show", "http://127.0.0.1", "repairs", "--trust", "951")

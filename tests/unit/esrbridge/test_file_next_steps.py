@@ -7,7 +7,7 @@ from typer.main import get_command
 
 from esrbridge.cli import app
 from esrbridge.targets.target import Target
-from shared.contracts.issues import IssueKind
+from shared.contracts.attention.issues import IssueKind
 from tests.support.cli import run_cli
 from tests.support.file_reports import FILE, NAME, printed, with_issue
 

@@ -15,7 +15,7 @@ from sandbox.moodle import http as moodle_http
 from sandbox.moodle.site import TOKEN
 from sandbox.products import create_moodle_site, create_totara_site
 from sandbox.totara import http as totara_http
-from services.competency.translation.catalogue import Definition
+from services.competency.training.translation.catalogue import Definition
 from shared.common.clock import FixedClock
 from shared.config.mappings import MappingRow, MappingSet
 from shared.errors import ConfigurationError

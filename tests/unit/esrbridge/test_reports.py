@@ -15,8 +15,8 @@ from esrbridge.reports.screen import Screen
 from esrbridge.reports.text import print_service_report
 from esrbridge.targets.target import Target
 from shared.config import BridgeConfig, TrustConfig
-from shared.contracts.console import GET_ATTENTION
-from shared.contracts.issues import IssueKind
+from shared.contracts.administration.console import GET_ATTENTION
+from shared.contracts.attention.issues import IssueKind
 from shared.errors import ConfigurationError
 from tests.support.file_reports import FILE, NAME, printed, with_issue
 

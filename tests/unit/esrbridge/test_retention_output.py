@@ -3,7 +3,7 @@
 import pytest
 
 from esrbridge.targets.target import Target
-from shared.contracts.erasure import RetentionReport
+from shared.contracts.staff.erasure import RetentionReport
 from shared.network.service_client import ServiceClient, ServiceError
 from tests.support.cli import run_cli
 

@@ -18,7 +18,7 @@ from esrbridge.cli import ALIASES, GROUPS, MENU
 from esrbridge.commands import files, options, people
 from esrbridge.documents.cli_page import list_commands
 from esrbridge.reports.render import Renderer
-from shared.contracts import catalogue
+from shared import catalogue
 from shared.contracts.command import Details, Each, Table
 from shared.errors import ConfigurationError
 from shared.network.service_client import ServiceClient

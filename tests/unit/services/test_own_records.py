@@ -4,8 +4,8 @@ from datetime import date
 
 import pytest
 
-from services.competency import record_parsing as training
-from services.competency.domain import Catalogue, Definition, decide
+from services.competency.training.derivation import record_parsing as training
+from services.competency.training.translation.domain import Catalogue, Definition, decide
 from services.people import record_parsing as people
 from services.people.derivation.minimisation import minimise
 from services.people.domain import derive_person

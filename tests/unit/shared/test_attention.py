@@ -3,7 +3,7 @@
 from datetime import UTC, datetime, timedelta
 
 from shared.common.metrics.registry import Metrics
-from shared.contracts.issues import Issue, IssueKind
+from shared.contracts.attention.issues import Issue, IssueKind
 from shared.platform.service.metrics_collector import build_issue_gauges
 
 NOW = datetime(2026, 3, 3, 6, tzinfo=UTC)

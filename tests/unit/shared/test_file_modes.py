@@ -9,7 +9,7 @@ from esrbridge.commands.compliance import _write_report
 from services.ingest.arrival.archive import Archive
 from shared.common.atomic_files import write_atomically
 from shared.common.config_types.connections import Connection
-from shared.contracts.compliance import CompliancePeople
+from shared.contracts.reporting.compliance import CompliancePeople
 from shared.lms.products.totara.drop_folder import create_drop_folder
 from shared.network.transport.folder import _write
 from shared.network.transport.local import AtomicDownload

@@ -12,8 +12,8 @@ from services.console.web.access.rights import ROLES, SHARED_TOKEN_RIGHTS, Calle
 from shared.common.credentials import CONSOLE_TOKEN, SHARED_TOKEN, use_credential
 from shared.config.console import EVERY_TRUST, ConsoleSettings, ServiceToken
 from shared.config.secret_file import MIN_TOKEN_CHARACTERS
-from shared.contracts.board import LIST_MONTH_ENDS
 from shared.contracts.operation import AnyOperation
+from shared.contracts.reporting.board import LIST_MONTH_ENDS
 from shared.contracts.rights import Right
 from shared.errors import ConfigurationError
 from shared.formats.parsing.secrets import read_secret

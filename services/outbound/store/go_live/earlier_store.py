@@ -19,7 +19,7 @@ from shared.db.bulk import build_bulk_insert, execute_bulk, to_json
 from shared.db.conditions import one_of
 
 if TYPE_CHECKING:
-    from shared.contracts.reconciliation import OverwriteQuery
+    from shared.contracts.lms.reconciliation import OverwriteQuery
 
 
 async def record(connection: AsyncConnection, vpd: str, cause: ReplacedBy, values: Sequence[EarlierValue]) -> None:

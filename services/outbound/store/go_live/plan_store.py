@@ -12,7 +12,7 @@ from services.outbound.model.plans import Approval, PlannedChange, StoredPlan
 from services.outbound.store.reconciliation.run_store import MAX_FAILURES
 from services.outbound.store.schema import ITEM_COLUMNS, PLAN_ITEMS, PLAN_TOTALS, PLANS
 from services.outbound.store.to_lms import site_store
-from shared.contracts.plan import STAGE_LABELS, PlanItemQuery
+from shared.contracts.lms.plan import STAGE_LABELS, PlanItemQuery
 from shared.db.bulk import build_bulk_insert
 from shared.db.locks import lock_for_transaction, make_outbound_key
 

@@ -24,13 +24,13 @@ from services.outbound.store.conditions import (
 from services.outbound.store.schema import COMPLETION_CASES, REFUSED_LEARNING, STAGES
 from services.outbound.store.to_esr.completion_store import MAY_BE_SENT
 from shared.config import TrustConfig
-from shared.contracts.post_gaps import describe_missing
+from shared.contracts.staff.post_gaps import describe_missing
 from shared.errors import DecisionError
 from shared.lms.files.plausible import FIRST_PLAUSIBLE_DAY
 from shared.lms.writer_port import ObservedTraining
 
 if TYPE_CHECKING:
-    from shared.contracts.plan import Organisation
+    from shared.contracts.lms.plan import Organisation
 
 
 async def load_stages(connection: AsyncConnection, vpd: str) -> dict[Stage, StoredStage]:
@@ -52,7 +52,7 @@ async def save_stage(
 
 async def list_organisations(connection: AsyncConnection, vpd: str) -> list[Organisation]:
     """Return the organisations that ESR has described or that someone works in, by name."""
-    from shared.contracts.plan import Organisation  # noqa: PLC0415
+    from shared.contracts.lms.plan import Organisation  # noqa: PLC0415
 
     return [Organisation(**row) for row in (await connection.execute(_ORGANISATIONS, {"vpd": vpd})).mappings()]
 

@@ -5,7 +5,7 @@ from typing import Final
 
 from services.outbound.store.conditions import ACCOUNT_BARRIER, build_stage_condition
 from services.outbound.store.reports.report_store import MAX_COUNTED
-from shared.contracts.issues import IssueKind
+from shared.contracts.attention.issues import IssueKind
 from shared.platform.progress.model import Backlog, Direction
 
 MAX_PENDING_TIME: Final = timedelta(days=1)

@@ -10,7 +10,7 @@ from services.outbound.model.copies import make_copy
 from services.outbound.model.esr_state import NEWER_HELD, NOT_LOADED
 from services.outbound.store.to_lms.delivery_store import STATE_COLUMNS, parse_delivery
 from shared.common.clock import LONDON
-from shared.contracts.recalls import CompletionRef, Copies, EsrCopy, LmsCopy, Presence
+from shared.contracts.training.recalls import CompletionRef, Copies, EsrCopy, LmsCopy, Presence
 
 
 async def list_sent(connection: AsyncConnection, vpd: str, name: str) -> list[CompletionRef]:

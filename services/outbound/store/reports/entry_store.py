@@ -28,7 +28,7 @@ from shared.errors import DecisionError
 from shared.events import ConflictCode
 
 if TYPE_CHECKING:  # slow to import, and the status of a folder does not need them
-    from shared.contracts.reconciliation import DifferenceDecision, DifferenceQuery
+    from shared.contracts.lms.reconciliation import DifferenceDecision, DifferenceQuery
 
 
 EntryRow = Row[*tuple[Any, ...]]

@@ -10,7 +10,7 @@ from services.outbound.store.reports.entry_store import COUNT_QUERY
 from services.outbound.store.schema import OPEN_RUN
 from shared.common.counts import format_count
 from shared.common.json_types import Json
-from shared.contracts.issues import IssueKind
+from shared.contracts.attention.issues import IssueKind
 
 
 async def describe_latest(connection: AsyncConnection, vpd: str, needs_attention: int) -> Json | None:

@@ -24,14 +24,14 @@ from services.outbound.store.schema import (
 from services.outbound.store.to_lms import site_store
 from shared.common.clock import LONDON
 from shared.config import TrustConfig
-from shared.contracts.issues import GRACE_PERIOD, Issue, IssueKind, merge_issues
+from shared.contracts.attention.issues import GRACE_PERIOD, Issue, IssueKind, merge_issues
 from shared.db.conditions import any_of, has_rows
 from shared.errors import LmsBusyError
 from shared.platform.erasure.findings import Findings
 
 if TYPE_CHECKING:  # a quiet night does not load this contract
     from shared.contracts.base import PersonLabel
-    from shared.contracts.starters import AccountStatus
+    from shared.contracts.reporting.starters import AccountStatus
     from shared.platform.subject_access import DataSubject
 
 
@@ -97,7 +97,7 @@ async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig]
 
 async def inspect_erasure(connection: AsyncConnection, subject: DataSubject) -> Findings:
     """Find what would be left undone. After an erasure, nothing would suspend the account or send the completions."""
-    from shared.contracts.erasure import AWAITS_SUSPENSION  # noqa: PLC0415
+    from shared.contracts.staff.erasure import AWAITS_SUSPENSION  # noqa: PLC0415
 
     findings = Findings()
     params = {"vpd": subject.vpd, "people": subject.person_ids}

@@ -16,10 +16,10 @@ from services.outbound.store.schema import DECISIONS, GUARDS
 from services.outbound.store.to_lms import site_store
 from shared.common.credentials import describe_credential
 from shared.common.json_types import Json
-from shared.contracts.accounts import Account, GuardDay, StoredDecision
 from shared.contracts.choices import MAX_ROWS
-from shared.contracts.plan import STAGE_LABELS
-from shared.contracts.training_record import Deliveries, DeliveryStatus, LearnerAccount
+from shared.contracts.lms.accounts import Account, GuardDay, StoredDecision
+from shared.contracts.lms.plan import STAGE_LABELS
+from shared.contracts.reporting.training_record import Deliveries, DeliveryStatus, LearnerAccount
 
 
 async def list_guard_days(connection: AsyncConnection, vpd: str) -> list[GuardDay]:

@@ -11,8 +11,8 @@ from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.store.schema import COMPLETION_CASES
 from shared.common.json_types import Json
 from shared.contracts.choices import MAX_ROWS
-from shared.contracts.confirmation_codes.descriptions import describe_code
-from shared.contracts.outbound import CompletionCase, CompletionDecision, CompletionResult
+from shared.contracts.completions.confirmation_codes.descriptions import describe_code
+from shared.contracts.completions.outbound import CompletionCase, CompletionDecision, CompletionResult
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError
 

@@ -12,8 +12,8 @@ from services.outbound.store import decision_store
 from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.store.schema import HAS_TASKS
 from services.outbound.store.to_esr.completion_store import EMPLOYEE_NUMBER
-from shared.contracts.confirmation_codes.descriptions import describe_code
-from shared.contracts.outbound import CompletionResult, WorklistClosure, WorklistEntry
+from shared.contracts.completions.confirmation_codes.descriptions import describe_code
+from shared.contracts.completions.outbound import CompletionResult, WorklistClosure, WorklistEntry
 from shared.db.bulk import to_json
 from shared.errors import DecisionError
 

@@ -7,7 +7,7 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 from services.outbound.store.locks import trust_lock
 from shared import events
 from shared.accounting import Fate
-from shared.contracts import outcomes
+from shared.contracts.feeds import outcomes
 from shared.db.unit_of_work import MAX_REASON_LENGTH, UnitOfWorkFactory, describe_error
 from shared.errors import LmsUnavailableError, RecordError
 from shared.events import Cause

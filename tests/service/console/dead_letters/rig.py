@@ -27,7 +27,7 @@ from shared import records
 from shared.accounting import Block, Fate, LineFate, block_of
 from shared.common.clock import LONDON, FixedClock
 from shared.config import BridgeConfig
-from shared.contracts import outcomes
+from shared.contracts.feeds import outcomes
 from shared.db.engine import make_engine
 from shared.db.outbox import Outbox, PendingMessages
 from shared.db.unit_of_work import UnitOfWorkFactory

@@ -6,7 +6,7 @@ from datetime import timedelta
 from services.console import attention
 from services.console.dead_letters.search import Search, Selection
 from shared.config import TrustConfig
-from shared.contracts.issues import IssueKind
+from shared.contracts.attention.issues import IssueKind
 from tests.service.console.dead_letters.rig import ALL_OPEN, NOON, VPD, DeadLetterRig, running_rig
 
 

@@ -5,7 +5,7 @@ from contextlib import asynccontextmanager
 import httpx2
 from fastapi import APIRouter, FastAPI
 
-from services.competency.rules.api import add_requirement_routes
+from services.competency.reporting.requirement_editing.api import add_requirement_routes
 from shared import events
 from shared.messaging.message import Message
 from shared.messaging.topology import EVENTS

@@ -14,7 +14,7 @@ from openpyxl import load_workbook
 from sqlalchemy import text
 
 from esrbridge.embedded import as_role
-from services.competency.compliance.api import add_compliance_routes
+from services.competency.reporting.compliance.api import add_compliance_routes
 from services.console.web.app import create_pages_app
 from services.console.web.pages.compliance.query import UNASSIGNED, ComplianceQuery
 from shared.db.engine import TrustReader, make_engine

@@ -10,7 +10,7 @@ from sqlalchemy import select
 
 from services.console.peers import SERVICES
 from services.console.schema import AUDIT_EVENTS
-from shared.contracts.erasure import AWAITS_SUSPENSION
+from shared.contracts.staff.erasure import AWAITS_SUSPENSION
 from shared.platform.erasure import register
 from tests.service.console.web.rig import ConsoleRig, open_console_rig
 

@@ -8,9 +8,9 @@ import pytest
 from fastapi import FastAPI
 
 from services.competency import attention
-from services.competency.api import make_router
-from services.competency.rules.api import add_requirement_routes
-from services.competency.versioning.mappings import save_configured
+from services.competency.reporting.requirement_editing.api import add_requirement_routes
+from services.competency.training.decisions.api import make_router
+from services.competency.training.store.mapping_versions import save_configured
 from shared.config import TrustConfig
 from shared.config.mappings import mappings_from_json
 from tests.service.console.web.rig import open_console_rig

@@ -14,7 +14,7 @@ from openpyxl import Workbook, load_workbook
 from services.console.web.pages.mappings.naming import DisplayNames
 from services.console.web.pages.mappings.sheet import HEADINGS, SheetError, read, to_rows
 from shared.config.mappings import Acceptance, MappingRow, MappingSet, mappings_from_json
-from shared.contracts.mappings import CertificationChoice
+from shared.contracts.training.mappings import CertificationChoice
 from shared.formats.spreadsheets import write_csv
 from tests.service.console.web.rig import ConsoleRig, open_console_rig
 from tests.support.console.mappings import CONTENT, FIRE, MAPPINGS, MAPPINGS_PAGE, SGA, posted_draft, seen_hash

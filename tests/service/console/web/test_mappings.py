@@ -13,7 +13,7 @@ from services.console.web.pages.mappings.effects import describe_effects
 from services.console.web.pages.mappings.lines import FIELDS, form_values, read_form, with_row
 from services.console.web.uploads import Upload, parse_form
 from shared.config.mappings import Acceptance, MappingRow, mappings_from_json, mappings_from_yaml, mappings_to_json
-from shared.contracts.mappings import PreviewTotals
+from shared.contracts.training.mappings import PreviewTotals
 from tests.service.conftest import Serve
 from tests.service.console.web.rig import ConsoleRig, open_console_rig
 from tests.support.console.completions import get_page, use_real_services

@@ -5,7 +5,7 @@ from pathlib import Path
 
 from services.console.web.pages.accounts.matches import MASK
 from services.outbound.store.reports import view_store
-from shared.contracts.accounts import MATCH_REASONS as REASONS
+from shared.contracts.lms.accounts import MATCH_REASONS as REASONS
 from shared.identity import describe_contradictions
 from tests.service.conftest import Serve
 from tests.service.console.web.rig import ConsoleRig

@@ -14,8 +14,8 @@ from services.console.web.access.guard import ApiClient, api_guard
 from services.console.web.access.rights import ROLES, Caller, OpenAccess
 from services.console.web.app import PAGES
 from services.console.web.headers import SecurityHeaders
+from shared.catalogue import list_operations
 from shared.config.console import RoleName
-from shared.contracts.catalogue import list_operations
 from shared.contracts.rights import Right
 from shared.messaging.memory import MemoryBroker
 from shared.platform.service.component import Context

@@ -10,8 +10,11 @@ import uvicorn
 from fastapi import FastAPI, HTTPException, Request, Response
 
 from services.console.peers import SERVICES
-from shared.contracts import accounts, common, confirmations, ingest
+from shared.contracts.administration import common
 from shared.contracts.base import NoParameters
+from shared.contracts.completions import confirmations
+from shared.contracts.feeds import ingest
+from shared.contracts.lms import accounts
 from shared.contracts.operation import Operation
 from shared.network.service_client import NotFoundError, ServiceClient, ServiceUnavailableError
 from tests.service.conftest import Serve

@@ -6,7 +6,7 @@ import pytest
 from sqlalchemy import text
 
 from sandbox.lms.validation import SandboxResult
-from shared.contracts.issues import IssueKind
+from shared.contracts.attention.issues import IssueKind
 from tests.service.outbound.accounts.conftest import make_people
 from tests.service.outbound.bench import make_person
 from tests.service.outbound.conftest import BenchFactory

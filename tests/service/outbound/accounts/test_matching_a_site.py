@@ -16,7 +16,7 @@ from services.outbound.sync.context import SyncContext
 from services.outbound.sync.linking import AccountLinker
 from services.outbound.sync.survey import SiteSurvey
 from shared import events
-from shared.contracts.issues import IssueKind
+from shared.contracts.attention.issues import IssueKind
 from shared.errors import DecisionError
 from shared.lms.products.sandbox.writer import SandboxDriver
 from tests.service.outbound.bench import VPD, make_person, outbound_bench

@@ -16,7 +16,7 @@ from services.outbound.store.reconciliation import run_store
 from services.outbound.store.to_lms.site_store import DriverStore
 from shared import events
 from shared.config import BridgeConfig
-from shared.contracts.mergers import NumberTable
+from shared.contracts.lms.mergers import NumberTable
 from shared.errors import DecisionError, LmsUnavailableError
 from shared.events import Job
 from shared.lms.products.totara.plugin_accounts import PluginAccountOperations

@@ -9,8 +9,8 @@ from sqlalchemy import text
 from services.outbound.api.counted_holds import describe_upcoming
 from services.outbound.store.reports import report_store, view_store
 from shared import events
-from shared.contracts.issues import IssueKind
-from shared.contracts.suspensions import ApprovalRevocation, UpcomingQuery
+from shared.contracts.attention.issues import IssueKind
+from shared.contracts.lms.suspensions import ApprovalRevocation, UpcomingQuery
 from shared.errors import DecisionError
 from tests.service.outbound.accounts.conftest import count_suspended, make_people
 from tests.service.outbound.bench import VPD, OutboundBench, make_person

@@ -9,9 +9,10 @@ from dataclasses import replace
 from datetime import date, datetime, time, timedelta
 
 from shared.common.clock import LONDON, FixedClock
-from shared.contracts import accounts, approvals, mappings, plan, recalls, reconciliation
-from shared.contracts.common import LIST_ISSUES
-from shared.contracts.people import DECIDE_DUPLICATE, SEARCH_PEOPLE
+from shared.contracts.administration.common import LIST_ISSUES
+from shared.contracts.lms import accounts, approvals, plan, reconciliation
+from shared.contracts.staff.people import DECIDE_DUPLICATE, SEARCH_PEOPLE
+from shared.contracts.training import mappings, recalls
 from shared.network.service_client import RefusedError
 from tests.acceptance.simulated_totara import open_simulated_site
 from tests.service.outbound.nights import world

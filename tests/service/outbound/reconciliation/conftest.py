@@ -19,7 +19,7 @@ from services.outbound.store.reports import report_store
 from shared import events
 from shared.common.clock import FixedClock
 from shared.config import BridgeConfig
-from shared.contracts import reconciliation as contract
+from shared.contracts.lms import reconciliation as contract
 from shared.db.engine import TrustReader, make_engine
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.lms.products.sandbox.writer import SandboxDriver

@@ -8,8 +8,8 @@ from sandbox.lms.operations import Suspend
 from services.outbound.model.changes import Outcome
 from services.outbound.sync.execute import execute
 from shared import events
-from shared.contracts import accounts as accounts_contract
-from shared.contracts import reconciliation as contract
+from shared.contracts.lms import accounts as accounts_contract
+from shared.contracts.lms import reconciliation as contract
 from shared.lms.writer_port import OperationResult
 from shared.network.service_client import RefusedError
 from tests.service.outbound.bench import FEED, VPD

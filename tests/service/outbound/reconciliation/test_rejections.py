@@ -2,7 +2,7 @@
 
 import pytest
 
-from shared.contracts import reconciliation as contract
+from shared.contracts.lms import reconciliation as contract
 from shared.errors import DecisionError
 from tests.service.outbound.decisions import decide
 

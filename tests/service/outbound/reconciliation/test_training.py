@@ -8,7 +8,7 @@ from sqlalchemy import text
 
 from services.outbound.store.reconciliation.run_store import MAX_FAILURES
 from shared import events
-from shared.contracts import reconciliation as contract
+from shared.contracts.lms import reconciliation as contract
 from shared.errors import LmsUnavailableError
 from shared.lms.products.files.writer import FilesDriver
 from shared.lms.products.totara.plugin_writer import TotaraPlugin

@@ -4,7 +4,7 @@ import pytest
 
 from services.outbound.decisions.stages import start_rollback
 from services.outbound.modes.plan import preview_completions
-from shared.contracts.plan import StageRollback
+from shared.contracts.lms.plan import StageRollback
 from tests.service.outbound.to_esr.bench import FERN, ROWAN, VPD, completion_bench
 from tests.support.outbound.esr_decisions import approve
 

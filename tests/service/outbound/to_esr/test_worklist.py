@@ -11,7 +11,7 @@ from services.outbound.store.to_esr import worklist_store
 from services.outbound.to_esr.completions import CompletionFileService
 from shared import events
 from shared.config.trust_profiles import load_profiles
-from shared.contracts.plan import StageRollback
+from shared.contracts.lms.plan import StageRollback
 from tests.service.outbound.to_esr.bench import FERN, LMS, VPD, completion_bench
 from tests.support.outbound.esr_decisions import approve, decide
 

@@ -11,7 +11,7 @@ from services.outbound.store.go_live import plan_store
 from services.outbound.to_esr.completions import CompletionFileService
 from shared import events
 from shared.config.trust_profiles import load_profiles
-from shared.contracts.plan import StageApproval
+from shared.contracts.lms.plan import StageApproval
 from tests.service.outbound.bench import VPD
 from tests.service.outbound.decisions import count_issues, decide
 from tests.service.outbound.to_esr.bench import LMS

@@ -6,7 +6,7 @@ from pathlib import Path
 from esrbridge.documents.codes import advice, as_markdown
 from services.console.web import formatting
 from shared.codes import CompletionCode, ConfirmationCode, LmsCode, MessageCode
-from shared.contracts.confirmation_codes.descriptions import describe_code
+from shared.contracts.completions.confirmation_codes.descriptions import describe_code
 from shared.esr.faults import FileCode, RecordCode
 
 DOCUMENT = Path(__file__).parents[4] / "docs" / "codes.md"

@@ -4,7 +4,7 @@ from datetime import date
 
 import pytest
 
-from services.competency.lms_assignments.history import UnreadPeriod, list_assignments, list_at_end
+from services.competency.reporting.lms_assignments.history import UnreadPeriod, list_assignments, list_at_end
 from tests.support.lms_assignments import make_account, make_assignment
 
 JANUARY, MARCH, APRIL = date(2026, 1, 5), date(2026, 3, 31), date(2026, 4, 1)

@@ -2,11 +2,11 @@
 
 import pytest
 
-from services.competency.compliance.holdings import compute_holdings
-from services.competency.domain import Catalogue, PersonState, decide
-from services.competency.mappings.validation import validate_mappings
-from services.competency.recalls.selection import Criteria, select_records
-from services.competency.translation.history import summarise_history
+from services.competency.training.mappings.validation import validate_mappings
+from services.competency.training.recalls.selection import Criteria, select_records
+from services.competency.training.translation.domain import Catalogue, PersonState, decide
+from services.competency.training.translation.history import summarise_history
+from services.competency.training.translation.holdings import compute_holdings
 from shared.config.mappings import BasisRules
 from tests.support.competency.facts import FIRE_NAME, MAPPED, MOVING_NAME, catalogue, mapped
 from tests.support.competency.rounds import FIRST, SECOND, TODAY, Rounds, row

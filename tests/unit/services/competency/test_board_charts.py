@@ -6,12 +6,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.competency.board.months import StoredMonth, summarise_months
-from services.competency.board.series import Month, MonthFigure, build_series
-from services.competency.board.xmr import analyse_process
-from services.competency.compliance.reporting.figures import Counts, Figures, Group, ReportRules
-from services.competency.compliance.reporting.scope import ComplianceScope
-from services.competency.translation.catalogue import Definition
+from services.competency.reporting.board.months import StoredMonth, summarise_months
+from services.competency.reporting.board.series import Month, MonthFigure, build_series
+from services.competency.reporting.board.xmr import analyse_process
+from services.competency.reporting.statistics.figures import Counts, Figures, Group, ReportRules
+from services.competency.reporting.statistics.scope import ComplianceScope
+from services.competency.training.translation.catalogue import Definition
 from services.console.web.pages.compliance.plot import build_plot
 from shared.config.compliance import ComplianceSettings
 

@@ -8,9 +8,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from sandbox.catalogue import COMPETENCES
-from services.competency.mappings.name_matching import CertificationMatcher, CertificationOption
-from services.competency.mappings.proposal import build_proposal
-from services.competency.translation.catalogue import Catalogue, Definition
+from services.competency.training.mappings.name_matching import CertificationMatcher, CertificationOption
+from services.competency.training.mappings.proposal import build_proposal
+from services.competency.training.translation.catalogue import Catalogue, Definition
 from shared.config.mappings import mappings_from_json
 from shared.events import ListedCertification
 

@@ -5,9 +5,14 @@ from datetime import date, timedelta
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.competency.comparison.compare import ConfirmedCompletion, ElementInFile, compare, identify_competence
-from services.competency.translation.catalogue import Catalogue, Definition
-from services.competency.translation.training_records import Element
+from services.competency.training.full_file_check.compare import (
+    ConfirmedCompletion,
+    ElementInFile,
+    compare,
+    identify_competence,
+)
+from services.competency.training.translation.catalogue import Catalogue, Definition
+from services.competency.training.translation.training_records import Element
 
 FULL = 20260310_00000009
 DAY, UNTIL = date(2026, 3, 3), date(2028, 3, 3)

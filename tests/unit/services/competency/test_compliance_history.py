@@ -5,13 +5,13 @@ from datetime import date, timedelta
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.competency.compliance.holdings import Holding, latest_expiries
-from services.competency.compliance.reporting.expiries import ExpiryTable
-from services.competency.compliance.reporting.history import count_days
-from services.competency.compliance.reporting.scope import Member
-from services.competency.compliance.requirements import Requirement
-from services.competency.compliance.staff import Individual
-from services.competency.compliance.targets import Target
+from services.competency.reporting.requirements.requirements import Requirement
+from services.competency.reporting.requirements.staff import Individual
+from services.competency.reporting.requirements.targets import Target
+from services.competency.reporting.statistics.expiries import ExpiryTable
+from services.competency.reporting.statistics.history import count_days
+from services.competency.reporting.statistics.scope import Member
+from services.competency.training.translation.holdings import Holding, latest_expiries
 from shared.config.compliance import ComplianceSettings
 
 START = date(2026, 1, 1)

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.competency.domain import Catalogue, Decision, Definition, PersonState, decide
+from services.competency.training.translation.domain import Catalogue, Decision, Definition, PersonState, decide
 from shared.config.mappings import DateRules, MappingRow, MappingSet, Renewal
 from shared.facts import Fact, Version
 

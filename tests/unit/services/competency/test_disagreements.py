@@ -5,8 +5,8 @@ from datetime import date
 
 import pytest
 
-from services.competency.renewal.periods import midnight, uk_day
-from services.competency.renewal.totara_expiry import RenewalRules, dates_for_upload
+from services.competency.training.renewal.periods import midnight, uk_day
+from services.competency.training.renewal.totara_expiry import RenewalRules, dates_for_upload
 from tests.support.competency.facts import element
 from tests.support.competency.rounds import FIRST, Rounds, row
 

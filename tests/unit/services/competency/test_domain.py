@@ -10,8 +10,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 from msgspec.structs import replace
 
-from services.competency.decision_events import line_outcome, publish_decision, publish_ended_mirror
-from services.competency.domain import Completion, Decision, decide
+from services.competency.training.derivation.decision_events import line_outcome, publish_decision, publish_ended_mirror
+from services.competency.training.translation.domain import Completion, Decision, decide
 from shared import events
 from shared.accounting import Fate
 from shared.db.unit_of_work import UnitOfWork

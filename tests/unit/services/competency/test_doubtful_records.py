@@ -5,10 +5,10 @@ from datetime import date
 import pytest
 from msgspec.structs import replace
 
-from services.competency.compliance.holdings import compute_holdings
-from services.competency.domain import Catalogue, PersonState, decide
-from services.competency.translation.history import summarise_history
-from services.competency.translation.provenance import NO_PROVENANCE
+from services.competency.training.translation.domain import Catalogue, PersonState, decide
+from services.competency.training.translation.history import summarise_history
+from services.competency.training.translation.holdings import compute_holdings
+from services.competency.training.translation.provenance import NO_PROVENANCE
 from shared.config.mappings import MappingSet
 from shared.events import ListedCertification
 from shared.facts import Version

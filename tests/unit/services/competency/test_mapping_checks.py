@@ -5,10 +5,10 @@ from typing import Any
 
 import pytest
 
-from services.competency.mappings.preview import changed_rows
-from services.competency.mappings.successors import propose_successors
-from services.competency.mappings.validation import MappingFinding, validate_mappings
-from services.competency.translation.catalogue import Catalogue, Definition
+from services.competency.training.mappings.preview import changed_rows
+from services.competency.training.mappings.successors import propose_successors
+from services.competency.training.mappings.validation import MappingFinding, validate_mappings
+from services.competency.training.translation.catalogue import Catalogue, Definition
 from shared.config.mappings import MappingRow, MappingSet, mappings_from_json
 from shared.events import ListedCertification
 

@@ -2,8 +2,8 @@
 
 from datetime import date
 
-from services.competency.board.month_notes import describe_change
-from services.competency.board.series import Month, MonthFigure
+from services.competency.reporting.board.month_notes import describe_change
+from services.competency.reporting.board.series import Month, MonthFigure
 
 
 def make_month(required, *keys):

@@ -6,7 +6,7 @@ from itertools import permutations
 import pytest
 from msgspec.structs import replace
 
-from services.competency.translation.lms_records import REJECTED, find_removal_facts
+from services.competency.training.translation.lms_records import REJECTED, find_removal_facts
 from shared.events import TrainingCopy
 from shared.facts import Version
 from tests.support.competency.facts import MOVING_NAME, completion, element

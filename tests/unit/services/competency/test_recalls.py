@@ -2,12 +2,12 @@
 
 from msgspec.structs import replace
 
-from services.competency.domain import Catalogue, PersonState, decide
-from services.competency.recalls.selection import Criteria, is_still_mapped, select_records
-from services.competency.translation.arrival import keep_arrivals
-from services.competency.translation.provenance import Provenance
-from services.competency.translation.recall_effects import is_caused_by_recall
-from services.competency.translation.recall_marks import NO_MARKS, RecallMark, RecallMarks
+from services.competency.training.recalls.selection import Criteria, is_still_mapped, select_records
+from services.competency.training.translation.arrival import keep_arrivals
+from services.competency.training.translation.domain import Catalogue, PersonState, decide
+from services.competency.training.translation.provenance import Provenance
+from services.competency.training.translation.recall_effects import is_caused_by_recall
+from services.competency.training.translation.recall_marks import NO_MARKS, RecallMark, RecallMarks
 from shared.config.mappings import mappings_from_json
 from tests.support.competency.facts import MAPPED
 from tests.support.competency.rounds import FIRST, SECOND, TODAY, row

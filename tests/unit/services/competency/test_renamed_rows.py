@@ -2,7 +2,7 @@
 
 import pytest
 
-from services.competency.translation.lms_records import NAMED_AS, read_lms_records
+from services.competency.training.translation.lms_records import NAMED_AS, read_lms_records
 from shared.facts import Fact, Version
 
 

@@ -5,15 +5,15 @@ from datetime import date
 import msgspec
 import pytest
 
-from services.competency.compliance.holdings import Holding
-from services.competency.compliance.organisations import Organisation, OrganisationTree
-from services.competency.compliance.requirements import EsrRequirement, Requirements
-from services.competency.compliance.staff import Individual, combine_records, to_staff
-from services.competency.rules.checks import find_warnings, measure_rules
-from services.competency.rules.choices import list_choices
-from services.competency.rules.population import Population
-from services.competency.rules.preview import compare_requirements
-from services.competency.translation.catalogue import Definition
+from services.competency.reporting.requirement_editing.checks import find_warnings, measure_rules
+from services.competency.reporting.requirement_editing.choices import list_choices
+from services.competency.reporting.requirement_editing.population import Population
+from services.competency.reporting.requirement_editing.preview import compare_requirements
+from services.competency.reporting.requirements.organisations import Organisation, OrganisationTree
+from services.competency.reporting.requirements.requirements import EsrRequirement, Requirements
+from services.competency.reporting.requirements.staff import Individual, combine_records, to_staff
+from services.competency.training.translation.catalogue import Definition
+from services.competency.training.translation.holdings import Holding
 from shared.config.compliance import ComplianceSettings
 from shared.config.requirements import requirements_from_yaml
 from shared.errors import DecisionError

@@ -6,12 +6,12 @@ import msgspec
 import pytest
 from msgspec.structs import replace
 
-from services.competency.compliance.holdings import compute_holdings
-from services.competency.domain import PersonState, decide
-from services.competency.translation.history import summarise_history
-from services.competency.translation.lms_records import read_lms_records
-from services.competency.translation.shared_exports import TrainingSource, list_exports
-from services.competency.translation.shared_training import ENTITY, PersonLinks
+from services.competency.training.translation.domain import PersonState, decide
+from services.competency.training.translation.history import summarise_history
+from services.competency.training.translation.holdings import compute_holdings
+from services.competency.training.translation.lms_records import read_lms_records
+from services.competency.training.translation.shared_exports import TrainingSource, list_exports
+from services.competency.training.translation.shared_training import ENTITY, PersonLinks
 from shared.events import TrainingCopy
 from shared.facts import Fact, Version
 from tests.support.competency.facts import (

@@ -5,16 +5,16 @@ from datetime import date, timedelta
 import msgspec
 import pytest
 
-from services.competency.compliance.holdings import Holding
-from services.competency.compliance.requirements import Requirements
-from services.competency.compliance.staff import EVERYONE, Individual
-from services.competency.domain import Decision, Definition
-from services.competency.starters.assessment import StarterAssessor
-from services.competency.starters.selection import Start, select_starts
-from services.competency.starters.views import sort_by_attention, to_starter
-from services.competency.translation.provenance import Provenance
+from services.competency.reporting.requirements.requirements import Requirements
+from services.competency.reporting.requirements.staff import EVERYONE, Individual
+from services.competency.reporting.starters.assessment import StarterAssessor
+from services.competency.reporting.starters.selection import Start, select_starts
+from services.competency.reporting.starters.views import sort_by_attention, to_starter
+from services.competency.training.translation.domain import Decision, Definition
+from services.competency.training.translation.holdings import Holding
+from services.competency.training.translation.provenance import Provenance
 from shared.config.compliance import ComplianceSettings
-from shared.contracts.starters import OtherStart
+from shared.contracts.reporting.starters import OtherStart
 from shared.facts import Version
 
 START, TODAY = date(2026, 2, 2), date(2026, 9, 1)

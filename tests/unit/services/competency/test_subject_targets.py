@@ -4,14 +4,14 @@ from datetime import date
 
 import msgspec
 
-from services.competency.board.months import StoredMonth, summarise_months
-from services.competency.board.pack import build_pack
-from services.competency.compliance.reporting.figures import Counts, Figures, Group, extract_rules, list_subject_titles
-from services.competency.compliance.reporting.scope import ComplianceScope
-from services.competency.compliance.requirements import Requirements
+from services.competency.reporting.board.months import StoredMonth, summarise_months
+from services.competency.reporting.board.pack import build_pack
+from services.competency.reporting.requirements.requirements import Requirements
+from services.competency.reporting.statistics.figures import Counts, Figures, Group, extract_rules, list_subject_titles
+from services.competency.reporting.statistics.scope import ComplianceScope
 from services.console.web.pages.compliance.pack_layout import render_file
 from shared.config.compliance import ComplianceSettings
-from shared.contracts.pack_sheets import list_highlights, tabulate_subjects
+from shared.sheets.pack_sheets import list_highlights, tabulate_subjects
 
 DAY = date(2026, 3, 31)
 RULES = [{"subject": "fire_safety"}, *({"subject": "resuscitation", "level": level} for level in "12")]

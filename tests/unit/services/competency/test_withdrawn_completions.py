@@ -4,7 +4,7 @@ from datetime import date
 
 import pytest
 
-from services.competency.domain import Decision
+from services.competency.training.translation.domain import Decision
 from shared import events
 from tests.support.competency.facts import completion, decide_facts, element, only, published_events, verdicts
 

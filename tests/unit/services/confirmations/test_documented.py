@@ -9,8 +9,8 @@ import yaml
 
 from shared.codes import ConfirmationCode
 from shared.common.metrics.registry import Metrics
-from shared.contracts.confirmation_codes.descriptions import NEXT_STEPS, OUTBOUND_ADVICE, describe_code
-from shared.contracts.confirmation_codes.remedies import Remedy
+from shared.contracts.completions.confirmation_codes.descriptions import NEXT_STEPS, OUTBOUND_ADVICE, describe_code
+from shared.contracts.completions.confirmation_codes.remedies import Remedy
 from shared.esr.faults import FileCode, RecordCode
 
 ROOT = Path(__file__).parents[4]

@@ -6,12 +6,12 @@ from datetime import date
 import pytest
 from openpyxl import Workbook
 
-from shared.contracts.board import ImportedMonth, ImportProblems, refuse_import
-from shared.contracts.compliance import Heading
-from shared.contracts.figure_reader import read_rows
-from shared.contracts.figures_sheet import build_sheet
+from shared.contracts.reporting.board import ImportedMonth, ImportProblems, refuse_import
+from shared.contracts.reporting.compliance import Heading
 from shared.errors import DecisionError
 from shared.formats.spreadsheets import write_xlsx
+from shared.sheets.figure_reader import read_rows
+from shared.sheets.figures_sheet import build_sheet
 
 
 def read(content):

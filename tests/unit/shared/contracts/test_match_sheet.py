@@ -2,8 +2,8 @@
 
 import pytest
 
-from shared.contracts.match_sheet import read_decisions
 from shared.errors import DecisionError
+from shared.sheets.match_sheet import read_decisions
 
 HEADINGS = "Person ID,LMS ID,Decision\n"
 

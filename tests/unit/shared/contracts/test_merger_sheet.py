@@ -1,8 +1,8 @@
 import pytest
 
-from shared.contracts.merger_sheet import read_pairs
-from shared.contracts.mergers import NumberPair
+from shared.contracts.lms.mergers import NumberPair
 from shared.errors import DecisionError
+from shared.sheets.merger_sheet import read_pairs
 
 
 @pytest.mark.parametrize(

@@ -4,8 +4,8 @@ import msgspec
 import pytest
 
 from shared.accounting import Fate, LineFate, to_ranges
-from shared.contracts import outcomes
-from shared.contracts.outcomes import Outcomes
+from shared.contracts.feeds import outcomes
+from shared.contracts.feeds.outcomes import Outcomes
 
 LINE_OUTCOMES = [
     LineFate(1, Fate.APPLIED, 1),

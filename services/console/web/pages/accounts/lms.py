@@ -11,8 +11,10 @@ from services.console.web.page_helpers import (
     submit_action,
 )
 from shared.config import TrustConfig
-from shared.contracts import accounts, common, outbound
-from shared.contracts.issues import IssueKind
+from shared.contracts.administration import common
+from shared.contracts.attention.issues import IssueKind
+from shared.contracts.completions import outbound
+from shared.contracts.lms import accounts
 from shared.contracts.rights import Right
 
 SUCCESS_MESSAGE: Final = "The LMS connection is being retried. Refresh this page in a minute to see the result."

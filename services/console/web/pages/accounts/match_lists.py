@@ -16,10 +16,11 @@ from services.console.web.page_helpers import (
     form_reason,
     read_confirmation,
 )
-from shared.contracts import accounts, match_sheet
+from shared.contracts.lms import accounts
 from shared.contracts.rights import Right
 from shared.errors import DecisionError
 from shared.network.service_client import RefusedError
+from shared.sheets import match_sheet
 
 PAGE_SIZE: Final = 200
 

@@ -19,10 +19,10 @@ from services.console.web.page_helpers import (
 )
 from services.console.web.pages.accounts import match_lists
 from services.console.web.pages.accounts.questions import Question, fetch_questions, submit_answers
-from shared.contracts import accounts
-from shared.contracts.accounts import OpenMatch, StoredDecision
-from shared.contracts.people import SEARCH_PEOPLE
+from shared.contracts.lms import accounts
+from shared.contracts.lms.accounts import OpenMatch, StoredDecision
 from shared.contracts.rights import Right
+from shared.contracts.staff.people import SEARCH_PEOPLE
 from shared.network.service_client import RefusedError
 
 MASK: Final = "***"

@@ -7,8 +7,8 @@ from starlette.responses import Response
 
 from services.console.web.context import PageRequest
 from services.console.web.page_helpers import Render, fetch_optional, fetch_visible, load_person_hasher, submit_action
-from shared.contracts import accounts
-from shared.contracts.accounts import HOW_TO_CONFIRM_IN_BULK, MATCH_REASONS, OpenMatch, PersonDecision
+from shared.contracts.lms import accounts
+from shared.contracts.lms.accounts import HOW_TO_CONFIRM_IN_BULK, MATCH_REASONS, OpenMatch, PersonDecision
 
 _ALTERNATIVES: Final = {"second-account": "Keep the present account", "doubtful-link": "Undo the link"}
 _HOW_TO_CONFIRM: Final = "open that person from this list, and confirm the link on their page"

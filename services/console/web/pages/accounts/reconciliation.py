@@ -12,7 +12,7 @@ from services.console.web.page_helpers import (
     parse_number,
     submit_action,
 )
-from shared.contracts import reconciliation as contract
+from shared.contracts.lms import reconciliation as contract
 from shared.contracts.rights import Right
 
 PAGE_SIZE: Final = 50

@@ -10,7 +10,7 @@ from services.console.web.page_helpers import (
     form_field,
     form_reason,
 )
-from shared.contracts import approvals
+from shared.contracts.lms import approvals
 from shared.network.service_client import RefusedError
 
 Problem = tuple[int, tuple[str, str]]

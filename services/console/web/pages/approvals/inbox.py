@@ -11,9 +11,12 @@ from services.console.web.pages.accounts import questions
 from services.console.web.pages.approvals.holds import fetch_hold, send_decisions
 from services.console.web.pages.approvals.waiting import MAX_ROWS_SHOWN, collect_waiting
 from services.console.web.pages.files import decisions as file_decisions
-from shared.contracts import accounts, approvals, ingest, mappings, plan, requirements, suspensions, withdrawals
 from shared.contracts.choices import DEFAULT_UPCOMING_DAYS
+from shared.contracts.feeds import ingest
+from shared.contracts.lms import accounts, approvals, plan, suspensions, withdrawals
+from shared.contracts.reporting import requirements
 from shared.contracts.rights import Right
+from shared.contracts.training import mappings
 
 MAX_HISTORY_ROWS: Final = 10
 PAGE_SIZE: Final = 100

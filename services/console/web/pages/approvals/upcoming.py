@@ -12,7 +12,7 @@ from services.console.web.page_helpers import (
     form_field,
     submit_action,
 )
-from shared.contracts import approvals, suspensions
+from shared.contracts.lms import approvals, suspensions
 from shared.contracts.rights import Right
 
 PEOPLE_PER_PAGE: Final = 100

@@ -9,8 +9,11 @@ from services.console.web.context import PageRequest
 from services.console.web.page_helpers import fetch_optional
 from services.console.web.pages.accounts.questions import Question, fetch_questions
 from services.console.web.pages.approvals.holds import fetch_hold
-from shared.contracts import approvals, ingest, mappings, plan, recalls, requirements
-from shared.contracts.issues import Issue, IssueKind
+from shared.contracts.attention.issues import Issue, IssueKind
+from shared.contracts.feeds import ingest
+from shared.contracts.lms import approvals, plan
+from shared.contracts.reporting import requirements
+from shared.contracts.training import mappings, recalls
 
 MAX_ROWS_SHOWN: Final = 20
 MAX_HELD_FILES: Final = 1000

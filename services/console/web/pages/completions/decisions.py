@@ -6,9 +6,9 @@ from services.console.web.context import PageRequest
 from services.console.web.page_helpers import (
     fetch_optional,
 )
-from shared.contracts import accounts
-from shared.contracts.accounts import StoredDecision
-from shared.contracts.confirmations import CompletionHistory
+from shared.contracts.completions.confirmations import CompletionHistory
+from shared.contracts.lms import accounts
+from shared.contracts.lms.accounts import StoredDecision
 
 MAX_REFERENCES: Final = 5
 

@@ -10,7 +10,7 @@ from services.console.web.page_helpers import (
     fetch_optional,
     form_field,
 )
-from shared.contracts import confirmations, outbound
+from shared.contracts.completions import confirmations, outbound
 from shared.contracts.operation import Operation
 from shared.network.service_client import RefusedError
 

@@ -19,9 +19,9 @@ from services.console.web.page_helpers import (
 )
 from services.console.web.pages.completions import lists, texts
 from services.console.web.pages.completions.decisions import available_decisions, fetch_decisions
-from shared.contracts import confirmations, outbound
-from shared.contracts.people import SEARCH_PEOPLE
+from shared.contracts.completions import confirmations, outbound
 from shared.contracts.rights import Right
+from shared.contracts.staff.people import SEARCH_PEOPLE
 from shared.network.service_client import RefusedError
 
 HISTORY_PERIOD: Final = timedelta(days=30)

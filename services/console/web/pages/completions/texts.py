@@ -4,7 +4,7 @@ from starlette.responses import Response
 
 from services.console.web.context import PageError, PageRequest
 from services.console.web.page_helpers import fetch, form_reason
-from shared.contracts import confirmations
+from shared.contracts.completions import confirmations
 from shared.network.service_client import RefusedError
 
 

@@ -23,10 +23,10 @@ from services.console.web.pages.compliance.query import (
     join_organisations,
     parse_query,
 )
-from shared.contracts import board, compliance
-from shared.contracts.pack_sheets import name_row
+from shared.contracts.reporting import board, compliance
 from shared.contracts.rights import Right
 from shared.formats.spreadsheets import Sheet
+from shared.sheets.pack_sheets import name_row
 
 VISIBLE_BARS: Final = 15
 """The number of bars that fit on one printed sheet. The page says so if there are more, and links to all of them."""

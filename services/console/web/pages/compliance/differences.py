@@ -18,7 +18,7 @@ from services.console.web.pages.compliance.query import (
     parse_query,
 )
 from shared.contracts.choices import MAX_COMPLIANCE_ROWS
-from shared.contracts.lms_comparison import CAUSES, COMPARE_WITH_LMS, LmsComparison, build_sheets
+from shared.contracts.reporting.lms_comparison import CAUSES, COMPARE_WITH_LMS, LmsComparison, build_sheets
 from shared.contracts.rights import Right
 
 

@@ -7,7 +7,7 @@ from starlette.responses import Response
 
 from services.console.web.context import PageRequest
 from services.console.web.downloads import table_response
-from shared.contracts.compliance import ComplianceReport, ReportedPerson
+from shared.contracts.reporting.compliance import ComplianceReport, ReportedPerson
 from shared.formats.spreadsheets import Sheet
 
 PERSON_HEADINGS: Final = ("Name", "Employee number", "Person ID", "Organisation", "Staff group", "Position")

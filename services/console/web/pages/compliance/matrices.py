@@ -22,10 +22,10 @@ from services.console.web.pages.compliance.query import (
     get_target,
     parse_query,
 )
-from shared.contracts import compliance
 from shared.contracts.choices import MAX_COMPLIANCE_ROWS
-from shared.contracts.pack_sheets import name_row
+from shared.contracts.reporting import compliance
 from shared.formats.spreadsheets import Sheet
+from shared.sheets.pack_sheets import name_row
 
 GROUP_PAGE_SIZE: Final = 100
 ROW_KINDS: Final = {by: GROUPINGS[by] for by in ("organisation", "division", "staff-group")}

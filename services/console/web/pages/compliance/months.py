@@ -9,8 +9,8 @@ from starlette.responses import Response
 
 from services.console.web.context import PageError, PageRequest
 from services.console.web.page_helpers import fetch, form_field, submit_action
-from shared.contracts import months as contract
-from shared.contracts.board import EARLIEST_MONTH
+from shared.contracts.reporting import months as contract
+from shared.contracts.reporting.board import EARLIEST_MONTH
 
 STATES: Final = {state: words.capitalize() for state, words in contract.STATES.items()}
 

@@ -14,8 +14,9 @@ from services.console.web.page_helpers import fetch, fetch_optional, form_field,
 from services.console.web.pages.compliance import pack_layout
 from services.console.web.pages.compliance.query import ComplianceQuery, fetch_compliance, parse_query
 from shared.common.clock import format_day
-from shared.contracts import board, figure_reader, figures_sheet, pack_sheets
+from shared.contracts.reporting import board
 from shared.errors import DecisionError
+from shared.sheets import figure_reader, figures_sheet, pack_sheets
 
 
 async def show(context: PageRequest) -> Response:

@@ -5,9 +5,9 @@ from typing import Any, Final
 from services.console.web.pages.compliance.plot import build_plot
 from services.console.web.templates import WEB_DIR, create_environment
 from shared.common.percentages import count_shortfall
-from shared.contracts import pack_sheets as sheets
-from shared.contracts.board import BoardPack
+from shared.contracts.reporting.board import BoardPack
 from shared.formats.spreadsheets import Sheet
+from shared.sheets import pack_sheets as sheets
 
 LARGE_CHART: Final = (720, 250)
 SMALL_CHART: Final = (380, 170)

@@ -17,8 +17,8 @@ from services.console.web.pages.compliance.query import (
     fetch_compliance,
     parse_query,
 )
-from shared.contracts import compliance
 from shared.contracts.choices import MAX_COMPLIANCE_ROWS
+from shared.contracts.reporting import compliance
 from shared.contracts.rights import Right
 from shared.formats.spreadsheets import Sheet
 

@@ -7,8 +7,8 @@ from datetime import date
 from itertools import pairwise
 from typing import Final, NamedTuple
 
-from shared.contracts.board import ChartPoint, ChartSeries
-from shared.contracts.pack_sheets import describe_limits
+from shared.contracts.reporting.board import ChartPoint, ChartSeries
+from shared.sheets.pack_sheets import describe_limits
 
 LEFT: Final = 44
 RIGHT: Final = 12

@@ -11,8 +11,8 @@ from services.console.web.page_helpers import (
     parse_number,
 )
 from shared.contracts.choices import MAX_COMPLIANCE_ROWS
-from shared.contracts.compliance import ComplianceReport, ComplianceRow
 from shared.contracts.operation import Operation
+from shared.contracts.reporting.compliance import ComplianceReport, ComplianceRow
 from shared.contracts.rights import Right
 
 Report = TypeVar("Report", bound=ComplianceReport)

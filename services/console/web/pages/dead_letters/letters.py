@@ -27,11 +27,11 @@ from services.console.web.page_helpers import (
 from services.console.web.pages.dead_letters.explanation import Explanation, explain_record
 from shared.codes import LmsCode
 from shared.common.clock import LONDON
-from shared.contracts import dead_letters as contract
-from shared.contracts import people
+from shared.contracts.administration import dead_letters as contract
 from shared.contracts.choices import DeadLetterState
 from shared.contracts.operation import AnyOperation, Audit
 from shared.contracts.rights import Right
+from shared.contracts.staff import people
 from shared.formats.parsing.dates import parse_datetime
 from shared.network.service_client import RefusedError, ServiceError
 

@@ -14,7 +14,7 @@ from services.console.runs.views import get_operation, list_items, list_operatio
 from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.page_helpers import REASON_REQUIRED_MESSAGE, form_reason, run_own_action
 from services.console.web.pages.dead_letters import letters as dead_letter_pages
-from shared.contracts import dead_letter_runs as contract
+from shared.contracts.administration import dead_letter_runs as contract
 from shared.contracts.operation import AnyOperation
 from shared.contracts.rights import Right
 

@@ -23,7 +23,7 @@ from services.console.web.pages.overview.night_summary import (
     date_in_file_name,
     file_cursor,
 )
-from shared.contracts import ingest
+from shared.contracts.feeds import ingest
 from shared.contracts.operation import Operation
 from shared.contracts.rights import Right
 from shared.network.service_client import NotFoundError, RefusedError, ServiceError

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from shared.contracts.ingest import FileDetail
+from shared.contracts.feeds.ingest import FileDetail
 
 RELEASE_LABELS: Final = {
     "F006": "Release it: data in the missing file will be lost until ESR sends it again",

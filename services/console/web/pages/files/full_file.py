@@ -9,7 +9,7 @@ from services.console.web.page_helpers import (
     fetch_optional,
     submit_action,
 )
-from shared.contracts import ingest
+from shared.contracts.feeds import ingest
 from shared.contracts.rights import Right
 
 SUCCESS_MESSAGE: Final = (

@@ -12,7 +12,7 @@ from services.console.web.page_helpers import (
     form_reason,
     record_action,
 )
-from shared.contracts import ingest
+from shared.contracts.feeds import ingest
 from shared.contracts.rights import Right
 from shared.network.service_client import RefusedError, ServiceError
 

@@ -16,9 +16,9 @@ from services.console.web.page_helpers import (
     parse_number,
     submit_action,
 )
-from shared.contracts import plan as contract
 from shared.contracts.base import MAX_BIGINT
 from shared.contracts.choices import PlanStage
+from shared.contracts.lms import plan as contract
 from shared.contracts.rights import Right
 from shared.formats.spreadsheets import XLSX_MEDIA_TYPE
 from shared.network.service_client import RefusedError

@@ -12,9 +12,13 @@ from services.console.web.context import Page, PageRequest
 from services.console.web.page_helpers import fetch, submit_action
 from services.console.web.pages.go_live.tasks import Progress, list_tasks, list_unwritten
 from shared.config.requirements import requirements_from_json
-from shared.contracts import connections, mappings, people, plan, requirements
-from shared.contracts.issues import IssueKind
+from shared.contracts.administration import connections
+from shared.contracts.attention.issues import IssueKind
+from shared.contracts.lms import plan
+from shared.contracts.reporting import requirements
 from shared.contracts.rights import Right
+from shared.contracts.staff import people
+from shared.contracts.training import mappings
 
 SUCCESS_MESSAGES: Final = {
     "live": "The trust is live.",

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 from typing import Final, Literal
 
 from shared.common.counts import format_count
-from shared.contracts.plan import STAGE_LABELS, PlanStatus, StageStatus
+from shared.contracts.lms.plan import STAGE_LABELS, PlanStatus, StageStatus
 
 TaskState = Literal["Completed", "In progress", "Not started", "Cannot start yet", "Needs attention"]
 

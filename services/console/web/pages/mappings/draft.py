@@ -31,7 +31,7 @@ from shared.config.mappings import (
     mappings_to_json,
     mappings_to_yaml,
 )
-from shared.contracts import mappings
+from shared.contracts.training import mappings
 from shared.errors import DecisionError
 from shared.network.service_client import RefusedError
 

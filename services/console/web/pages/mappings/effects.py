@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 
 from shared.common.counts import format_count
-from shared.contracts.mappings import PreviewTotals
+from shared.contracts.training.mappings import PreviewTotals
 
 
 def describe_effects(people: Mapping[str, PreviewTotals]) -> str:

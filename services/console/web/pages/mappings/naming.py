@@ -9,7 +9,7 @@ from services.console.web.context import PageRequest
 from services.console.web.page_helpers import (
     fetch_optional,
 )
-from shared.contracts import mappings
+from shared.contracts.training import mappings
 from shared.formats.cstf import format_competence_name
 
 Choice = tuple[str, str]

@@ -16,7 +16,7 @@ from services.console.web.page_helpers import (
 from services.console.web.pages.mappings.draft import fetch_current, save_draft
 from services.console.web.pages.mappings.naming import Choice, choices
 from shared.config.mappings import MappingRow, mappings_from_json, mappings_to_json
-from shared.contracts import mappings
+from shared.contracts.training import mappings
 from shared.network.service_client import RefusedError
 
 Problem = tuple[str, str]

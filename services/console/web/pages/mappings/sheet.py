@@ -10,7 +10,7 @@ from services.console.web.form_dates import DATE_FORMAT_MESSAGE, parse_form_date
 from services.console.web.pages.mappings.naming import DisplayNames, certification_label, choices
 from shared.codes import LmsCode
 from shared.config.mappings import MappingRow, MappingSet
-from shared.contracts.mappings import ProposedMapping
+from shared.contracts.training.mappings import ProposedMapping
 from shared.formats.parsing.cell_errors import CELL_ERROR, restore_whole_number
 from shared.formats.parsing.dates import MonthFirstDetector
 from shared.formats.parsing.headings import Heading, Headings

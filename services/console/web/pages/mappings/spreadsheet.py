@@ -19,7 +19,7 @@ from services.console.web.pages.mappings import sheet
 from services.console.web.pages.mappings.draft import fetch_current, save_draft
 from services.console.web.pages.mappings.naming import choices, fetch_names
 from shared.config.mappings import mappings_from_json, mappings_to_json
-from shared.contracts.mappings import GET_PROPOSAL
+from shared.contracts.training.mappings import GET_PROPOSAL
 from shared.formats.spreadsheets import Sheet
 from shared.network.service_client import RefusedError
 

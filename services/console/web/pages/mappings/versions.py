@@ -27,9 +27,9 @@ from services.console.web.pages.mappings.lines import table_rows, without_mappin
 from services.console.web.pages.mappings.naming import fetch_names
 from shared.common.json_types import Json
 from shared.config.mappings import MappingRow, mappings_from_json, mappings_to_yaml
-from shared.contracts import mappings
 from shared.contracts.operation import AnyOperation
 from shared.contracts.rights import Right
+from shared.contracts.training import mappings
 from shared.network.service_client import RefusedError
 
 MAX_UNMAPPED_SHOWN: Final = 20

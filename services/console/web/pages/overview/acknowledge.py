@@ -7,8 +7,8 @@ from starlette.responses import RedirectResponse, Response
 from services.console.issues import acknowledgements
 from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.page_helpers import REASON_REQUIRED_MESSAGE, form_reason, parse_number, run_own_action
-from shared.contracts.console import ACKNOWLEDGE_ISSUE, UNACKNOWLEDGE_ISSUE
-from shared.contracts.issues import ACCEPTABLE_KINDS, IssueKind
+from shared.contracts.administration.console import ACKNOWLEDGE_ISSUE, UNACKNOWLEDGE_ISSUE
+from shared.contracts.attention.issues import ACCEPTABLE_KINDS, IssueKind
 from shared.contracts.rights import Right
 from shared.errors import DecisionError
 

@@ -14,10 +14,10 @@ from typing import Final, Literal
 from services.console.issues.acknowledgements import Acknowledgement
 from services.console.web import formatting
 from shared.common.clock import LONDON
-from shared.contracts.accounts import GuardDay, LmsStatus, OpenMatch
-from shared.contracts.confirmations import NightTotals, RefusalGroup
-from shared.contracts.ingest import FileSummary
-from shared.contracts.issues import Issue, IssueKind
+from shared.contracts.attention.issues import Issue, IssueKind
+from shared.contracts.completions.confirmations import NightTotals, RefusalGroup
+from shared.contracts.feeds.ingest import FileSummary
+from shared.contracts.lms.accounts import GuardDay, LmsStatus, OpenMatch
 
 State = Literal["act", "wait", "good"]
 

@@ -13,8 +13,8 @@ from services.console.web.page_helpers import (
     form_reason,
     record_action,
 )
-from shared.contracts import common
-from shared.contracts.console import START_FULL_RESYNC
+from shared.contracts.administration import common
+from shared.contracts.administration.console import START_FULL_RESYNC
 from shared.contracts.rights import Right
 from shared.network.service_client import ServiceError
 

@@ -27,8 +27,10 @@ from services.console.web.pages.overview.night_summary import (
     worst_state,
 )
 from shared.config import TrustConfig
-from shared.contracts import accounts, confirmations, ingest
-from shared.contracts.issues import URGENT_KINDS, Issue
+from shared.contracts.attention.issues import URGENT_KINDS, Issue
+from shared.contracts.completions import confirmations
+from shared.contracts.feeds import ingest
+from shared.contracts.lms import accounts
 from shared.contracts.rights import Right
 from shared.network.service_client import ServiceError
 

@@ -18,8 +18,8 @@ from services.console.web.page_helpers import (
     load_person_hasher,
     read_confirmation,
 )
-from shared.contracts import people
 from shared.contracts.rights import Right
+from shared.contracts.staff import people
 from shared.network.service_client import RefusedError
 
 PAGE_SIZE: Final = 50

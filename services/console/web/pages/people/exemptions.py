@@ -17,8 +17,8 @@ from services.console.web.page_helpers import (
     record_action,
 )
 from services.console.web.pages.people.training import fetch_profile
-from shared.contracts import exemptions as contract
 from shared.contracts.base import MAX_BIGINT
+from shared.contracts.reporting import exemptions as contract
 from shared.contracts.rights import Right
 from shared.network.service_client import RefusedError
 

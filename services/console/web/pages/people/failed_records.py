@@ -11,7 +11,7 @@ from services.console.schema import LETTERS, STAFF
 from services.console.search_hashes import hash_staff_number
 from services.console.web.pages.people.reasons import FailedRecord
 from shared.common.number_references import list_spellings
-from shared.contracts.people import PersonProfile
+from shared.contracts.staff.people import PersonProfile
 
 MAX_FAILED_RECORDS: Final = 100
 

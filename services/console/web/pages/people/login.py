@@ -6,8 +6,8 @@ from typing import Final
 from services.console.web.formatting import format_date
 from services.console.web.pages.people import notes
 from services.console.web.pages.people.notes import Fix, Note
-from shared.contracts.people import PersonProfile
-from shared.contracts.training_record import Deliveries, LearnerAccount
+from shared.contracts.reporting.training_record import Deliveries, LearnerAccount
+from shared.contracts.staff.people import PersonProfile
 
 _DIFFERENCES: Final = {
     "account-missing": "The last check of the LMS did not find their account.",

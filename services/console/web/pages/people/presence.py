@@ -7,7 +7,7 @@ from services.console.web.formatting import explain_completion_code
 from services.console.web.pages.people import notes
 from services.console.web.pages.people.login import Login, explain_wait
 from services.console.web.pages.people.notes import Fix, Note
-from shared.contracts.training_record import Deliveries, DeliveryStatus, RecordDecision, Training
+from shared.contracts.reporting.training_record import Deliveries, DeliveryStatus, RecordDecision, Training
 from shared.events import ConflictCode
 
 

@@ -10,7 +10,7 @@ from services.console.web.pages.people import notes
 from services.console.web.pages.people.login import Login
 from services.console.web.pages.people.notes import Fix, Note
 from services.console.web.pages.people.presence import NO, YES, Presence, find_in_esr, find_in_lms
-from shared.contracts.training_record import Deliveries, SubjectRow, Training, TrainingRecord
+from shared.contracts.reporting.training_record import Deliveries, SubjectRow, Training, TrainingRecord
 
 _ORIGINS: Final = {"esr": "ESR", "lms": "LMS", "transfer": "Earlier employer", "other_record": "Linked record"}
 

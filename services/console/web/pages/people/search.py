@@ -6,7 +6,7 @@ from starlette.responses import Response
 
 from services.console.web.context import PageRequest
 from services.console.web.page_helpers import fetch, form_field, load_person_hasher, record_action
-from shared.contracts import people
+from shared.contracts.staff import people
 
 MAX_RESULTS: Final = 30
 TEXT_REQUIRED_MESSAGE: Final = "Enter a name, an email address or a number"

@@ -13,9 +13,10 @@ from services.console.web.pages.people.failed_records import load_failed_records
 from services.console.web.pages.people.login import Login, explain_login
 from services.console.web.pages.people.notes import Note
 from services.console.web.pages.people.reasons import Evidence, build_lines
-from shared.contracts import people, training_record
-from shared.contracts.people import PersonProfile
+from shared.contracts.reporting import training_record
 from shared.contracts.rights import Right
+from shared.contracts.staff import people
+from shared.contracts.staff.people import PersonProfile
 
 MAX_ID_LENGTH: Final = 255
 

@@ -19,10 +19,10 @@ from services.console.web.page_helpers import (
     run_own_action,
 )
 from services.console.web.pages.people import search
-from shared.contracts import erasure as contract
-from shared.contracts import people
-from shared.contracts.erasure import ErasureReport
-from shared.contracts.people import PersonProfile
+from shared.contracts.staff import erasure as contract
+from shared.contracts.staff import people
+from shared.contracts.staff.erasure import ErasureReport
+from shared.contracts.staff.people import PersonProfile
 from shared.errors import DecisionError
 from shared.formats.names import split_name
 from shared.network.service_client import NotFoundError, ServiceError

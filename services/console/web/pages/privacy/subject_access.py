@@ -14,8 +14,8 @@ from services.console.web.page_helpers import (
     load_person_hasher,
 )
 from services.console.web.pages.privacy.export_summary import summarise_for_person
-from shared.contracts.people import SEARCH_PEOPLE
 from shared.contracts.rights import Right
+from shared.contracts.staff.people import SEARCH_PEOPLE
 from shared.network.service_client import NotFoundError, ServiceError
 
 MAX_ID_LENGTH: Final = 60

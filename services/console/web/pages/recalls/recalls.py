@@ -18,10 +18,10 @@ from services.console.web.page_helpers import (
     parse_number,
     submit_action,
 )
-from shared.contracts import mappings
-from shared.contracts import recalls as contract
-from shared.contracts.recall_sheet import build_sheet
+from shared.contracts.training import mappings
+from shared.contracts.training import recalls as contract
 from shared.network.service_client import RefusedError
+from shared.sheets.recall_sheet import build_sheet
 
 PAGE_SIZE: Final = 100
 MAX_NAME_LENGTH: Final = 700

@@ -10,7 +10,7 @@ from services.console.web.page_helpers import call_action, fetch, form_field, pa
 from shared.common.json_types import Json
 from shared.config.compliance import RequirementSet
 from shared.config.requirements import requirements_from_json
-from shared.contracts import requirements as contract
+from shared.contracts.reporting import requirements as contract
 from shared.network.service_client import RefusedError
 
 NEW: Final = "new"

@@ -17,7 +17,7 @@ from services.console.web.pages.requirements.draft import (
 )
 from shared.common.json_types import Json
 from shared.config.compliance import RequirementSet
-from shared.contracts import requirements as contract
+from shared.contracts.reporting import requirements as contract
 from shared.formats.cstf import SUBJECT_TITLES
 
 

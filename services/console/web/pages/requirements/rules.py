@@ -18,7 +18,7 @@ from services.console.web.pages.requirements.draft import (
 )
 from shared.common.json_types import Json
 from shared.config.compliance import AUDIENCE_FIELDS
-from shared.contracts import requirements as contract
+from shared.contracts.reporting import requirements as contract
 
 AUDIENCE_LABELS: Final = {
     "staff_groups": "Staff groups",

@@ -23,8 +23,8 @@ from services.console.web.pages.requirements.draft import FormError, fetch_edita
 from shared.common.json_types import Json
 from shared.config.compliance import AUDIENCE_FIELDS, ComplianceRule, EsrRequirements, RequirementSet
 from shared.config.requirements import requirements_from_json
-from shared.contracts import requirements as contract
 from shared.contracts.operation import AnyOperation
+from shared.contracts.reporting import requirements as contract
 from shared.contracts.rights import Right
 from shared.network.service_client import RefusedError
 

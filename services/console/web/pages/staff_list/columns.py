@@ -4,7 +4,7 @@ from starlette.responses import Response
 
 from services.console.web.context import PageRequest
 from services.console.web.page_helpers import call_action, submit_action
-from shared.contracts import staff_list
+from shared.contracts.feeds import staff_list
 from shared.esr.reports.columns import LEVELS, STAFF_LIST
 from shared.network.service_client import RefusedError
 

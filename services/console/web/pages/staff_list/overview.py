@@ -9,11 +9,12 @@ from services.console.web.downloads import table_response
 from services.console.web.page_helpers import fetch, fetch_optional
 from services.console.web.pages.files.arrivals import FileView
 from services.console.web.pages.staff_list import columns
-from shared.contracts import posts, staff_list
 from shared.contracts.choices import MAX_ROWS
-from shared.contracts.post_coverage_sheet import list_sections
+from shared.contracts.feeds import staff_list
 from shared.contracts.rights import Right
+from shared.contracts.staff import posts
 from shared.esr.reports.columns import STAFF_LIST
+from shared.sheets.post_coverage_sheet import list_sections
 
 SHOWN_ROWS: Final = 20
 SUCCESS_MESSAGES: Final = {"hand-in": "The file has been uploaded.", "columns": "The columns have been saved."}

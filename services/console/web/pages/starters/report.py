@@ -10,12 +10,12 @@ from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.downloads import table_response
 from services.console.web.form_dates import DATE_FORMAT_MESSAGE, parse_form_date
 from services.console.web.page_helpers import audit_as, load_person_hasher, parse_number, record_action
-from shared.contracts import starters as contract
-from shared.contracts import starters_sheet
 from shared.contracts.choices import MAX_COMPLIANCE_ROWS
+from shared.contracts.reporting import starters as contract
+from shared.contracts.reporting.starters import StartersQuery, StartersReport, resolve_period
 from shared.contracts.rights import Right
-from shared.contracts.starters import StartersQuery, StartersReport, resolve_period
 from shared.network.service_client import NotFoundError, ServiceError
+from shared.sheets import starters_sheet
 
 PAGE_SIZE: Final = 10
 MAX_UNDATED: Final = 50

@@ -7,8 +7,8 @@ from starlette.responses import Response
 from services.console.web.context import Page, PageRequest
 from services.console.web.downloads import table_response
 from services.console.web.page_helpers import fetch, form_field, submit_action
-from shared.contracts.outbound import CLOSE_WORKLIST_ENTRY, LIST_WORKLIST
-from shared.contracts.worklist_sheet import build_sheet, fetch_all
+from shared.contracts.completions.outbound import CLOSE_WORKLIST_ENTRY, LIST_WORKLIST
+from shared.sheets.worklist_sheet import build_sheet, fetch_all
 
 PAGE_SIZE: Final = 50
 MAX_REFERENCE_LENGTH: Final = 50

@@ -13,8 +13,8 @@ from hypothesis import strategies as st
 from sandbox.totara.certifications.rules import METHODS, RenewalTerms, calculate_renewal
 from sandbox.totara.certifications.upload_file import UploadSettings
 from sandbox.totara.site import SandboxTotara
-from services.competency.renewal.periods import midnight, to_utc
-from services.competency.renewal.predict import (
+from services.competency.training.renewal.periods import midnight, to_utc
+from services.competency.training.renewal.predict import (
     TotaraCertificationState,
     UploadAction,
     UploadRow,
@@ -22,7 +22,7 @@ from services.competency.renewal.predict import (
     after_learner,
     after_upload,
 )
-from services.competency.renewal.totara_expiry import RenewalRules, calculate_dates
+from services.competency.training.renewal.totara_expiry import RenewalRules, calculate_dates
 
 LONDON = ZoneInfo("Europe/London")
 METHOD = st.sampled_from(["completion", "expiry", "fixed"])

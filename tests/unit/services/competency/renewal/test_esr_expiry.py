@@ -6,14 +6,14 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.competency.renewal.esr_expiry import (
+from services.competency.training.renewal.esr_expiry import (
     DayRule,
     ExpiryRules,
     expiry_from_esr,
     expiry_from_lms,
     expiry_from_local_period,
 )
-from services.competency.renewal.periods import MonthRule, Period, PeriodUnit
+from services.competency.training.renewal.periods import MonthRule, Period, PeriodUnit
 
 
 def test_expiry_from_esr_names_the_definition() -> None:

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.competency.renewal.periods import (
+from services.competency.training.renewal.periods import (
     MonthRule,
     Period,
     PeriodUnit,

@@ -7,8 +7,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.competency.renewal.periods import Period, PeriodUnit, midnight, to_utc
-from services.competency.renewal.predict import (
+from services.competency.training.renewal.periods import Period, PeriodUnit, midnight, to_utc
+from services.competency.training.renewal.predict import (
     HourlyTransition,
     TotaraCertificationState,
     TotaraStatus,
@@ -20,7 +20,7 @@ from services.competency.renewal.predict import (
     after_upload,
     predict_state,
 )
-from services.competency.renewal.totara_expiry import RenewalMethod, RenewalRules
+from services.competency.training.renewal.totara_expiry import RenewalMethod, RenewalRules
 
 COMPLETION = RenewalRules.parse("completion", "1 year", "1 month")
 EXPIRY = RenewalRules.parse("expiry", "1 year", "1 month")

@@ -7,9 +7,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.competency.renewal.esr_expiry import Expiry, expiry_from_esr
-from services.competency.renewal.periods import midnight, to_utc
-from services.competency.renewal.predict import (
+from services.competency.training.renewal.esr_expiry import Expiry, expiry_from_esr
+from services.competency.training.renewal.periods import midnight, to_utc
+from services.competency.training.renewal.predict import (
     TotaraCertificationState,
     TotaraStatus,
     UploadAction,
@@ -18,13 +18,13 @@ from services.competency.renewal.predict import (
     after_upload,
     predict_state,
 )
-from services.competency.renewal.renewal_warnings import (
+from services.competency.training.renewal.renewal_warnings import (
     WITHHOLD_CODES,
     RenewalCode,
     RenewalWarning,
     upload_warnings,
 )
-from services.competency.renewal.totara_expiry import RenewalRules
+from services.competency.training.renewal.totara_expiry import RenewalRules
 
 COMPLETION = RenewalRules.parse("completion", "1 year", "1 month")
 EXPIRY = RenewalRules.parse("expiry", "1 year", "1 month")

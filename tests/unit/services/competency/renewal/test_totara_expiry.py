@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.competency.renewal.periods import (
+from services.competency.training.renewal.periods import (
     Period,
     PeriodUnit,
     add_period,
@@ -15,7 +15,7 @@ from services.competency.renewal.periods import (
     to_utc,
     uk_day,
 )
-from services.competency.renewal.totara_expiry import (
+from services.competency.training.renewal.totara_expiry import (
     CertificationDates,
     RenewalMethod,
     RenewalRules,

@@ -13,7 +13,7 @@ from shared.common.clock import LONDON
 from shared.config import BridgeConfig
 from shared.config.console import ConsoleSettings
 from shared.config.notifications import URGENT_KINDS, NotificationChannel
-from shared.contracts.issues import Issue, IssueKind
+from shared.contracts.attention.issues import Issue, IssueKind
 
 NOON = datetime(2026, 3, 4, 12, tzinfo=LONDON)
 SILENT = Issue("991", IssueKind.FEED_SILENT, 1)

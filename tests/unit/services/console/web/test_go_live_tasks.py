@@ -3,7 +3,7 @@
 import pytest
 
 from services.console.web.pages.go_live.tasks import Progress, list_tasks, list_unwritten
-from shared.contracts.plan import STAGE_LABELS, PlanStatus
+from shared.contracts.lms.plan import STAGE_LABELS, PlanStatus
 from tests.support.responses import build_model
 
 PLAN = {"plan": {"number": 1, "state": "ready"}}

@@ -14,7 +14,7 @@ from services.console.web.pages.overview.night_summary import (
     worst_state,
 )
 from shared.common.clock import LONDON
-from shared.contracts.issues import Issue, IssueKind
+from shared.contracts.attention.issues import Issue, IssueKind
 from tests.support.responses import build_model
 
 TODAY = date(2026, 3, 4)

@@ -7,8 +7,8 @@ import pytest
 
 from services.console.web.pages.people.login import explain_login
 from services.console.web.pages.people.reasons import Evidence, SubjectLine, build_lines
-from shared.contracts.people import PersonProfile
-from shared.contracts.training_record import Deliveries, LearnerAccount, SubjectRow, TrainingRecord
+from shared.contracts.reporting.training_record import Deliveries, LearnerAccount, SubjectRow, TrainingRecord
+from shared.contracts.staff.people import PersonProfile
 
 EMPLOYEE = PersonProfile.model_construct(state="employee", leaves_on="")
 ACCOUNT = dict.fromkeys(LearnerAccount.model_fields, "") | {

@@ -18,9 +18,9 @@ from services.console.web.access.rights import (
     resolve_grants,
 )
 from services.console.web.app import PAGES
+from shared.catalogue import list_operations
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.console import ConsoleSettings, RoleName, SignIn, TokenGrant
-from shared.contracts.catalogue import list_operations
 from shared.contracts.rights import Right
 
 RIGHTS = {route: page.right for route, page in PAGES.items()}

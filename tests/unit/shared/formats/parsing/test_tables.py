@@ -14,8 +14,6 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from shared.common.atomic_files import MOST_BYTES
-from shared.contracts.match_sheet import read_decisions
-from shared.contracts.merger_sheet import read_pairs
 from shared.errors import DecisionError
 from shared.esr import check_structure, load_profile
 from shared.formats.parsing import workbooks
@@ -23,6 +21,8 @@ from shared.formats.parsing.headings import Heading, Headings, column_letters
 from shared.formats.parsing.rows import Row, UnreadableFileError
 from shared.formats.parsing.tables import CsvFormat, open_table
 from shared.formats.parsing.utf16 import as_utf_8
+from shared.sheets.match_sheet import read_decisions
+from shared.sheets.merger_sheet import read_pairs
 
 HEADINGS = Headings(
     (Heading("staff_id"), Heading("Last Name"), Heading("ends"), Heading("post", needed=False)), "unlike"

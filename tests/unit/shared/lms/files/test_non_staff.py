@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from services.competency.decision_events import line_outcome, publish_decision
-from services.competency.domain import Catalogue, Definition, decide
+from services.competency.training.derivation.decision_events import line_outcome, publish_decision
+from services.competency.training.translation.domain import Catalogue, Definition, decide
 from services.ingest.domain import TRUST_STREAM, AdmissionDecision, StreamFile, decide_admissions
 from services.ingest.lms.batch import Batch, BatchTooLargeError
 from services.ingest.non_staff.batch import COLUMNS, read_people

@@ -1,0 +1,1 @@
+"""What a person needs: requirements, compliance, starters, months and the board pack."""

@@ -1,0 +1,226 @@
+"""Figures that a trust reported before it had the bridge. Each import is a new row with all months, so none is lost."""
+
+import re
+from collections import defaultdict
+from collections.abc import Collection, Mapping, Sequence
+from datetime import date, datetime
+from typing import Final
+
+from sqlalchemy import func, insert, select
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.competency.reporting.compliance.store.month_ends import list_stored_days
+from services.competency.reporting.requirements.requirements import Requirements
+from services.competency.reporting.requirements.targets import Target, make_level_key
+from services.competency.reporting.statistics.figures import list_subject_titles
+from services.competency.schema import FIGURE_IMPORTS
+from services.competency.versioning.store import REQUIREMENTS
+from shared.common.clock import LONDON, find_month_end
+from shared.contracts.reporting.board import (
+    MAX_SOURCE_CHARACTERS,
+    OVERALL,
+    OVERALL_HEADINGS,
+    FigureImport,
+    ImportedMonth,
+    ImportProblems,
+    ImportRequest,
+    ImportResult,
+    ImportRow,
+    refuse_import,
+)
+from shared.formats.cstf import PREFIX, format_competence_name, parse_core_skill, shorten_competence_name
+from shared.formats.parsing.headings import fold_heading
+
+MAX_LISTED: Final = 20
+_LEVEL_HEADING: Final = re.compile(r"(.+?)\W*(?:level|l|:)\s*(\d+(?:-\d+)?)\W*", re.IGNORECASE)
+
+
+async def list_imports(connection: AsyncConnection, vpd: str, limit: int = MAX_LISTED) -> list[FigureImport]:
+    """Return a trust's imports, newest first. Only the newest is in use."""
+    query = select(FIGURE_IMPORTS).where(FIGURE_IMPORTS.c.vpd == vpd).order_by(FIGURE_IMPORTS.c.number.desc())
+    return [
+        FigureImport(number=row.number, at=row.at, who=row.who, why=row.why, months=row.months)
+        for row in await connection.execute(query.limit(limit))
+    ]
+
+
+async def load_months(connection: AsyncConnection, vpd: str) -> list[ImportedMonth]:
+    """Return the imported months that are in use, oldest first."""
+    return [month for newest in await list_imports(connection, vpd, 1) for month in newest.months]
+
+
+async def add_import(
+    connection: AsyncConnection, vpd: str, request: ImportRequest, requirements: Requirements, now: datetime
+) -> ImportResult:
+    """Add a spreadsheet's months to those imported before, or replace them. Raises DecisionError for any bad row."""
+    await REQUIREMENTS.lock_exclusive(connection, vpd)  # two imports at once would each miss the other's months
+    rows = [row for row in request.rows if isinstance(row, ImportRow)]
+    unread = [item for item in request.rows if isinstance(item, ImportProblems)]
+    headings = {name for row in rows for name in row.percents}.union(*(item.headings for item in unread))
+    keys, errors = resolve_headings(headings, requirements)
+    errors += [problem for item in unread for problem in item.problems]
+    errors += _check_twins(rows, keys)
+    errors += _check_days(rows, await list_stored_days(connection, vpd), now.astimezone(LONDON).date())
+    if not unread:
+        errors += [f"{_locate(row)}: it has no figures" for row in rows if not row.percents]
+    if not request.rows and not request.replace:
+        errors.append("the file has no figures. Give each month a row, with a percentage under 'Overall'")
+    earlier = {month.day: month for month in await load_months(connection, vpd)}
+    if not request.keep_zeros:
+        errors += _check_zeros(rows, keys, earlier)
+    kept = {} if request.replace else earlier
+    months, only_levels = dict(kept), _find_only_levels(requirements)
+    for row in rows:
+        percents = {keys[name]: percent for name, percent in row.percents.items() if name in keys}
+        percents = _fill_subjects(percents, only_levels)
+        day, is_changed = find_month_end(row.month), row.requirements_changed
+        if old := kept.get(day):
+            if any(old.percents.get(key, percent) != percent for key, percent in percents.items()):
+                errors.append(
+                    f"{_locate(row)}: {day:%B %Y} was imported before with other figures. To correct them, replace all "
+                    "imported figures"
+                )
+            percents, is_changed = old.percents | percents, is_changed or old.requirements_changed
+        source = row.source or request.source
+        if old:
+            is_named = percents == old.percents or source in old.source
+            source = old.source if is_named else f"{old.source}; {source}"[:MAX_SOURCE_CHARACTERS]
+        months[day] = ImportedMonth(day=day, source=source, requirements_changed=is_changed, percents=percents)
+    if errors:
+        raise refuse_import(errors)
+    content = [month.to_json() for _, month in sorted(months.items())]
+    number = await connection.scalar(select(func.max(FIGURE_IMPORTS.c.number)).where(FIGURE_IMPORTS.c.vpd == vpd)) or 0
+    if months != earlier:
+        number += 1
+        values = {"vpd": vpd, "number": number, "at": now, "who": request.who, "why": request.why, "months": content}
+        await connection.execute(insert(FIGURE_IMPORTS).values(values))
+    return ImportResult(
+        number=number,
+        added=len(months.keys() - earlier.keys()),
+        changed=sum(earlier[day] != months[day] for day in months.keys() & earlier.keys()),
+        removed=len(earlier.keys() - months.keys()),
+        months=len(months),
+    )
+
+
+def resolve_headings(headings: Collection[str], requirements: Requirements) -> tuple[dict[str, str], list[str]]:
+    """Return the key of the subject or level that each heading names, and an error for any other."""
+    titles = requirements.subjects.titles | list_subject_titles(requirements)
+    known = _index_competences(requirements, titles)
+    known |= {_fold(name): key for key, title in titles.items() for name in (format_competence_name(title), title, key)}
+    known |= dict.fromkeys(map(_fold, OVERALL_HEADINGS), OVERALL)
+    keys: dict[str, str] = {}
+    errors = []
+    for heading in sorted(headings):
+        key = known.get(_fold(heading), _find_level(heading, known, requirements.subjects.titles))
+        if key is None:
+            key = _find_national(heading)
+        if key is None:
+            errors.append(
+                f"the heading {heading!r} is not 'Overall' or a subject of this trust. Name it as "
+                "'esrbridge compliance --by level' or the template does, or remove it"
+            )
+        else:
+            keys[heading] = key
+    return keys, errors
+
+
+def name_columns(keys: Collection[str], requirements: Requirements) -> dict[str, str]:
+    """Return a heading for each required subject and level, and for ``keys``. ``resolve_headings`` reads them back."""
+    titles = list_subject_titles(requirements)
+    for key in set(keys) - titles.keys() - {OVERALL}:
+        subject, _, level = key.partition(":")
+        titles[key] = Target(subject, level).describe(requirements.subjects.titles)
+    return dict(sorted(titles.items(), key=lambda item: item[1].casefold()))
+
+
+def _index_competences(requirements: Requirements, titles: Collection[str]) -> dict[str, str]:
+    """Return the key of what each competence meets by itself, under each way to write its names."""
+    meets: dict[str, set[str]] = defaultdict(set)
+    for item in requirements.subjects.qualifications:
+        for competence_id in item.parts[0] if len(item.parts) == 1 else ():
+            meets[competence_id].add(make_level_key(item.skill.subject, item.skill.level))
+    known = {}
+    for competence_id, definition in requirements.definitions.items():
+        keys = {definition.competence_name} if definition.competence_name in titles else meets[competence_id]
+        for name in definition.names if len(keys) == 1 else ():
+            known[_fold(name)] = known[_fold(shorten_competence_name(name))] = min(keys)
+    return known
+
+
+def _find_national(heading: str) -> str | None:
+    """Read the name of a CSTF competence in a version that ESR has not sent."""
+    skill = parse_core_skill(PREFIX + heading.removeprefix(PREFIX).replace("\N{EN DASH}", "-").replace("&", "and"))
+    return make_level_key(skill.subject, skill.level) if skill and skill.period else None
+
+
+def _find_only_levels(requirements: Requirements) -> dict[str, str]:
+    """Return the subject of each level that is all of it: the only one required, or else the only one defined."""
+    levels: dict[str, set[str]] = defaultdict(set)
+    for target in requirements.targets:
+        meeting = {item.skill.level for item in requirements.subjects.list_qualifications(target)}
+        levels[target.subject] |= {target.level} if target.level else meeting or {"1"}
+    return {make_level_key(subject, min(names)): subject for subject, names in levels.items() if len(names) == 1}
+
+
+def _fill_subjects(percents: dict[str, float], only_levels: Mapping[str, str]) -> dict[str, float]:
+    """A subject with one level has one chart, which is the subject's, so give it that level's figure."""
+    return {only_levels[key]: percent for key, percent in percents.items() if key in only_levels} | percents
+
+
+def _find_level(heading: str, known: Mapping[str, str], subjects: Collection[str]) -> str | None:
+    """Read a level that nobody needs today, which the trust may have reported or may require later."""
+    match = _LEVEL_HEADING.fullmatch(heading)
+    subject = known.get(_fold(match[1])) if match else None
+    return make_level_key(subject, match[2]) if match and subject and subject in subjects else None
+
+
+def _fold(heading: str) -> str:
+    return fold_heading(heading.replace("&", "and"))
+
+
+def _locate(row: ImportRow) -> str:
+    return row.place or f"row {row.line}"
+
+
+def _check_twins(rows: Sequence[ImportRow], keys: Mapping[str, str]) -> list[str]:
+    """A subject may have another heading in another year, but only one figure in a month."""
+    errors = set()
+    for row in rows:
+        first: dict[str, str] = {}
+        for heading in sorted(row.percents.keys() & keys.keys()):
+            twin = first.setdefault(keys[heading], heading)
+            if row.percents[twin] != row.percents[heading]:
+                errors.add(f"{twin!r} and {heading!r} are the same subject and level. Keep one figure for them")
+    return sorted(errors)
+
+
+def _check_zeros(
+    rows: Sequence[ImportRow], keys: Mapping[str, str], earlier: Mapping[date, ImportedMonth]
+) -> list[str]:
+    """A formula gives 0 for a month without data, which would make every other month look like an improvement."""
+    errors = []
+    for row in rows:
+        old = earlier.get(find_month_end(row.month))
+        accepted = {key for key, percent in old.percents.items() if not percent} if old else set()
+        zeros = [repr(name) for name, percent in row.percents.items() if not percent and keys.get(name) not in accepted]
+        if zeros:
+            errors.append(
+                f"{_locate(row)}: {row.month:%B %Y} has 0% for {', '.join(zeros)}. If there was no data, empty the "
+                "cell. If it is right, choose to keep zeros (--keep-zeros)"
+            )
+    return errors
+
+
+def _check_days(rows: Sequence[ImportRow], stored: Collection[date], today: date) -> list[str]:
+    errors, lines = [], dict[date, str]()
+    for row in rows:
+        day = find_month_end(row.month)
+        if day >= today:
+            errors.append(f"{_locate(row)}: {day:%B %Y} has not ended. Check the year, or remove the month")
+        elif day in stored:
+            errors.append(f"{_locate(row)}: the bridge has stored {day:%B %Y} itself. Remove the month")
+        elif day in lines:
+            errors.append(f"{_locate(row)}: {day:%B %Y} is also in {lines[day]}. Give each month once")
+        lines.setdefault(day, _locate(row))
+    return errors

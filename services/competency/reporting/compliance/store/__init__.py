@@ -1,0 +1,1 @@
+"""Queries for what compliance is counted from, and for its stored figures."""

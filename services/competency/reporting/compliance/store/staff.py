@@ -1,0 +1,152 @@
+"""Queries that maintain the compliance read model: staff details, organisations and holdings."""
+
+from collections.abc import Iterable, Mapping, Sequence
+from datetime import date
+from typing import Any, Final
+
+import msgspec
+from sqlalchemy import Table, TextClause, select, text
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.competency.reporting.requirements.audiences import UNIT_KINDS, list_named_traits
+from services.competency.reporting.requirements.organisations import Organisation, OrganisationTree
+from services.competency.reporting.requirements.requirements import EsrRequirement
+from services.competency.reporting.requirements.staff import to_staff
+from services.competency.reporting.requirements.unit_names import UnitName, UnitNames
+from services.competency.schema import ORG_UNIT_NAMES, ORGANISATIONS, STAFF
+from services.competency.training.translation.holdings import Holding
+from shared.config.compliance import ComplianceRule
+from shared.db.bulk import build_bulk_insert, execute_bulk
+from shared.events import HierarchyChanged, Person
+
+PersonKey = tuple[str, str]
+"""(trust, person ID)."""
+
+
+async def upsert_staff(connection: AsyncConnection, people: Mapping[PersonKey, Person]) -> None:
+    """Store people's details from the ``people`` service. The highest revision wins."""
+    rows = [msgspec.structs.asdict(to_staff(people[key])) | {"vpd": key[0]} for key in sorted(people)]
+    await connection.execute(_UPSERT_STAFF, {"rows": msgspec.json.encode(rows).decode()})
+
+
+async def upsert_organisations(connection: AsyncConnection, changes: Iterable[HierarchyChanged]) -> None:
+    """Store organisations from the ``people`` service. The highest revision wins."""
+    rows = {
+        (event.vpd, event.key): {
+            "vpd": event.vpd,
+            "organisation_id": event.key,
+            "revision": event.revision,
+            "name": event.name,
+            "parent_id": event.parent,
+        }
+        for event in sorted(changes, key=lambda event: (event.vpd, event.key, event.revision))
+    }
+    await connection.execute(_UPSERT_ORGANISATIONS, {"rows": msgspec.json.encode(list(rows.values())).decode()})
+
+
+async def load_organisations(connection: AsyncConnection, vpd: str) -> OrganisationTree:
+    """Return a trust's organisations."""
+    columns = ORGANISATIONS.c
+    query = select(columns.organisation_id, columns.name, columns.parent_id).where(columns.vpd == vpd)
+    return OrganisationTree(Organisation(*row) for row in await connection.execute(query))
+
+
+async def remember_unit_names(connection: AsyncConnection, changes: Iterable[HierarchyChanged], today: date) -> None:
+    """Store the names of organisations and positions, beside those that they had before."""
+    revisions = {
+        (event.vpd, event.kind, event.key.lower(), event.name): event.revision
+        for event in sorted(changes, key=lambda event: event.revision)
+        if event.name
+    }
+    rows = [(*key, revision) for key, revision in sorted(revisions.items())]
+    await execute_bulk(connection, _REMEMBER_NAMES, _NAME_COLUMNS, rows, seen_on=today)
+
+
+async def load_unit_names(
+    connection: AsyncConnection, vpd: str, rules: Sequence[ComplianceRule], day: date
+) -> UnitNames:
+    """Return what the rules' names of organisations and positions stand for on ``day``."""
+    kinds = {kind for field, kind in UNIT_KINDS.items() for rule in rules if getattr(rule, field)}
+    if not kinds:
+        return UnitNames()
+    columns = ORG_UNIT_NAMES.c
+    query = select(*(columns[name] for name in UnitName._fields)).where(columns.vpd == vpd, columns.kind.in_(kinds))
+    rows = (await connection.execute(query)).all()
+    return UnitNames(map(UnitName._make, rows), list_named_traits(rules), day)
+
+
+async def replace_holdings(connection: AsyncConnection, holdings: Mapping[PersonKey, Sequence[Holding]]) -> None:
+    """Replace these people's holdings. The caller must hold their locks."""
+    if not holdings:
+        return
+    people = sorted(holdings)
+    rows = [(key, holding) for key in people for holding in holdings[key]]
+    params: dict[str, Any] = {
+        "vpd": [key[0] for key, _ in rows],
+        "person_id": [key[1] for key, _ in rows],
+        "competence_id": [holding.competence_id for _, holding in rows],
+        "achieved_on": [holding.achieved_on for _, holding in rows],
+        "expires_on": [holding.expires_on for _, holding in rows],
+        "whose_vpd": [key[0] for key in people],
+        "whose_id": [key[1] for key in people],
+    }
+    await connection.execute(_REPLACE_HOLDINGS, params)
+
+
+async def load_esr_requirements(connection: AsyncConnection, vpd: str) -> Iterable[EsrRequirement]:
+    """Return ESR's requirements, excluding deleted ones."""
+    rows = await connection.execute(_ESR_REQUIREMENTS, {"vpd": vpd})
+    return [msgspec.convert(row.data, EsrRequirement) for row in rows]
+
+
+def _build_upsert(table: Table) -> TextClause:
+    """An equal revision is written too, so that a republished event fills columns that an upgrade has added."""
+    names = [column.name for column in table.columns]
+    return text(f"""
+INSERT INTO {table} AS stored ({", ".join(names)})
+SELECT {", ".join(names)} FROM json_populate_recordset(CAST(NULL AS {table}), CAST(CAST(:rows AS text) AS json))
+ON CONFLICT ({", ".join(column.name for column in table.primary_key)})
+DO UPDATE SET {", ".join(f"{name} = excluded.{name}" for name in names)}
+WHERE stored.revision <= excluded.revision
+""")
+
+
+_UPSERT_STAFF: Final = _build_upsert(STAFF)
+_UPSERT_ORGANISATIONS: Final = _build_upsert(ORGANISATIONS)
+
+_NAME_COLUMNS: Final = ("vpd", "kind", "key", "name", "revision")
+_REMEMBER_NAMES: Final = build_bulk_insert(
+    ORG_UNIT_NAMES,
+    _NAME_COLUMNS,
+    scalars=("seen_on",),
+    on_conflict="update",
+    keep=("seen_on",),
+    update_if="held.revision < excluded.revision",
+)
+
+_REPLACE_HOLDINGS: Final = text("""
+WITH said AS (
+    SELECT * FROM unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[]), CAST(:competence_id AS text[]),
+        CAST(:achieved_on AS date[]), CAST(:expires_on AS date[]))
+        AS t(vpd, person_id, competence_id, achieved_on, expires_on)
+), forgotten AS (
+    DELETE FROM competency.holdings WHERE ctid = ANY(ARRAY(
+        SELECT h.ctid FROM unnest(CAST(:whose_vpd AS text[]), CAST(:whose_id AS text[])) AS w(vpd, person_id)
+        CROSS JOIN LATERAL (
+            SELECT h.ctid, h.* FROM competency.holdings h WHERE (h.vpd, h.person_id) = (w.vpd, w.person_id) OFFSET 0
+        ) h WHERE NOT EXISTS (SELECT 1 FROM said s
+            WHERE (s.vpd, s.person_id, s.competence_id, s.achieved_on)
+            = (h.vpd, h.person_id, h.competence_id, h.achieved_on))
+    ))
+)
+INSERT INTO competency.holdings AS held (vpd, person_id, competence_id, achieved_on, expires_on) SELECT * FROM said
+ON CONFLICT (vpd, person_id, competence_id, achieved_on) DO UPDATE SET expires_on = excluded.expires_on
+WHERE held.expires_on IS DISTINCT FROM excluded.expires_on
+""")
+"""Deletes by ``ctid``, which is stable while the person is locked. A join could scan the whole table."""
+
+_ESR_REQUIREMENTS: Final = text("""
+SELECT f.data FROM competency.facts f LEFT JOIN competency.deletions d USING (vpd, entity, key)
+WHERE f.vpd = :vpd AND f.entity = 'competency_element' AND f.data ->> 'competency_type' = 'REQUIREMENT'
+AND (d.vpd IS NULL OR (d.file_no, d.line) < (f.file_no, f.line)) ORDER BY f.key
+""")

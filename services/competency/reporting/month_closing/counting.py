@@ -1,0 +1,151 @@
+"""Records ESR's training for a month, and later counts the month from it and from the LMS's."""
+
+import asyncio
+from collections import defaultdict
+from collections.abc import AsyncIterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import date
+from typing import Any, Final
+
+import msgspec
+from msgspec.structs import replace
+from sqlalchemy import Row, text
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.competency.reporting.compliance.loading import RecordedInputs, build_requirements, count_people
+from services.competency.reporting.month_closing.store.open_months import OpenMonth, Snapshot
+from services.competency.reporting.month_closing.terms import MonthTerms
+from services.competency.reporting.month_closing.training import RecordedAchievement, join_training, record_achievements
+from services.competency.reporting.requirements.organisations import Organisation, OrganisationTree
+from services.competency.reporting.requirements.requirements import EsrRequirement, Requirements
+from services.competency.reporting.requirements.staff import Individual, combine_records, to_staff
+from services.competency.reporting.starters.assessment import StarterAssessor
+from services.competency.reporting.starters.loading import load_decisions
+from services.competency.reporting.starters.selection import select_starts
+from services.competency.reporting.starters.views import count_groups
+from services.competency.reporting.statistics.expiries import ExpiryTable
+from services.competency.reporting.statistics.figures import Figures, StarterGroup
+from services.competency.reporting.statistics.scope import ComplianceScope
+from services.competency.training.store import people as store
+from services.competency.training.translation.decision import Decision
+from services.competency.training.translation.holdings import Holding, compute_holdings, latest_expiries
+from services.competency.training.translation.recall_marks import NO_MARKS
+from shared.contracts.reporting.starters import OtherStart
+from shared.events.month_ends import MonthPerson
+
+PAGE_SIZE: Final = 500
+
+_POSTS: Final = msgspec.json.Decoder(MonthPerson)
+_TRAINING: Final = msgspec.json.Decoder(list[RecordedAchievement])
+
+
+@dataclass(slots=True)
+class _MonthPeople:
+    """A month's people. Training is by person ID, and only starters need their decisions."""
+
+    records: list[Individual] = field(default_factory=list)
+    ended_starts: list[OtherStart] = field(default_factory=list)
+    estimated: int = 0
+    holdings: dict[str, list[Holding]] = field(default_factory=dict)
+    decisions: dict[str, list[Decision]] = field(default_factory=dict)
+
+
+async def record_training(connection: AsyncConnection, month: OpenMonth) -> None:
+    """Store each listed person's achievements in ESR, so that later files cannot change them."""
+    key = {"vpd": month.vpd, "day": month.day}
+    await connection.execute(_ADD_OTHER_RECORDS, key)
+    async for rows in _iter_pages(connection, month):
+        decisions = await load_decisions(connection, month.vpd, [row.person_id for row in rows])
+        training = [msgspec.json.encode(list(record_achievements(own, month.day))) for own in decisions.values()]
+        columns = {"people": list(decisions), "training": [content.decode() for content in training]}
+        await connection.execute(_SAVE_TRAINING, key | columns)
+
+
+async def count_month(connection: AsyncConnection, month: OpenMonth, snapshot: Snapshot, terms: MonthTerms) -> Figures:
+    """Return a month's figures, with its starters."""
+    inputs = RecordedInputs(
+        OrganisationTree(Organisation(unit.key, unit.name, unit.parent) for unit in snapshot.organisations),
+        msgspec.convert(snapshot.esr_requirements, list[EsrRequirement]),
+        terms.mappings,
+    )
+    requirements = await build_requirements(connection, month.vpd, terms.settings, month.day, recorded=inputs)
+    people = await _load_people(connection, month, terms)
+    staff = combine_records(people.records)
+    expiries = await asyncio.to_thread(_tabulate_expiries, staff, people.holdings, month.day)
+    figures = await count_people(connection, month.vpd, staff, requirements, ComplianceScope(month.day), expiries)
+    starters = _count_starters(month, people, staff, requirements)
+    return replace(figures, estimated_people=people.estimated, starters=starters)
+
+
+async def _load_people(connection: AsyncConnection, month: OpenMonth, terms: MonthTerms) -> _MonthPeople:
+    catalogue = await store.load_catalogue(connection, month.vpd, terms.mappings)
+    first_day = month.day.replace(day=1).isoformat()
+    people = _MonthPeople()
+    async for rows in _iter_pages(connection, month):
+        current = await load_decisions(connection, month.vpd, [row.person_id for row in rows])
+        states = await store.load_people(connection, [(month.vpd, row.person_id) for row in rows])
+        for row in rows:
+            person = _POSTS.decode(row.posts)
+            decided = join_training(_TRAINING.decode(row.training), current.get(row.person_id, ()))
+            state = states.get((month.vpd, row.person_id))
+            people.holdings[row.person_id] = compute_holdings(catalogue, decided, state.recalls if state else NO_MARKS)
+            if person.starts or not person.working or not "" < person.working.hire_date < first_day:
+                people.decisions[row.person_id] = list(decided.values())
+            if person.working:
+                details = msgspec.structs.asdict(to_staff(person.working))
+                people.records.append(Individual(**details, person_ids=(row.person_id,)))
+            people.ended_starts += [OtherStart.model_validate(start, from_attributes=True) for start in person.starts]
+            people.estimated += person.is_estimated
+    return people
+
+
+def _tabulate_expiries(staff: Sequence[Individual], holdings: Mapping[str, list[Holding]], day: date) -> ExpiryTable:
+    held: dict[str, dict[str, int]] = defaultdict(dict)
+    for person_id, own in holdings.items():
+        for competence_id, until in latest_expiries(own, day).items():
+            held[competence_id][person_id] = until.toordinal()
+    return ExpiryTable(staff, [(key, list(ends), list(ends.values())) for key, ends in held.items()])
+
+
+def _count_starters(
+    month: OpenMonth, people: _MonthPeople, staff: Sequence[Individual], requirements: Requirements
+) -> list[StarterGroup]:
+    starts, _ = select_starts(staff, people.ended_starts, month.day.replace(day=1), month.day, month.day)
+    assessor = StarterAssessor(requirements, month.day)
+    assessments = []
+    for start in starts:
+        decisions = [item for key in start.person.person_ids for item in people.decisions.get(key, ())]
+        holdings = [item for key in start.person.person_ids for item in people.holdings.get(key, ())]
+        assessments.append(assessor.assess(start, decisions, holdings))
+    return count_groups(assessments)
+
+
+async def _iter_pages(connection: AsyncConnection, month: OpenMonth) -> AsyncIterator[Sequence[Row[Any]]]:
+    params = {"vpd": month.vpd, "day": month.day, "after": "", "limit": PAGE_SIZE}
+    while rows := (await connection.execute(_PAGE, params)).all():
+        yield rows
+        params["after"] = rows[-1].person_id
+
+
+_PAGE: Final = text("""
+SELECT person_id, CAST(posts AS text) AS posts, CAST(training AS text) AS training FROM competency.month_people
+WHERE vpd = :vpd AND day = :day AND person_id > :after ORDER BY person_id LIMIT :limit
+""")
+
+# A merged person's training may be on a record that has ended.
+_ADD_OTHER_RECORDS: Final = text("""
+INSERT INTO competency.month_people (vpd, day, person_id, posts)
+SELECT vpd, :day, person_id, jsonb_build_object('person_id', person_id, 'working',
+    jsonb_build_object('person_id', person_id, 'state', 'leaver', 'same_as', human))
+FROM competency.staff WHERE vpd = :vpd
+    AND human = ANY(ARRAY(SELECT human FROM competency.staff WHERE vpd = :vpd AND human <> person_id))
+ON CONFLICT DO NOTHING
+""")
+
+# The rows exist. An upsert finds each by its key, whereas a join on a table without statistics can be quadratic.
+_SAVE_TRAINING: Final = text("""
+INSERT INTO competency.month_people (vpd, day, person_id, posts, training)
+SELECT :vpd, :day, person_id, jsonb_build_object('person_id', person_id), CAST(training AS jsonb)
+FROM unnest(CAST(:people AS text[]), CAST(:training AS text[])) AS t(person_id, training)
+ON CONFLICT (vpd, day, person_id) DO UPDATE SET training = excluded.training
+""")

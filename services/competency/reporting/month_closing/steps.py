@@ -1,0 +1,223 @@
+"""Takes one month a step further: list its staff, record ESR's data, wait for the LMS, and count."""
+
+from collections.abc import Sequence
+from datetime import datetime, timedelta
+from typing import Final
+from uuid import uuid4
+
+import msgspec
+from msgspec.structs import replace
+from sqlalchemy import func, select, text
+
+from services.competency.reporting.compliance.store import month_ends
+from services.competency.reporting.compliance.store.month_ends import MonthEnd
+from services.competency.reporting.compliance.store.staff import load_esr_requirements
+from services.competency.reporting.lms_assignments.store import load_read_at
+from services.competency.reporting.month_closing import counting, waits
+from services.competency.reporting.month_closing.store import ledger, open_months, reports
+from services.competency.reporting.month_closing.store.ledger import Posting
+from services.competency.reporting.month_closing.store.open_months import OpenMonth, Order, Snapshot
+from services.competency.reporting.month_closing.terms import MonthTerms, load_terms, was_planning, was_unmapped
+from services.competency.reporting.month_closing.waits import Gap
+from services.competency.reporting.requirement_changes import store as watch
+from services.competency.reporting.statistics.figures import add_counts
+from services.competency.schema import MONTH_PEOPLE
+from shared.common.clock import find_day_end
+from shared.config import BridgeConfig
+from shared.db.unit_of_work import UnitOfWork
+from shared.events import MonthStaffRequested, SourcesApplied
+from shared.events.month_ends import Source
+from shared.events.terms import NO_CAUSE
+
+REQUEST_TIMEOUT: Final = timedelta(minutes=30)
+"""After this, the request for the staff or part of its response is assumed lost."""
+
+IN_PLAN_MODE: Final = "The trust was still setting up, in plan mode"
+UNMAPPED: Final = "The trust was still setting up: none of the LMS's training was mapped"
+NOTHING_REQUIRED: Final = "No required training is known for its last day"
+
+
+class MonthStep:
+    """One step for a locked month. Each method returns whether it did something."""
+
+    def __init__(self, uow: UnitOfWork, config: BridgeConfig, month: OpenMonth, now: datetime) -> None:
+        self._uow = uow
+        self._connection = uow.connection
+        self._config = config
+        self._month = month
+        self._now = now
+
+    async def run(self) -> bool:
+        """Take the next step, or store what the month is waiting for."""
+        month = self._month
+        applied = await reports.load_marks(self._connection, month.vpd)
+        if applied is None or datetime.fromisoformat(applied.at).date() < self._now.date():
+            return await self._wait([waits.NOT_REPORTED])
+        if month.order is None:
+            is_stored = await open_months.is_decided(self._connection, month.vpd, month.day)  # by an earlier release
+            if is_stored or waits.is_before_feed(applied, month.day):
+                return await self._finish()
+            if await was_planning(self._connection, month):
+                return await self._leave_out(IN_PLAN_MODE)
+        if month.snapshot is None or not month.snapshot.is_complete:
+            return await self._record(applied)
+        return await self._close(applied, month.snapshot)
+
+    async def _record(self, applied: SourcesApplied) -> bool:
+        month = self._month
+        gaps = await self._list_gaps(applied, waits.ESR_SOURCES) + await self._list_rule_doubts()
+        if blocking := self._select_blocking(gaps):
+            if month.is_cut_off or waits.APPLYING in blocking or not waits.has_esr_file(applied, month.day):
+                return await self._wait(blocking)
+            await open_months.update_month(self._connection, month, is_cut_off=True)  # a later file may correct it
+            return True
+        if await self._is_loading(applied):
+            return await self._wait([waits.APPLYING])
+        snapshot = month.snapshot
+        if snapshot is None or snapshot.feed_file_no != applied.feed_file_no:
+            return await self._request_staff(applied)
+        listed = select(func.count()).select_from(MONTH_PEOPLE).filter_by(vpd=month.vpd, day=month.day)
+        if await self._connection.scalar(listed) != snapshot.total:
+            is_lost = self._now >= snapshot.requested_at + REQUEST_TIMEOUT
+            return await (self._request_staff(applied) if is_lost else self._wait([waits.LISTING_STAFF]))
+        await counting.record_training(self._connection, month)
+        required = await load_esr_requirements(self._connection, month.vpd)
+        snapshot = replace(
+            snapshot,
+            is_complete=True,
+            esr_requirements=msgspec.to_builtins([item for item in required if item.applies_on(month.day)]),
+            lacks=[gap.sentence for gap in gaps],
+        )
+        await open_months.update_month(self._connection, month, snapshot=snapshot, is_cut_off=True)
+        return True
+
+    async def _request_staff(self, applied: SourcesApplied) -> bool:
+        month = self._month
+        request = MonthStaffRequested(vpd=month.vpd, cause=NO_CAUSE, day=month.day.isoformat(), request=uuid4().hex)
+        snapshot = Snapshot(request.request, self._now, applied.feed_file_no)
+        await open_months.replace_snapshot(self._connection, month, snapshot)
+        self._uow.emit(request, request.request)
+        return True
+
+    async def _close(self, applied: SourcesApplied, snapshot: Snapshot) -> bool:
+        month = self._month
+        terms = await load_terms(self._connection, self._config, month, self._now.date())
+        gaps = await self._list_gaps(applied, waits.LMS_SOURCES) + await self._list_lms_doubts(terms)
+        if blocking := self._select_blocking(gaps):
+            return await self._wait(blocking)
+        if await self._is_loading(applied):
+            return await self._wait([waits.APPLYING])
+        if month.order is None and await was_unmapped(self._connection, month, terms):
+            return await self._leave_out(UNMAPPED)
+        figures = await counting.count_month(self._connection, month, snapshot, terms)
+        if not any(group.subjects for group in figures.groups):
+            return await self._finish_empty()
+        figures = replace(
+            figures,
+            verification=await reports.load_verification(self._connection, month.vpd, month.day),
+            lacks=list(dict.fromkeys([*snapshot.lacks, *(gap.sentence for gap in gaps)])),
+        )
+        counted = month_ends.encode_month_end(month.day, self._now, figures, terms.settings)
+        if month.order is None:
+            await month_ends.add_month_end(self._connection, month.vpd, counted)
+        elif posting := await self._choose_posting(month.order, counted):
+            await ledger.post(self._connection, month.vpd, month.day, posting, counted)
+        return await self._finish()
+
+    async def _choose_posting(self, order: Order, counted: MonthEnd) -> Posting | None:
+        month = self._month
+        if order.purpose == "restate":
+            is_decided = await open_months.is_decided(self._connection, month.vpd, month.day)
+            return Posting("restated" if is_decided else "closed", self._now, order.who, order.why)
+        entries = await ledger.list_entries(self._connection, month.vpd, month.day, month.day)
+        for stored in await month_ends.load_month_ends(self._connection, month.vpd, month.day, month.day):
+            if _count_valid(stored) != _count_valid(counted):
+                return Posting("recounted", self._now)
+            if entries and entries[month.day][-1].action == "recounted":
+                kept = Posting("kept", self._now, why="Counted again, it agrees with this figure")
+                await ledger.post(self._connection, month.vpd, month.day, kept, stored)
+        return None
+
+    async def _finish_empty(self) -> bool:
+        """A count of nothing never replaces a figure."""
+        month = self._month
+        for stored in await month_ends.load_month_ends(self._connection, month.vpd, month.day, month.day):
+            if month.order and month.order.purpose == "restate":
+                kept = Posting("kept", self._now, month.order.who, f"It could not be restated. {NOTHING_REQUIRED}")
+                await ledger.post(self._connection, month.vpd, month.day, kept, stored)
+            return await self._finish()
+        return await self._leave_out(NOTHING_REQUIRED)
+
+    async def _leave_out(self, why: str) -> bool:
+        posting = Posting("left_out", self._now, why=why)
+        await ledger.post(self._connection, self._month.vpd, self._month.day, posting, None)
+        return await self._finish()
+
+    async def _finish(self) -> bool:
+        await open_months.delete_month(self._connection, self._month.vpd, self._month.day)
+        return True
+
+    async def _wait(self, gaps: Sequence[Gap]) -> bool:
+        sentences = list(dict.fromkeys(gap.sentence for gap in gaps))
+        since = self._month.waiting_since
+        if since is None and any(gap.kind == "doubt" for gap in gaps):
+            since = self._now
+        if sentences != self._month.waits:
+            await open_months.update_month(self._connection, self._month, waits=sentences, waiting_since=since)
+        return False
+
+    def _select_blocking(self, gaps: Sequence[Gap]) -> list[Gap]:
+        waited = self._now - (self._month.waiting_since or self._now)
+        return [gap for gap in gaps if gap.is_blocking(waited, is_forced=self._month.order is not None)]
+
+    async def _list_gaps(self, applied: SourcesApplied, sources: Sequence[Source]) -> list[Gap]:
+        staff = 0
+        if any(mark.failed_records for mark in applied.marks):
+            staff = await self._connection.scalar(_STAFF, {"vpd": self._month.vpd})
+        return waits.list_gaps(applied, sources, self._month.day, staff)
+
+    async def _list_rule_doubts(self) -> list[Gap]:
+        month = self._month
+        if not await watch.is_checked(self._connection, month.vpd):
+            return [waits.APPLYING]
+        doubts = await watch.list_doubts(self._connection, month.vpd, month.day)
+        if doubts and not month.had_rule_doubt:
+            await open_months.update_month(self._connection, month, had_rule_doubt=True)
+        return [Gap("doubt", sentence) for sentence in doubts]
+
+    async def _list_lms_doubts(self, terms: MonthTerms) -> list[Gap]:
+        month = self._month
+        gaps = []
+        if terms.settings.uses_lms:
+            read_at = await load_read_at(self._connection, month.vpd)
+            if read_at is None or read_at < find_day_end(month.day):
+                gaps.append(Gap("missing", "The LMS's requirements had not been read since the month ended."))
+            gaps += await self._list_rule_doubts()
+        if terms.has_corrected_rules:
+            gaps.append(Gap("note", "Its requirements were in doubt, so it follows the rules as corrected afterwards."))
+        if await self._connection.scalar(_HAS_WAITING_RECALL, {"vpd": month.vpd, "day": month.day.isoformat()}):
+            gaps.append(Gap("doubt", "A recall of training had not been decided."))
+        return gaps
+
+    async def _is_loading(self, applied: SourcesApplied) -> bool:
+        """The mark may have overtaken the events of the file that it reports."""
+        params = {"vpd": self._month.vpd, "file_no": applied.feed_file_no}
+        if await self._connection.scalar(_IS_BEHIND, params):
+            return True
+        return await month_ends.is_loading(self._connection, self._month.vpd)
+
+
+def _count_valid(month: MonthEnd) -> int:
+    return add_counts(group.total for group in month.decode().groups).valid
+
+
+_STAFF: Final = text("SELECT count(*) FROM competency.staff WHERE vpd = :vpd AND traits <> '{}'")
+
+_HAS_WAITING_RECALL: Final = text("""
+SELECT EXISTS (SELECT FROM competency.recalled_records WHERE vpd = :vpd AND state = 'waiting'
+    AND record ->> 'day' <= :day)
+""")
+
+_IS_BEHIND: Final = text(
+    "SELECT COALESCE(max(upto), 0) < :file_no FROM competency.gates WHERE vpd = :vpd AND stream = 'feed'"
+)

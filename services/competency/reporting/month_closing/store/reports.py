@@ -1,0 +1,109 @@
+"""Stores what the other services report: how far the sources are complete, checks of the LMS, and a month's staff."""
+
+from collections.abc import Sequence
+from datetime import date, datetime, timedelta
+from typing import Final
+
+import msgspec
+from msgspec.structs import replace
+from sqlalchemy import select, text
+from sqlalchemy.dialects.postgresql import insert
+from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
+
+from services.competency.reporting.month_closing.store import open_months
+from services.competency.reporting.month_closing.waits import has_esr_file
+from services.competency.schema import LMS_CHECKS, SOURCE_MARKS
+from shared.common.json_types import Json
+from shared.db.engine import autocommit
+from shared.events import Event, LmsChecked, MonthStaffListed, SourcesApplied
+
+MAX_FEED_AGE: Final = timedelta(days=2)
+"""A check against older files does not show that the LMS agrees with ESR."""
+
+
+async def save_reports(engine: AsyncEngine, received: Sequence[Event]) -> None:
+    """Store each of these events that closing a month needs, in a transaction of its own."""
+    for event in received:
+        if isinstance(event, SourcesApplied):
+            async with autocommit(engine) as connection:
+                await _save_marks(connection, event)
+        elif isinstance(event, LmsChecked):
+            async with autocommit(engine) as connection:
+                await _save_check(connection, event)
+        elif isinstance(event, MonthStaffListed):
+            async with engine.begin() as connection:
+                await _save_staff(connection, event)
+
+
+async def load_marks(connection: AsyncConnection, vpd: str) -> SourcesApplied | None:
+    """Return the newest report on a trust's sources."""
+    content = await connection.scalar(select(SOURCE_MARKS.c.content).filter_by(vpd=vpd))
+    return msgspec.convert(content, SourcesApplied) if content else None
+
+
+async def load_verification(connection: AsyncConnection, vpd: str, day: date) -> Json:
+    """Return the ``Verification`` up to a day."""
+    checks = LMS_CHECKS.c
+    last = select(checks.content).where(checks.vpd == vpd, checks.day <= day).order_by(checks.day.desc()).limit(1)
+    return {
+        "last_check": await connection.scalar(last),
+        "last_agreement": await connection.scalar(last.where(checks.content["is_agreed"].as_boolean())),
+    }
+
+
+async def _save_marks(connection: AsyncConnection, event: SourcesApplied) -> None:
+    values = {"revision": event.revision, "content": msgspec.to_builtins(event)}
+    row = insert(SOURCE_MARKS).values(vpd=event.vpd, **values)
+    is_newer = SOURCE_MARKS.c.revision < event.revision
+    await connection.execute(row.on_conflict_do_update(index_elements=["vpd"], set_=values, where=is_newer))
+
+
+async def _save_check(connection: AsyncConnection, event: LmsChecked) -> None:
+    day = datetime.fromisoformat(event.at).date()
+    stored = (await connection.execute(_ESR_STATE, {"vpd": event.vpd})).one()
+    marks = msgspec.convert(stored.marks, SourcesApplied | None)
+    differences = event.differences + stored.differences
+    is_clean = bool(event.accounts and event.training_records) and not (differences or event.undelivered)
+    content = {
+        "day": day.isoformat(),
+        "accounts": event.accounts,
+        "training_records": event.training_records,
+        "differences": differences,
+        "undelivered": event.undelivered,
+        "unconfirmed": event.unconfirmed,
+        "is_agreed": is_clean and _are_sources_current(marks, day),
+    }
+    values = {"number": event.number, "content": content}
+    row = insert(LMS_CHECKS).values(vpd=event.vpd, day=day, **values)
+    is_newer = LMS_CHECKS.c.number < event.number
+    await connection.execute(row.on_conflict_do_update(index_elements=["vpd", "day"], set_=values, where=is_newer))
+
+
+def _are_sources_current(applied: SourcesApplied | None, day: date) -> bool:
+    if applied is None or any(mark.rejected_files or not mark.up_to for mark in applied.marks):
+        return False
+    return has_esr_file(applied, day - MAX_FEED_AGE)
+
+
+async def _save_staff(connection: AsyncConnection, page: MonthStaffListed) -> None:
+    month = await open_months.lock_month(connection, page.vpd, date.fromisoformat(page.day))
+    if month is None or month.snapshot is None or month.snapshot.request != page.request or month.snapshot.is_complete:
+        return
+    people = msgspec.json.encode(page.people).decode()
+    await connection.execute(_ADD_PEOPLE, {"vpd": month.vpd, "day": month.day, "people": people})
+    if page.total is not None:
+        snapshot = replace(month.snapshot, total=page.total, organisations=page.organisations)
+        await open_months.update_month(connection, month, snapshot=snapshot)
+
+
+_ESR_STATE: Final = text("""
+SELECT count(*) AS differences, (SELECT content FROM competency.source_marks WHERE vpd = :vpd) AS marks
+FROM competency.differences WHERE vpd = :vpd AND file_no = (
+    SELECT max(file_no) FROM competency.comparisons WHERE vpd = :vpd AND compared_at IS NOT NULL)
+""")
+
+_ADD_PEOPLE: Final = text("""
+INSERT INTO competency.month_people (vpd, day, person_id, posts)
+SELECT :vpd, :day, person ->> 'person_id', person
+FROM jsonb_array_elements(CAST(CAST(:people AS text) AS jsonb)) AS person ON CONFLICT DO NOTHING
+""")

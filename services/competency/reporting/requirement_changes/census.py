@@ -1,0 +1,128 @@
+"""Counts what the requirements come to, in a form that the next night can be compared with. No I/O."""
+
+import hashlib
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from datetime import date
+from itertools import chain
+
+import msgspec
+
+from services.competency.reporting.requirements.audiences import list_conditions, list_named_traits, list_value_traits
+from services.competency.reporting.requirements.post_gaps import find_missing_facts
+from services.competency.reporting.requirements.renames import list_used_names
+from services.competency.reporting.requirements.requirements import Requirements
+from services.competency.reporting.requirements.rule_warnings import find_unresolved_esr_requirements
+from services.competency.reporting.requirements.staff import Individual, make_trait
+from services.competency.reporting.statistics.scope import ComplianceScope, select_members
+from shared.config.compliance import AUDIENCE_FIELDS
+
+
+class Selector(msgspec.Struct, frozen=True):
+    """A rule or one of its values. ``message`` is what to say if it stops matching."""
+
+    has_people: bool
+    message: str
+    training: str = ""
+    """What a rule requires. Empty for a value."""
+    values: list[str] = []
+    """The keys of a rule's values."""
+
+
+class NameUse(msgspec.Struct, frozen=True):
+    """The keys of what has a name that the rules use, and of what had it before."""
+
+    current: set[str]
+    renamed: set[str]
+    message: str
+
+
+class Census(msgspec.Struct, frozen=True, kw_only=True):
+    """One check's view of a trust. It is stored, so a new field needs a default. It has no personal data."""
+
+    counts: dict[str, int]
+    """The number of requirements by subject, including those of people whom reports leave out."""
+    titles: dict[str, str]
+    selectors: dict[str, Selector]
+    names: dict[str, NameUse]
+    unusable: list[str]
+    """A sentence for each of ESR's requirements that cannot be applied."""
+    lacking: set[str]
+    """What the trust has not set up yet. The arrival of any of it is a first load."""
+    undated: str
+    """A checksum of ESR's requirements. They have no history, so a change to them affects past days too."""
+    rules: str = ""
+    """A checksum of the rules. A month keeps its own, so a change to them affects no earlier day."""
+    day: date
+    """The first day that a later change in ESR is expected to affect."""
+    version: int = 0
+    empty_files: dict[str, str] = {}
+    """The names of full files without requirements, by the name of the last one of their kind that had some."""
+
+
+def take_census(requirements: Requirements, individuals: Sequence[Individual], day: date) -> Census:
+    """Return what the requirements come to for these people."""
+    counts, titles = Counter[str](), dict[str, str]()
+    members = select_members(individuals, requirements, ComplianceScope(day))
+    for needs, people in Counter(member.needs for member in members).items():
+        for need in needs:
+            key = need.target.competence_id or need.subject  # an ID survives a rename
+            counts[key] += people
+            titles[key] = need.subject_title
+    names = {}
+    for used in list_used_names(requirements):
+        message = used.describe_rename() if used.holders.renamed else ""
+        names[make_trait(used.kind, used.name)] = NameUse(used.holders.current, set(used.holders.renamed), message)
+    lacking = find_missing_facts(individuals)
+    if requirements.is_lms_unread or (requirements.settings.is_assumed and not requirements.from_esr):
+        lacking.add("requirements")
+    if requirements.settings.is_assumed:
+        lacking.add("source")
+    return Census(
+        counts=dict(counts),
+        titles=titles,
+        selectors=dict(_list_selectors(requirements, individuals)),
+        names=names,
+        unusable=[warning.message for warning in find_unresolved_esr_requirements(requirements)],
+        lacking=lacking,
+        undated=compute_checksum(requirements.from_esr),
+        rules=compute_checksum(requirements.settings.to_json()),
+        day=day,
+    )
+
+
+def compute_checksum(content: object) -> str:
+    """Return a short key for content of any length."""
+    return hashlib.sha256(msgspec.json.encode(content)).hexdigest()[:16]
+
+
+def _list_selectors(requirements: Requirements, individuals: Sequence[Individual]) -> Iterator[tuple[str, Selector]]:
+    """Yield each rule and value, under a key that does not depend on the order of the rules."""
+    combinations = _list_trait_combinations(requirements, individuals)
+    held = set(chain.from_iterable(combinations))
+    for number, rule in enumerate(requirements.rules, start=1):
+        target = requirements.subjects.resolve_rule(rule)
+        name = f"Rule {number} ({target.describe(requirements.subjects.titles)})"
+        values = {}
+        for field in AUDIENCE_FIELDS:
+            for value in getattr(rule, field):
+                message = f"{name} names '{value}' in {field.replace('_', ' ')}, which no longer matches anybody."
+                has_people = not held.isdisjoint(list_value_traits(field, value))
+                values[make_trait(field, value)] = Selector(has_people, message)
+        if not values:
+            continue
+        yield from values.items()
+        matching = list(combinations)
+        for condition in list_conditions(rule):
+            matching = [traits for traits in matching if not traits.isdisjoint(condition)]
+        training = target.competence_id or target.describe()
+        key = compute_checksum([training, rule.match, sorted(values)])
+        yield key, Selector(bool(matching), f"{name} no longer applies to anybody.", training, list(values))
+
+
+def _list_trait_combinations(requirements: Requirements, individuals: Sequence[Individual]) -> set[frozenset[str]]:
+    """Return each combination that somebody has of the traits which rules name. There are far fewer than people."""
+    named = list_named_traits(requirements.rules)
+    stored = set(chain.from_iterable(person.traits for person in individuals))
+    implied = {trait: tuple(named.intersection(requirements.expander.expand(trait))) for trait in stored}
+    return {frozenset(name for trait in person.traits for name in implied[trait]) for person in individuals}

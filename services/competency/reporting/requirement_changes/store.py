@@ -1,0 +1,118 @@
+"""Queries for the last census of each trust, and for its open findings."""
+
+from collections.abc import Iterable, Sequence
+from dataclasses import asdict
+from datetime import date, datetime
+from typing import Final, NamedTuple
+
+import msgspec
+from sqlalchemy import delete, insert, select, text, update
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.competency.reporting.compliance.store.month_ends import IS_LOADING
+from services.competency.reporting.requirement_changes.census import Census
+from services.competency.reporting.requirement_changes.findings import Finding
+from services.competency.schema import FULL_FILES, REQUIREMENT_FINDINGS, REQUIREMENT_WATCH
+from shared.contracts.attention.issues import ACCEPTABLE_KINDS, IssueKind
+from shared.db.bulk import build_bulk_insert, execute_bulk
+from shared.db.conditions import has_trust_rows
+from shared.esr.specification.layout import FEED_STREAM
+from shared.events import Event, FileCompleted
+
+DATA_VERSION: Final = """concat(
+    (SELECT sum(g.upto) FROM competency.gates g WHERE g.vpd = w.vpd AND g.stream <> 'lms'), '/',
+    (SELECT max(r.number) FROM competency.lms_assignment_reads r WHERE r.vpd = w.vpd AND r.has_arrived), '/',
+    (SELECT nullif(s.version, 0) FROM competency.requirement_state s WHERE s.vpd = w.vpd), '/')"""
+"""SQL for a text that changes when the trust of the row ``w`` has applied another file, read of the LMS or version."""
+
+
+class WatchState(NamedTuple):
+    """A trust's last census, what it was taken from, and how far the data has come since."""
+
+    census: Census | None
+    inputs: str | None
+    data_version: str
+    feed_day: date
+    is_loading: bool
+    has_findings: bool
+
+
+async def list_doubts(connection: AsyncConnection, vpd: str, day: date) -> list[str]:
+    """Return a sentence for each finding that nobody has accepted and that may affect the figures of ``day``."""
+    return [
+        finding.message
+        for finding in await load_findings(connection, vpd)
+        if finding.kind in ACCEPTABLE_KINDS and (finding.affects_from or day) <= day
+    ]
+
+
+async def is_checked(connection: AsyncConnection, vpd: str) -> bool:
+    """Return whether the findings are up to date. A trust's first check can find no change, so it is not waited for."""
+    state = await load_state(connection, vpd)
+    return state is None or state.inputs is None or state.inputs.startswith(state.data_version)
+
+
+async def record_files(connection: AsyncConnection, received: Iterable[Event], today: date) -> None:
+    """Store ESR's full files, and the day that its files have reached. A trust is watched from its first file on."""
+    files = [event for event in received if isinstance(event, FileCompleted) and event.cause.stream == FEED_STREAM]
+    full = sorted((event.vpd, event.cause.file_no, event.cause.file) for event in files if event.mode == "full")
+    await execute_bulk(connection, _RECORD_FULL_FILES, ("vpd", "file_no", "file"), full)
+    days: dict[str, date] = {}
+    for event in files:
+        day = datetime.fromisoformat(event.shows).date() if event.shows else today
+        days[event.vpd] = max(day, days.get(event.vpd, day))
+    await execute_bulk(connection, _RECORD_DAYS, ("vpd", "feed_day"), sorted(days.items()))
+
+
+async def load_state(connection: AsyncConnection, vpd: str) -> WatchState | None:
+    """Return a trust's state, or None before its first file."""
+    row = (await connection.execute(_STATE, {"vpd": vpd})).first()
+    if row is None:
+        return None
+    census = msgspec.convert(row.census, Census | None)
+    return WatchState(census, row.inputs, row.data_version, row.feed_day, row.is_loading, row.has_findings)
+
+
+async def save_census(connection: AsyncConnection, vpd: str, state: WatchState, inputs: str, census: Census) -> bool:
+    """Store the census that follows ``state``, and lock the trust. Return False if another replica was first."""
+    columns = REQUIREMENT_WATCH.c
+    statement = update(REQUIREMENT_WATCH).where(columns.vpd == vpd, columns.inputs == state.inputs)
+    result = await connection.execute(statement.values(inputs=inputs, census=msgspec.to_builtins(census)))
+    return bool(result.rowcount)
+
+
+async def load_findings(connection: AsyncConnection, vpd: str) -> list[Finding]:
+    """Return a trust's open findings, oldest first."""
+    columns = REQUIREMENT_FINDINGS.c
+    query = select(REQUIREMENT_FINDINGS).where(columns.vpd == vpd).order_by(columns.found_at, columns.message)
+    return [
+        Finding(IssueKind(row.kind), row.key, row.message, row.found_at, row.affects_from, row.expected)
+        for row in await connection.execute(query)
+    ]
+
+
+async def replace_findings(connection: AsyncConnection, vpd: str, findings: Sequence[Finding]) -> None:
+    """Replace a trust's findings. The caller must have locked the trust."""
+    await connection.execute(delete(REQUIREMENT_FINDINGS).where(REQUIREMENT_FINDINGS.c.vpd == vpd))
+    if findings:
+        await connection.execute(insert(REQUIREMENT_FINDINGS), [asdict(item) | {"vpd": vpd} for item in findings])
+
+
+async def accept_findings(connection: AsyncConnection, vpd: str, kind: IssueKind, latest: datetime) -> int:
+    """Close the findings of one kind that had arisen by ``latest``, and return their number."""
+    await connection.execute(select(REQUIREMENT_WATCH.c.vpd).where(REQUIREMENT_WATCH.c.vpd == vpd).with_for_update())
+    columns = REQUIREMENT_FINDINGS.c
+    statement = delete(REQUIREMENT_FINDINGS).where(columns.vpd == vpd, columns.kind == kind, columns.found_at <= latest)
+    return (await connection.execute(statement)).rowcount
+
+
+_RECORD_FULL_FILES: Final = build_bulk_insert(FULL_FILES, ("vpd", "file_no", "file"), on_conflict="ignore")
+_RECORD_DAYS: Final = build_bulk_insert(
+    REQUIREMENT_WATCH, ("vpd", "feed_day"), on_conflict="update", update_if="held.feed_day < excluded.feed_day"
+)
+
+_STATE: Final = text(f"""
+SELECT w.*, {DATA_VERSION} AS data_version, ({IS_LOADING}) AS is_loading,
+    {has_trust_rows(REQUIREMENT_FINDINGS.fullname)} AS has_findings
+FROM competency.requirement_watch w WHERE w.vpd = :vpd
+""")

@@ -1,0 +1,161 @@
+"""Operator commands for requirements: check, preview and pick lists, on top of the commands for versions."""
+
+import asyncio
+from datetime import date, datetime
+
+from services.competency.reporting.compliance.loading import build_requirements, load_holdings, load_individuals
+from services.competency.reporting.compliance.requirement_versions import load_version
+from services.competency.reporting.requirement_changes import store as watch
+from services.competency.reporting.requirement_editing.checks import (
+    count_esr_requirements,
+    find_warnings,
+    measure_rules,
+)
+from services.competency.reporting.requirement_editing.choices import list_choices
+from services.competency.reporting.requirement_editing.population import Population
+from services.competency.reporting.requirement_editing.preview import RequirementComparison, compare_requirements
+from services.competency.reporting.requirements.requirements import Requirements
+from services.competency.reporting.requirements.rule_warnings import RuleWarning
+from services.competency.reporting.requirements.staff import Individual
+from services.competency.reporting.statistics.notes import describe_source
+from services.competency.versioning.commands import VersionCommands
+from services.competency.versioning.store import BRIDGE_YAML, REQUIREMENTS, ActiveVersion
+from shared.common.json_types import Json
+from shared.config import BridgeConfig
+from shared.config.compliance import ComplianceSettings, RequirementSet
+from shared.config.requirements import RequirementCode
+from shared.contracts.attention.issues import ACCEPTABLE_KINDS, IssueKind
+from shared.contracts.reporting import requirements as contract
+from shared.contracts.training.mappings import AppliedVersion
+from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
+from shared.errors import DecisionError
+
+
+class RequirementCommands(VersionCommands[RequirementSet]):
+    """Shows and changes the requirements of trusts. Reports read the active version, so nothing is re-derived."""
+
+    noun = "requirements"
+    versions = REQUIREMENTS
+
+    def __init__(self, work: UnitOfWorkFactory, config: BridgeConfig) -> None:
+        super().__init__(work)
+        self._config = config
+
+    async def apply(
+        self,
+        vpd: str,
+        who: str,
+        why: str,
+        day: date | None = None,
+        checksum: str | None = None,
+        *,
+        confirmed: bool = False,
+    ) -> AppliedVersion:
+        """Activate the draft. A past day is refused, because reports that were made since then would not change."""
+        today = self._work.clock.today()
+        if day is not None and day < today:
+            raise DecisionError("the start date is in the past. Give today or a later day")
+        affected = {"people": (await self.preview(vpd)).people} if day is not None and day > today else {}
+        return (await super().apply(vpd, who, why, day, checksum, confirmed=confirmed)).model_copy(update=affected)
+
+    async def store_draft(
+        self, vpd: str, content: RequirementSet, who: str, why: str, checksum: str | None = None
+    ) -> int:
+        """Save the draft. The LMS as a source waits for the upgrade, because an earlier release would ignore it."""
+        if content.uses_lms:
+            self._config.upgrade.require("0.4.0")
+        return await super().store_draft(vpd, content, who, why, checksum)
+
+    async def check(self, vpd: str, number: int | None = None) -> contract.RequirementCheck:
+        """Return each rule's effect and the warnings, for a version. By default the draft, or else the active one."""
+        async with self._work.unit() as uow:
+            if number is None:
+                _, number = await self._draft_or_active(uow, vpd)
+            requirements = await self._build(uow, vpd, await self._load(uow, vpd, number))
+            individuals = await load_individuals(uow.connection, vpd)
+            is_active = number == (await self.versions.get_active(uow.connection, vpd)).version
+            configured = await self._load(uow, vpd, BRIDGE_YAML)
+            findings = await watch.load_findings(uow.connection, vpd)
+        report = await asyncio.to_thread(_check, number, requirements, individuals)
+        if is_active and configured.to_json() not in ({}, requirements.settings.to_json()):
+            message = f"The requirements in bridge.yaml are not used, because version {number} is active."
+            report.warnings.append(_describe_warning(RuleWarning(RequirementCode.QW10, message)))
+        for finding in findings:
+            if finding.kind in ACCEPTABLE_KINDS:
+                message = finding.message if is_active else f"In the active version: {finding.message}"
+                report.warnings.append(_describe_warning(RuleWarning(RequirementCode.QW13, message)))
+        return report
+
+    async def accept(self, vpd: str, kind: IssueKind, latest: datetime) -> int:
+        """Accept the changes of one kind that were found by ``latest``, and return their number."""
+        async with self._work.engine.begin() as connection:
+            return await watch.accept_findings(connection, vpd, kind, latest)
+
+    async def list_choices(self, vpd: str) -> contract.RequirementChoices:
+        """Return the pick lists, with the subjects of the draft or else of the active version."""
+        async with self._work.unit() as uow:
+            content, _ = await self._draft_or_active(uow, vpd)
+            requirements = await self._build(uow, vpd, content)
+            individuals = await load_individuals(uow.connection, vpd)
+        return await asyncio.to_thread(
+            lambda: list_choices(requirements, Population(individuals, requirements.expander))
+        )
+
+    async def preview(self, vpd: str) -> contract.RequirementPreview:
+        """Return how applying the draft would change what people need. Raises DecisionError if there is none."""
+        async with self._work.unit() as uow:
+            checksum = await self._read_checksum(uow, vpd)
+            status = await self.versions.get_active(uow.connection, vpd)
+            draft = await self._require_draft(uow, vpd)
+            before, after = await self._load(uow, vpd, status.version), await self._load(uow, vpd, draft.version)
+            changes = await self._compare(uow, vpd, before, after)
+        return contract.RequirementPreview(
+            version=draft.version, in_place_of=status.version, **changes._asdict(), checksum=checksum
+        )
+
+    async def _load(self, uow: UnitOfWork, vpd: str, number: int) -> RequirementSet:
+        return await load_version(uow.connection, vpd, self._config, number)
+
+    def _to_json(self, content: RequirementSet) -> Json:
+        return content.to_json()
+
+    async def _prepare_apply(self, uow: UnitOfWork, vpd: str, status: ActiveVersion, draft: Json) -> int:
+        return status.version  # a draft is validated when it is saved, and undo may return to bridge.yaml
+
+    async def _on_activated(self, uow: UnitOfWork, vpd: str, before: RequirementSet, after: RequirementSet) -> int:
+        return (await self._compare(uow, vpd, before, after)).people
+
+    async def _build(self, uow: UnitOfWork, vpd: str, content: RequirementSet) -> Requirements:
+        settings = ComplianceSettings().with_requirements(content)
+        return await build_requirements(uow.connection, vpd, settings, self._work.clock.today())
+
+    async def _compare(
+        self, uow: UnitOfWork, vpd: str, before: RequirementSet, after: RequirementSet
+    ) -> RequirementComparison:
+        return await asyncio.to_thread(
+            compare_requirements,
+            await self._build(uow, vpd, before),
+            await self._build(uow, vpd, after),
+            await load_individuals(uow.connection, vpd),
+            await load_holdings(uow.connection, vpd),
+            self._work.clock.today(),
+        )
+
+
+def _check(version: int, requirements: Requirements, individuals: list[Individual]) -> contract.RequirementCheck:
+    population = Population(individuals, requirements.expander)
+    effects = measure_rules(requirements, population)
+    return contract.RequirementCheck(
+        version=version,
+        people=len(population.people),
+        esr_requirements=len(requirements.from_esr),
+        from_esr=count_esr_requirements(requirements, population),
+        rules=effects,
+        requirements=describe_source(requirements),
+        warnings=[_describe_warning(warning) for warning in find_warnings(requirements, population, effects)],
+    )
+
+
+def _describe_warning(warning: RuleWarning) -> contract.RuleWarning:
+    code = warning.code
+    return contract.RuleWarning(code=code.value, message=warning.message, advice=code.advice, rules=list(warning.rules))

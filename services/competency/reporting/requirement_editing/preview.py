@@ -1,0 +1,77 @@
+"""Compares what people need under two sets of requirements. No I/O."""
+
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
+from datetime import date
+from typing import NamedTuple
+
+from services.competency.reporting.requirements.requirements import Requirements
+from services.competency.reporting.requirements.staff import Individual
+from services.competency.reporting.statistics.notes import describe_source
+from services.competency.training.translation.holdings import Holding, latest_expiries
+from shared.contracts.reporting.requirements import RequirementChange, RequirementTotals
+
+_CHANGES = ("added", "added_lacking", "removed", "now_valid", "now_lacking")
+
+
+class RequirementComparison(NamedTuple):
+    """The difference between two sets of requirements. ``people`` counts those for whom anything changes."""
+
+    people: int
+    before: RequirementTotals
+    after: RequirementTotals
+    changes: list[RequirementChange]
+    notes: list[str]
+
+
+def compare_requirements(
+    before: Requirements,
+    after: Requirements,
+    individuals: Iterable[Individual],
+    holdings: Mapping[str, Sequence[Holding]],
+    day: date,
+) -> RequirementComparison:
+    """Return the totals under each, and for each requirement how many people gain it, lose it or change status."""
+    totals = RequirementTotals(required=0, valid=0), RequirementTotals(required=0, valid=0)
+    changes, people = Counter[tuple[str, str]](), 0
+    for individual in individuals:
+        if not individual.traits:
+            continue
+        expiries = latest_expiries(holdings.get(individual.human, ()), day)
+        old, new = (_assess(requirements, individual, expiries, day) for requirements in (before, after))
+        for total, assessed in zip(totals, (old, new), strict=True):
+            total.required += len(assessed)
+            total.valid += sum(assessed.values())
+        if old != new:
+            people += 1
+            changes.update(
+                (title, change) for title in old | new for change in _classify(old.get(title), new.get(title))
+            )
+    by_requirement = [
+        RequirementChange(requirement=title, **{change: changes[title, change] for change in _CHANGES})
+        for title in sorted({title for title, _ in changes})
+    ]
+    warnings = {"Now": describe_source(before).warning, "With the draft": describe_source(after).warning}
+    notes = [f"{label}: {warning}" for label, warning in warnings.items() if warning]
+    return RequirementComparison(people, *totals, by_requirement, notes)
+
+
+def _assess(
+    requirements: Requirements, individual: Individual, expiries: Mapping[str, date], day: date
+) -> dict[str, bool]:
+    """Return whether each of a person's requirements is met, by title."""
+    return {
+        requirement.title: (requirement.valid_until(expiries) or date.min) >= day
+        for requirement in requirements.for_person(individual).needs
+    }
+
+
+def _classify(was_valid: bool | None, is_valid: bool | None) -> tuple[str, ...]:
+    """None stands for not required."""
+    if was_valid == is_valid:
+        return ()
+    if was_valid is None:
+        return ("added",) if is_valid else ("added", "added_lacking")
+    if is_valid is None:
+        return ("removed",)
+    return ("now_valid",) if is_valid else ("now_lacking",)

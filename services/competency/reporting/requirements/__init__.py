@@ -1,0 +1,1 @@
+"""Who needs which training, and what meets each requirement. No I/O."""

@@ -1,0 +1,309 @@
+"""Works out who needs which training and which competences meet each requirement. No I/O.
+
+Requirements come from ESR (``REQUIREMENT`` competency elements for a position, an organisation, a person or everyone)
+and from the trust's rules and the LMS's assignments. An exemption lifts one, whatever its source.
+"""
+
+from collections import defaultdict
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+from datetime import date
+from itertools import count
+from typing import Final
+
+import msgspec
+
+from services.competency.reporting.requirements.audiences import TraitExpander, list_conditions
+from services.competency.reporting.requirements.organisations import OrganisationTree
+from services.competency.reporting.requirements.personal import ActiveExemption, LmsRequirements, map_certifications
+from services.competency.reporting.requirements.staff import EVERYONE, Individual, make_trait
+from services.competency.reporting.requirements.status import NEVER_EXPIRES
+from services.competency.reporting.requirements.subjects import Parts, SubjectCatalogue
+from services.competency.reporting.requirements.targets import ANY_LEVEL, Target, make_level_key
+from services.competency.reporting.requirements.unit_names import UnitNames
+from services.competency.training.translation.catalogue import Definition
+from shared.config.compliance import ComplianceSettings
+
+_FALSE_FLAGS: Final = ("N", "NO")
+
+
+class EsrRequirement(msgspec.Struct, frozen=True, kw_only=True):
+    """An ESR requirement (``CM`` record). An ``essential_flag`` of N means it is optional."""
+
+    competency_name: str = ""
+    competence_id: str = ""
+    person_id: str = ""
+    position_id: str = ""
+    organisation_id: str = ""
+    job_id: str = ""
+    date_from: date | None = None
+    date_to: date | None = None
+    essential_flag: str = ""
+
+    def applies_on(self, day: date) -> bool:
+        """Whether the requirement is essential and in force on ``day``. Both end dates are inclusive."""
+        is_active = (self.date_from or date.min) <= day <= (self.date_to or date.max)
+        return is_active and self.essential_flag.upper() not in _FALSE_FLAGS
+
+    @property
+    def audience_trait(self) -> str:
+        """The most specific trait that the requirement names.
+
+        Empty for a job, because no record links people to jobs. A requirement with no audience applies to everyone
+        (Oracle's core competences).
+        """
+        for kind, value in (
+            ("person", self.person_id),
+            ("position", self.position_id),
+            ("organisation", self.organisation_id),
+        ):
+            if value:
+                return make_trait(kind, value)
+        return "" if self.job_id else EVERYONE
+
+
+@dataclass(frozen=True, slots=True, order=True)
+class TraitRequirement:
+    """A target required of everyone with a trait. ``by_esr`` means it replaces the trust's rules for them."""
+
+    trait: str
+    target: Target
+    by_esr: bool = False
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Requirement:
+    """One thing that a person needs. ``Requirements`` makes one instance for each target."""
+
+    target: Target
+    subject: str
+    subject_title: str
+    level: str
+    """The key of its subject and level, such as ``resuscitation:2``. It is the subject's key if that has no levels."""
+    level_title: str
+    title: str
+    options: tuple[Parts, ...]
+    """The ways to meet it. Empty if ESR has defined nothing that does."""
+    competence_ids: frozenset[str]
+    """All competences that can contribute."""
+
+    def valid_until(self, expiries: Mapping[str, date]) -> date | None:
+        """Return the last valid day, given each held competence's latest expiry; None if it was never met.
+
+        Training in several parts lasts until the first part expires.
+        """
+        # Plain comparisons: min, max and comprehensions would triple the time of a report on a large trust.
+        best = None
+        for parts in self.options:
+            until = NEVER_EXPIRES
+            for part in parts:
+                latest = None
+                for competence in part:
+                    if competence in expiries and (latest is None or expiries[competence] > latest):
+                        latest = expiries[competence]
+                if latest is None:
+                    break
+                if latest < until:  # noqa: PLR1730
+                    until = latest
+            else:
+                if best is None or until > best:
+                    best = until
+        return best
+
+
+class PersonalNeeds(msgspec.Struct, frozen=True, gc=False):
+    """What one person needs, and what they would need but for an exemption, in order of subject and level."""
+
+    needs: tuple[Requirement, ...] = ()
+    exempt: tuple[Requirement, ...] = ()
+
+
+class Requirements:
+    """A trust's requirements on a date."""
+
+    def __init__(
+        self,
+        settings: ComplianceSettings,
+        required: Iterable[EsrRequirement],
+        definitions: Mapping[str, Definition],
+        day: date,
+        organisations: OrganisationTree | None = None,
+        names: UnitNames | None = None,
+        *,
+        lms: LmsRequirements | None = None,
+        exemptions: Iterable[ActiveExemption] = (),
+    ) -> None:
+        """Combine the sources according to the trust's settings."""
+        self.settings = settings
+        self.definitions = definitions
+        self.organisations = organisations or OrganisationTree()
+        self.subjects = SubjectCatalogue(settings, definitions)
+        self.expander = TraitExpander(self.organisations, names)
+        self.from_esr = [requirement for requirement in required if settings.uses_esr and requirement.applies_on(day)]
+        self.rules = () if settings.esr_requirements == "only" else settings.effective_rules
+        ruled = [(self.subjects.resolve_rule(rule), list_conditions(rule)) for rule in self.rules]
+        simple = [TraitRequirement(trait, target) for target, lists in ruled if len(lists) == 1 for trait in lists[0]]
+        self.needs = sorted({*self._list_esr_needs(), *simple})
+        self.lms = lms if lms and settings.uses_lms else LmsRequirements()
+        self.is_lms_unread = settings.uses_lms and not self.lms.is_read
+        mapped = map_certifications(self.lms.mappings, self.subjects, day)
+        self._assigned_through: dict[Target, list[str]] = {}
+        for certification in self.lms.due_dates:
+            for target in mapped.get(certification, ()):
+                self._assigned_through.setdefault(target, []).append(certification)
+        self.targets = sorted(
+            {need.target for need in self.needs} | {target for target, _ in ruled} | self._assigned_through.keys()
+        )
+        self._subjects_with_levels = {target.subject for target in self.targets if target.level}
+        self.by_target = {target: self.build_requirement(target) for target in self.targets}
+        self._implied = self._find_implied()
+        # A set of targets is a bit mask, with a second set of bits for those by which ESR replaces the rules. People
+        # with the same mask share one result, which keeps a trust of 20,000 within a few hundredths of a second.
+        self._masks: dict[str, int] = defaultdict(int)
+        bits = {target: bit for bit, target in enumerate(self.targets)}
+        for need in self.needs:
+            self._masks[need.trait] |= 1 << (bits[need.target] + need.by_esr * len(bits))
+        # A rule that needs a match in several lists has a further bit for each list.
+        self._compound_rules: list[tuple[int, int]] = []
+        free_bits = count(2 * len(bits))
+        for target, lists in (entry for entry in ruled if len(entry[1]) > 1):
+            list_bits = [1 << next(free_bits) for _ in lists]
+            self._compound_rules.append((sum(list_bits), 1 << bits[target]))
+            for list_bit, traits in zip(list_bits, lists, strict=True):
+                for trait in traits:
+                    self._masks[trait] |= list_bit
+        self._target_bits = (1 << 2 * len(bits)) - 1
+        self._expanded_masks: dict[str, int] = {}
+        self._by_mask: dict[int, tuple[Requirement, ...]] = {}
+        self._assigned_masks = self._index_assignments(bits)
+        self._exemptions: dict[str, list[ActiveExemption]] = {}
+        for exemption in exemptions:
+            self._exemptions.setdefault(exemption.person_id, []).append(exemption)
+
+    def for_traits(self, traits: Iterable[str]) -> tuple[Requirement, ...]:
+        """Return what ESR and the rules require of anyone with these traits, in order of subject and level."""
+        return self._list_needs(self._find_trait_mask(traits))
+
+    def for_person(self, person: Individual) -> PersonalNeeds:
+        """Return what a person needs from all sources, or will need once they are hired.
+
+        Until a chosen LMS has been read, that is not known, and a figure from the other sources alone would mislead.
+        """
+        traits = person.traits or person.expected_traits
+        if not traits or self.is_lms_unread:
+            return PersonalNeeds()
+        mask = self._find_trait_mask(traits)
+        for person_id in person.person_ids:
+            mask |= self._assigned_masks.get(person_id, 0)
+        needs = self._list_needs(mask)
+        if self._exemptions.keys().isdisjoint(person.person_ids):
+            return PersonalNeeds(needs)
+        # Someone who is exempt from one level still needs any lower one that it had covered.
+        for bit, target in enumerate(self.targets):
+            if self.find_exemption_end(person, target):
+                mask &= ~(1 << bit)
+        remaining = self._list_needs(mask)
+        return PersonalNeeds(remaining, tuple(need for need in needs if need not in remaining))
+
+    def find_exemption_end(self, person: Individual, target: Target) -> date | None:
+        """Return the last day of a person's exemption from a target; None if they have none."""
+        own = (exemption for key in person.person_ids for exemption in self._exemptions.get(key, ()))
+        return max((exemption.ends_on for exemption in own if exemption.covers(target)), default=None)
+
+    def find_due_date(self, person: Individual, target: Target) -> date | None:
+        """Return the earliest day by which the LMS asks a person to meet a target."""
+        certifications = self._assigned_through.get(target)
+        if not certifications:
+            return None
+        days = (self.lms.due_dates[name].get(key) for name in certifications for key in person.person_ids)
+        return min(filter(None, days), default=None)
+
+    def are_rules_replaced(self, traits: Iterable[str]) -> bool:
+        """Whether ESR's requirements replace the trust's rules for a person with these traits."""
+        return self.settings.esr_requirements == "only" or bool(self._combine_masks(traits) >> len(self.targets))
+
+    def resolve_esr_requirement(self, requirement: EsrRequirement) -> Target:
+        """Return what an ESR requirement requires."""
+        return self.subjects.resolve_competence(requirement.competence_id, requirement.competency_name)
+
+    def build_requirement(self, target: Target) -> Requirement:
+        """Return the requirement for any target, whether or not somebody needs it."""
+        options = self.subjects.list_options(target)
+        level, level_title = target.subject, Target(target.subject, target.level).describe(self.subjects.titles)
+        if target.level:
+            level = make_level_key(target.subject, target.level)
+        elif target.subject in self._subjects_with_levels:
+            level, level_title = make_level_key(target.subject, ANY_LEVEL), f"{level_title}, any level"
+        return Requirement(
+            target=target,
+            subject=target.subject,
+            subject_title=self.subjects.titles.get(target.subject, target.subject),
+            level=level,
+            level_title=level_title,
+            title=target.describe(self.subjects.titles),
+            options=options,
+            competence_ids=frozenset(competence for parts in options for part in parts for competence in part),
+        )
+
+    def _index_assignments(self, bits: Mapping[Target, int]) -> dict[str, int]:
+        masks: dict[str, int] = defaultdict(int)
+        for target, certifications in self._assigned_through.items():
+            target_bit = 1 << bits[target]
+            for certification in certifications:
+                for person_id in self.lms.due_dates[certification]:
+                    masks[person_id] |= target_bit
+        return masks
+
+    def _find_trait_mask(self, traits: Iterable[str]) -> int:
+        mask = self._combine_masks(traits)
+        return mask >> len(self.targets) or mask
+
+    def _list_needs(self, mask: int) -> tuple[Requirement, ...]:
+        if mask not in self._by_mask:
+            needed = [target for bit, target in enumerate(self.targets) if mask >> bit & 1]
+            covered = {general for specific in needed for general in self._implied.get(specific, ())}
+            self._by_mask[mask] = tuple(self.by_target[target] for target in needed if target not in covered)
+        return self._by_mask[mask]
+
+    def _combine_masks(self, traits: Iterable[str]) -> int:
+        combined = 0
+        for trait in traits:
+            mask = self._expanded_masks.get(trait)
+            if mask is None and trait.startswith("person:"):  # everyone has their own, and it implies no other
+                mask = self._masks.get(trait, 0)
+            elif mask is None:
+                mask = 0
+                for implied in self.expander.expand(trait):
+                    mask |= self._masks.get(implied, 0)
+                self._expanded_masks[trait] = mask
+            combined |= mask
+        for conditions, target_bit in self._compound_rules:
+            if combined & conditions == conditions:
+                combined |= target_bit
+        return combined & self._target_bits
+
+    def _find_implied(self) -> dict[Target, list[Target]]:
+        """Return the more general targets that each one covers.
+
+        A person who needs both is counted only for the specific one, so a subject required of everyone at any level is
+        not counted twice for those who need level 2.
+        """
+        pairs = {
+            (general, specific)
+            for general in self.targets
+            for specific in self.targets
+            if general != specific and general.subject == specific.subject and self.subjects.implies(specific, general)
+        }
+        implied: dict[Target, list[Target]] = defaultdict(list)
+        for general, specific in pairs:
+            if (specific, general) not in pairs or general > specific:  # of two equivalent targets, one stays
+                implied[specific].append(general)
+        return implied
+
+    def _list_esr_needs(self) -> list[TraitRequirement]:
+        replaces_rules = self.settings.esr_requirements == "first"
+        return [
+            TraitRequirement(requirement.audience_trait, self.resolve_esr_requirement(requirement), replaces_rules)
+            for requirement in self.from_esr
+            if requirement.audience_trait
+        ]

@@ -1,0 +1,114 @@
+"""Loads a period's starters with their training."""
+
+from collections.abc import Sequence
+from datetime import date
+from typing import Final
+
+import msgspec
+from sqlalchemy import text
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.competency.reporting.compliance import loading
+from services.competency.reporting.requirements.requirements import Requirements
+from services.competency.reporting.requirements.staff import Individual
+from services.competency.reporting.starters import views
+from services.competency.reporting.starters.assessment import Assessment, StarterAssessor
+from services.competency.reporting.starters.selection import Start, select_starts
+from services.competency.reporting.statistics.figures import StarterGroup
+from services.competency.training.store import mapping_versions as versions
+from services.competency.training.store import people as store
+from services.competency.training.translation.domain import Decision, PersonState, decide
+from services.competency.training.translation.holdings import Holding, compute_holdings
+from shared.config import BridgeConfig
+from shared.contracts.reporting import starters as contract
+from shared.db.facts import FactStore
+
+_CANDIDATES: Final = text("""
+SELECT person_id FROM competency.staff WHERE vpd = :vpd AND (state = 'applicant' OR starts_on BETWEEN :first AND :last)
+""")
+
+# One value for each person, because a year's starters have tens of thousands of decisions.
+_DECISIONS: Final = text("""
+SELECT person_id, '[' || string_agg(CAST(decision AS text), ',') || ']' FROM competency.decisions
+WHERE vpd = :vpd AND person_id = ANY(CAST(:people AS text[])) AND verdict <> 'removed' GROUP BY person_id
+""")
+_DECODER: Final = msgspec.json.Decoder(list[Decision])
+
+
+async def load_starts(
+    connection: AsyncConnection, vpd: str, others: Sequence[contract.OtherStart], first: date, last: date, today: date
+) -> tuple[list[Start], list[Start]]:
+    """Return a period's starts, and the applicants without a usable start date."""
+    keys = set(await connection.scalars(_CANDIDATES, {"vpd": vpd, "first": first, "last": last}))
+    keys.update(key for other in others for key in (other.person_id, other.same_as))
+    return select_starts(await loading.load_individuals(connection, vpd, keys), others, first, last, today)
+
+
+async def count_starters(
+    connection: AsyncConnection,
+    vpd: str,
+    config: BridgeConfig,
+    requirements: Requirements,
+    day: date,
+    staff: Sequence[Individual],
+) -> list[StarterGroup]:
+    """Count those of ``staff`` who have started in a month up to ``day``."""
+    starts, _ = select_starts(staff, (), day.replace(day=1), day, day)
+    started = [start for start in starts if not start.is_expected]
+    return views.count_groups(await assess_starts(connection, vpd, config, requirements, started, day))
+
+
+async def assess_starts(
+    connection: AsyncConnection,
+    vpd: str,
+    config: BridgeConfig,
+    requirements: Requirements,
+    starts: Sequence[Start],
+    today: date,
+) -> list[Assessment]:
+    """Load the starters' training, and compare it with what they need."""
+    assessor = StarterAssessor(requirements, today)
+    holdings = await loading.load_holdings(connection, vpd, {start.person.human for start in starts})
+    keys = sorted({key for start in starts for key in start.person.person_ids})
+    decisions = await load_decisions(connection, vpd, keys)
+    parked = [
+        start
+        for start in starts
+        if any(item.verdict == "parked_person" for item in decisions.get(start.person.person_id, ()))
+    ]
+    for start, (decided, held) in zip(parked, await _forecast(connection, vpd, config, parked, today), strict=True):
+        decisions[start.person.person_id] = decided
+        holdings.setdefault(start.person.human, []).extend(held)
+    return [
+        assessor.assess(
+            start,
+            [decision for key in start.person.person_ids for decision in decisions.get(key, ())],
+            holdings.get(start.person.human, ()),
+        )
+        for start in starts
+    ]
+
+
+async def load_decisions(connection: AsyncConnection, vpd: str, person_ids: Sequence[str]) -> dict[str, list[Decision]]:
+    """Return the decisions of those of these people who have any, without removed ones."""
+    rows = await connection.execute(_DECISIONS, {"vpd": vpd, "people": person_ids})
+    return {person_id: _DECODER.decode(encoded) for person_id, encoded in rows.all()}
+
+
+async def _forecast(
+    connection: AsyncConnection, vpd: str, config: BridgeConfig, starts: Sequence[Start], today: date
+) -> list[tuple[list[Decision], list[Holding]]]:
+    """Decide, without storing it, the training that stays parked until a future-dated hire begins."""
+    if not starts:
+        return []
+    catalogue = await store.load_catalogue(
+        connection, vpd, await versions.load_active_mappings(connection, vpd, config)
+    )
+    facts = await FactStore(store.SCHEMA).load_live(connection, {(vpd, item.person.person_id) for item in starts})
+    forecasts = []
+    for start in starts:
+        day = start.person.starts_on or today
+        own = facts.get((vpd, start.person.person_id), ())
+        decided = decide(PersonState("employee", day.isoformat()), own, catalogue, {}, day)
+        forecasts.append((list(decided.values()), compute_holdings(catalogue, decided)))
+    return forecasts

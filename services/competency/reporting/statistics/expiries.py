@@ -1,0 +1,81 @@
+"""Evaluates a requirement for many people at once."""
+
+from array import array
+from collections.abc import Iterable, Sequence
+from datetime import date
+from functools import cache
+from itertools import repeat
+from typing import Final
+
+from services.competency.reporting.requirements.requirements import Requirement
+from services.competency.reporting.requirements.staff import Individual
+from services.competency.reporting.requirements.status import NEVER_EXPIRES
+from services.competency.reporting.requirements.subjects import Parts
+
+_NOT_HELD: Final = 0
+"""Stands in for an ordinal, and is lower than any."""
+
+
+class ExpiryTable:
+    """The latest expiry of the training that people have achieved by one day.
+
+    A large trust has 200,000 requirements, so each is evaluated for a whole column of people at a time.
+    """
+
+    def __init__(
+        self, individuals: Sequence[Individual], held: Iterable[tuple[str, Sequence[str], Sequence[int]]]
+    ) -> None:
+        """``held`` has, for each competence, the person ID and the expiry's ``date.toordinal`` of every holding."""
+        # A column has an ordinal for each person, and a spare last place for people who are not in the table.
+        # Arrays are faster to fill and read than a dictionary of dates for each competence.
+        self._places = {key: place for place, person in enumerate(individuals) for key in person.person_ids}
+        self._columns: dict[str, array[int]] = {}
+        self._to_date = cache(_to_date)
+        for competence, person_ids, ordinals in held:
+            column = self._columns[competence] = array("i", [_NOT_HELD]) * (len(individuals) + 1)
+            for place, until in zip(map(self._places.get, person_ids, repeat(-1)), ordinals, strict=True):
+                if column[place] < until:  # noqa: PLR1730 - max() is slower
+                    column[place] = until
+
+    def list_valid_until(self, needs: Iterable[Requirement], people: Iterable[Individual]) -> list[list[date | None]]:
+        """Return, for each requirement, its ``valid_until`` for each of these people, who must be in the table."""
+        rows = self.find_rows(people)
+        return [self.evaluate(need, rows) for need in needs]
+
+    def find_rows(self, people: Iterable[Individual]) -> list[int]:
+        """Return each person's index in the table."""
+        return [self._places[person.person_id] for person in people]
+
+    def evaluate(self, need: Requirement, places: Sequence[int]) -> list[date | None]:
+        """Return a requirement's ``valid_until`` for the people at these indexes."""
+        by_option = [self._evaluate_option(parts, places) for parts in need.options]
+        return list(map(self._to_date, _find_latest(by_option, len(places))))
+
+    def _evaluate_option(self, parts: Parts, places: Sequence[int]) -> Iterable[int]:
+        """Training in several parts lasts until the first part expires."""
+        by_part = [self._evaluate_part(part, places) for part in parts]
+        if len(by_part) == 1:
+            return by_part[0]
+        return map(min, zip(repeat(NEVER_EXPIRES.toordinal(), len(places)), *by_part, strict=True))
+
+    def _evaluate_part(self, competences: Iterable[str], places: Sequence[int]) -> Iterable[int]:
+        by_competence = []
+        for competence in self._columns.keys() & competences:
+            column = self._columns[competence]
+            by_competence.append([column[place] for place in places])
+        return _find_latest(by_competence, len(places))
+
+
+def _find_latest(columns: Sequence[Iterable[int]], length: int) -> Iterable[int]:
+    """Return each person's highest ordinal in these columns."""
+    if not columns:
+        return repeat(_NOT_HELD, length)
+    latest = columns[0]
+    for column in columns[1:]:
+        # max() takes three times as long.
+        latest = [ours if ours > theirs else theirs for ours, theirs in zip(latest, column, strict=True)]  # noqa: FURB136
+    return latest
+
+
+def _to_date(ordinal: int) -> date | None:
+    return None if ordinal == _NOT_HELD else date.fromordinal(ordinal)

@@ -1,0 +1,1 @@
+"""Shows the stored decisions to administrators, and publishes them again on request."""

@@ -1,0 +1,131 @@
+"""HTTP API of the ``competency`` service, covering decisions and mappings."""
+
+from fastapi import APIRouter
+
+from services.competency.training.decisions import views
+from services.competency.training.full_file_check import store as comparisons
+from services.competency.training.mappings.commands import MappingCommands
+from services.competency.training.store import queue, summary
+from shared.config.mappings import MappingSet, mappings_from_json
+from shared.contracts.base import Counts
+from shared.contracts.training import competency, mappings
+from shared.db.engine import TrustReader
+from shared.platform.service.routing import Vpd, handle
+
+
+def make_router(reader: TrustReader, commands: MappingCommands) -> APIRouter:
+    """Return the routes."""
+    router = APIRouter(tags=["competency"])
+    _add_decisions(router, reader)
+    _add_mappings(router, reader, commands)
+    _add_draft(router, commands)
+    return router
+
+
+def _add_decisions(router: APIRouter, reader: TrustReader) -> None:
+    @handle(router, competency.COUNT_DECISIONS)
+    async def count_decisions(vpd: Vpd) -> Counts:
+        """Count achievements and completions by verdict."""
+        async with reader.trust(vpd) as connection:
+            return await summary.count_by_verdict(connection, vpd)
+
+    @handle(router, competency.LIST_DECISIONS)
+    async def list_decisions(vpd: Vpd, person_id: str) -> list[competency.TrainingDecision]:
+        """List the decisions on a person's training, with their reasons."""
+        async with reader.trust(vpd) as connection:
+            return await views.list_decisions(connection, vpd, person_id)
+
+    @handle(router, competency.GET_COMPARISON)
+    async def get_comparison(vpd: Vpd, query: competency.SampleQuery) -> competency.Comparison:
+        """Show differences between ESR's latest full file and its confirmations."""
+        async with reader.trust(vpd) as connection:
+            return await comparisons.latest_comparison(connection, vpd, query.limit)
+
+    @handle(router, competency.LIST_PARKED)
+    async def list_parked(vpd: Vpd) -> list[competency.ParkedRecord]:
+        """List the records that are waiting for their person or competence."""
+        async with reader.trust(vpd) as connection:
+            return await summary.list_parked(connection, vpd)
+
+
+def _add_mappings(router: APIRouter, reader: TrustReader, commands: MappingCommands) -> None:
+    @handle(router, mappings.GET_MAPPINGS)
+    async def get_mappings(vpd: Vpd) -> mappings.Mappings:
+        """Show the active mappings, the scheduled version and the draft."""
+        return await commands.show(vpd)
+
+    @handle(router, mappings.GET_VERSION, responses={200: {"model": MappingSet}})
+    async def get_version(vpd: Vpd, number: int) -> mappings.MappingDocument:
+        """Show the content of a version, as described in docs/mapping.md."""
+        return await commands.get_version(vpd, number)
+
+    @handle(router, mappings.LIST_HISTORY)
+    async def list_history(vpd: Vpd) -> list[mappings.MappingAction]:
+        """List the changes to the mappings, newest first."""
+        async with reader.trust(vpd) as connection:
+            return await commands.versions.list_history(connection, vpd)
+
+    @handle(router, mappings.LIST_UNMAPPED)
+    async def list_unmapped(vpd: Vpd) -> list[mappings.UnmappedTraining]:
+        """List unmapped training, most frequent first."""
+        async with reader.trust(vpd) as connection:
+            return await queue.list_unmapped(connection, vpd)
+
+    @handle(router, mappings.LIST_WARNINGS)
+    async def list_warnings(vpd: Vpd, query: competency.SampleQuery) -> mappings.RenewalWarnings:
+        """List date discrepancies between ESR and the LMS. The codes are described in docs/codes.md."""
+        async with reader.trust(vpd) as connection:
+            return await views.list_warnings(connection, vpd, query.limit)
+
+    @handle(router, mappings.LIST_CERTIFICATIONS)
+    async def list_certifications(vpd: Vpd) -> list[mappings.Certification]:
+        """List the LMS's certifications, with their renewal rules and mapped competences."""
+        return await commands.list_certifications(vpd)
+
+    @handle(router, mappings.GET_PROPOSAL)
+    async def get_proposal(vpd: Vpd) -> mappings.Proposal:
+        """Suggest a certification for each unmapped competence, and list all available certifications."""
+        return await commands.get_proposal(vpd)
+
+    @handle(router, mappings.LIST_DEFINITIONS)
+    async def list_definitions(vpd: Vpd) -> list[mappings.CompetenceDefinition]:
+        """List ESR's competences, including the subject and level of CSTF competences."""
+        async with reader.trust(vpd) as connection:
+            return await views.list_definitions(connection, vpd)
+
+
+def _add_draft(router: APIRouter, commands: MappingCommands) -> None:
+    @handle(router, mappings.SAVE_DRAFT)
+    async def save_draft(vpd: Vpd, body: mappings.DraftRequest) -> mappings.SavedDraft:
+        """Create a draft, or replace the existing draft's content."""
+        return await commands.save_draft(vpd, mappings_from_json(body.content), body.who, body.why, body.checksum)
+
+    @handle(router, mappings.DISCARD_DRAFT)
+    async def discard_draft(vpd: Vpd, body: mappings.VersionRequest) -> mappings.DiscardedDraft:
+        """Discard the draft."""
+        return await commands.discard(vpd, body.who, body.why, body.checksum)
+
+    @handle(router, mappings.CHECK_DRAFT)
+    async def check_draft(vpd: Vpd) -> mappings.MappingCheck:
+        """Validate the draft, or the active mappings if there is no draft."""
+        return await commands.check(vpd)
+
+    @handle(router, mappings.PREVIEW_DRAFT)
+    async def preview_draft(vpd: Vpd, query: mappings.PreviewQuery) -> mappings.Preview:
+        """Show whose training would change if the draft were applied."""
+        return await commands.preview(vpd, query.limit)
+
+    @handle(router, mappings.APPLY_DRAFT)
+    async def apply_draft(vpd: Vpd, body: mappings.ApplyMappingsRequest) -> mappings.AppliedVersion:
+        """Apply the draft and re-derive the decisions of affected people."""
+        return await commands.apply(vpd, body.who, body.why, body.day, body.checksum, confirmed=body.confirmed)
+
+    @handle(router, mappings.UNDO_VERSION)
+    async def undo_version(vpd: Vpd, body: mappings.UndoMappingsRequest) -> mappings.UndoneVersion:
+        """Revert to the previous version."""
+        return await commands.undo(vpd, body.who, body.why, body.checksum, confirmed=body.confirmed)
+
+    @handle(router, mappings.ANSWER_QUESTION)
+    async def answer_question(vpd: Vpd, body: mappings.AnswerRequest) -> mappings.AnsweredQuestion:
+        """Say whether a replaced mapping ended or was wrong. The second opens a recall, which waits for approval."""
+        return await commands.answer(vpd, body.number, body.answer, body.who, body.why)

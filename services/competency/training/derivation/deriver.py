@@ -1,0 +1,323 @@
+"""Derives each person's decisions from their facts and publishes the changes, within a unit of work.
+
+Rows are always locked in the same order: mapping versions, the queue, people.
+"""
+
+import asyncio
+from collections.abc import Iterable, Sequence
+from collections.abc import Mapping as Dictionary
+from dataclasses import dataclass, field
+from datetime import date
+from itertools import chain
+from typing import Final
+
+from msgspec.structs import replace
+
+from services.competency.reporting.compliance.store import staff as compliance
+from services.competency.training.derivation.decision_events import (
+    line_outcome,
+    publish_decision,
+    publish_ended_mirror,
+    publish_history,
+)
+from services.competency.training.sharing.exporter import export_training
+from services.competency.training.sharing.store import note_updates
+from services.competency.training.store import mapping_versions as versions
+from services.competency.training.store import people as store
+from services.competency.training.store import queue
+from services.competency.training.store.people import PersonKey, StoredDecision
+from services.competency.training.translation.arrival import keep_arrivals
+from services.competency.training.translation.domain import Catalogue, Decision, PersonState, decide
+from services.competency.training.translation.history import TrainingHistory, list_sent_competences, summarise_history
+from services.competency.training.translation.holdings import Holding, compute_holdings
+from services.competency.training.translation.lms_records import read_lms_records
+from services.competency.training.translation.recall_effects import is_caused_by_recall
+from services.competency.training.translation.recall_marks import RecallMarks
+from services.competency.training.translation.shared_exports import TrainingSource
+from services.competency.training.translation.spelling import respell_certifications
+from shared.accounting import Fate
+from shared.common.clock import Clock
+from shared.config import BridgeConfig
+from shared.config.defaults import SHORT_RECORDS_END
+from shared.config.mappings import MappingSet, mappings_from_config, mappings_from_json
+from shared.db.facts import FactStore
+from shared.db.unit_of_work import UnitOfWork
+from shared.esr.profile import list_profiles
+from shared.events import Cause, MappingMissing
+from shared.facts import Fact, newest
+
+LMS_ENTITIES: Final = ("completion", "certification")
+"""Entities whose files are numbered separately from ESR's."""
+
+PEOPLE_IN_MEMORY: Final = 200
+"""People whose whole histories are loaded at once. A batch may concern a different person in each message."""
+
+
+Mappings = Dictionary[str, MappingSet]
+"""The active mappings of each trust."""
+
+
+class DecisionDeriver:
+    """Derives decisions for people under the active mappings."""
+
+    def __init__(self, config: BridgeConfig, facts: FactStore, clock: Clock) -> None:
+        self._config = config
+        self._facts = facts
+        self._clock = clock
+        self._ending_short_records = {trust.vpd for trust in config.trusts if trust.has_default(SHORT_RECORDS_END)}
+        built_in = list_profiles()
+        self.with_own_profile = {trust.vpd for trust in config.trusts if trust.profile not in built_in}
+        """The trusts whose ESR may not know our references, so that ``outbound`` needs to see its records."""
+
+    def summarise(self, vpd: str, active: Iterable[Decision], ever: Iterable[Decision]) -> TrainingHistory:
+        """Return a person's training history. ``ever`` includes the removed decisions."""
+        return summarise_history(active, list_sent_competences(ever) if vpd in self.with_own_profile else ())
+
+    def configured_mappings(self, vpd: str) -> MappingSet:
+        """Return the mappings currently in ``bridge.yaml``."""
+        trust = self._config.last_said_of(vpd)
+        return mappings_from_config(trust)
+
+    async def lock_mappings(self, uow: UnitOfWork, vpds: Iterable[str]) -> dict[str, MappingSet]:
+        """Return the active mappings of these trusts, locked until the unit of work ends."""
+        mappings = {}
+        for vpd, locked in (await versions.lock_shared(uow.connection, vpds)).items():
+            if locked.configured is None:
+                mappings[vpd] = await self.load_mappings(uow, vpd, locked.version)
+            else:
+                mappings[vpd] = mappings_from_json(locked.configured, stored=True)
+        return mappings
+
+    async def load_mappings(self, uow: UnitOfWork, vpd: str, number: int) -> MappingSet:
+        """Return the mappings of a version. Raises DecisionError if it does not exist."""
+        return await versions.load_mappings(uow.connection, vpd, number, lambda: self.configured_mappings(vpd))
+
+    async def load_catalogue(self, uow: UnitOfWork, vpd: str, mappings: MappingSet) -> Catalogue:
+        """Return a trust's competences and certifications, combined with these mappings."""
+        return await store.load_catalogue(uow.connection, vpd, mappings)
+
+    async def derive_people(self, uow: UnitOfWork, mappings: Mappings, affected: Dictionary[PersonKey, Cause]) -> None:
+        """Derive decisions for these people, publish the changes and record the outcomes of parked lines."""
+        if not affected:
+            return
+        states = await store.lock_people(uow.connection, affected)
+        trusts = sorted({vpd for vpd, _ in states})
+        catalogues = {vpd: await self.load_catalogue(uow, vpd, mappings[vpd]) for vpd in trusts}
+        locked, unmapped = list(states.items()), dict[tuple[str, str], Cause]()
+        for start in range(0, len(locked), PEOPLE_IN_MEMORY):
+            part = dict(locked[start : start + PEOPLE_IN_MEMORY])
+            unmapped = await self._derive_locked(uow, mappings, catalogues, part, affected) | unmapped
+        await note_updates(uow.connection, [key for key, known in locked if known.awaits_file])
+        await _publish_missing_mappings(uow, unmapped)
+
+    async def _derive_locked(
+        self,
+        uow: UnitOfWork,
+        mappings: Mappings,
+        catalogues: Dictionary[str, Catalogue],
+        states: Dictionary[PersonKey, PersonState],
+        affected: Dictionary[PersonKey, Cause],
+    ) -> dict[tuple[str, str], Cause]:
+        """Derive and store the decisions of locked people. Return the competences that no mapping covers."""
+        facts = await self._facts.load_live(uow.connection, states)
+        before = await store.load_decisions(uow.connection, states)
+        changes, day = _Changes(), self._clock.today()
+        for key, known in states.items():
+            stored, person_facts = before.get(key, {}), facts.get(key, ())
+            if not stored and not person_facts:  # no training facts now or in the past
+                continue
+            await asyncio.sleep(
+                0
+            )  # long histories take seconds in all, during which calls to the broker would time out
+            earlier = all_decisions(stored)
+            confirmed = {entry.decision.key: entry.confirmed_day for entry in stored.values() if entry.answer}
+            decided = decide(
+                known,
+                person_facts,
+                catalogues[key[0]],
+                earlier,
+                day,
+                list_refusals(stored),
+                confirmed,
+                ends_short_records=key[0] in self._ending_short_records,
+            )
+            keep_arrivals(decided, earlier)
+            changes.holdings[key] = compute_holdings(catalogues[key[0]], decided, known.recalls)
+            withdraws = mappings[key[0]].on_removal == "withdraw"
+            cause = _latest_cause(affected[key], person_facts)
+            _apply_decisions(_Publisher(uow, key, cause, withdraws, known.recalls, changes), decided, stored)
+            history = self.summarise(key[0], decided.values(), chain(earlier.values(), decided.values()))
+            if history != self.summarise(key[0], active_decisions(stored).values(), earlier.values()):
+                changes.histories[key] = (history, cause)
+            if known.links.links or known.shared_with:
+                completions = read_lms_records(
+                    respell_certifications(person_facts, catalogues[key[0]], decided), day
+                ).live
+                source = TrainingSource(
+                    "-".join(key), list(decided.values()), completions, catalogues[key[0]], known.recalls
+                )
+                await export_training(uow, self._config, key, known, source)
+        await store.save_decisions(uow.connection, changes.changed)
+        await store.mark_removed(uow.connection, changes.removed)
+        await store.mark_approved(uow.connection, changes.approved)
+        await store.mark_recalls_derived(uow.connection, [key for key in states if states[key].recalls.list_due()])
+        await store.schedule_reviews(uow.connection, changes.reviews)
+        for key, revision in (await store.advance_history_revisions(uow.connection, changes.histories)).items():
+            history, cause = changes.histories[key]
+            publish_history(uow, key, history, revision, cause)
+        await compliance.replace_holdings(uow.connection, changes.holdings)
+        return changes.unmapped
+
+
+@dataclass(slots=True)
+class _Changes:
+    """What one batch has to store."""
+
+    changed: list[tuple[PersonKey, StoredDecision]] = field(default_factory=list)
+    removed: list[tuple[PersonKey, Decision]] = field(default_factory=list)
+    approved: list[tuple[PersonKey, Decision]] = field(default_factory=list)
+    holdings: dict[PersonKey, Sequence[Holding]] = field(default_factory=dict)
+    histories: dict[PersonKey, tuple[TrainingHistory, Cause]] = field(default_factory=dict)
+    reviews: dict[PersonKey, date | None] = field(default_factory=dict)
+    unmapped: dict[tuple[str, str], Cause] = field(default_factory=dict)
+
+
+@dataclass(slots=True)
+class _Publisher:
+    """Publishes one person's changed decisions."""
+
+    uow: UnitOfWork
+    key: PersonKey
+    cause: Cause
+    withdraws: bool
+    recalls: RecallMarks
+    changes: _Changes
+
+    def publish(self, decision: Decision | None, before: Decision | None, revision: int, cause: Cause) -> None:
+        subject = decision or before
+        is_approved = False
+        # Retiring an LMS copy is a correction, which has no limit.
+        has_limit = decision is None or decision.source == "lms"
+        if subject and has_limit and is_caused_by_recall(subject, self.recalls):
+            is_approved = True
+            self.changes.approved.append((self.key, subject))
+        publish_decision(self.uow, self.key, decision, before, revision, cause, self.withdraws, is_approved=is_approved)
+
+
+def all_decisions(stored: Dictionary[tuple[str, str], StoredDecision]) -> dict[tuple[str, str], Decision]:
+    """Return the decisions to derive the next ones from, including removed ones."""
+    return {
+        identity: _as_unseen(entry.decision) if entry.is_withdrawn_from_esr else entry.decision
+        for identity, entry in stored.items()
+    }
+
+
+def list_refusals(stored: Dictionary[tuple[str, str], StoredDecision]) -> dict[str, str]:
+    """Return the items whose content ESR refused, by decision key."""
+    return {entry.decision.key: entry.refusal for entry in stored.values() if entry.refusal}
+
+
+def _as_unseen(decision: Decision) -> Decision:
+    """Forget that ESR has shown a completion, so that its absence is not taken for someone else's change."""
+    return replace(decision, provenance=replace(decision.provenance, seen_in_esr=False))
+
+
+def active_decisions(stored: Dictionary[tuple[str, str], StoredDecision]) -> dict[tuple[str, str], Decision]:
+    """Return the decisions that have not been removed."""
+    return {identity: entry.decision for identity, entry in stored.items() if entry.decision.verdict != "removed"}
+
+
+def _apply_decisions(
+    publisher: _Publisher,
+    decided: Dictionary[tuple[str, str], Decision],
+    stored: Dictionary[tuple[str, str], StoredDecision],
+) -> None:
+    """Publish the differences between one person's stored and new decisions, and note them for storing."""
+    uow, key, cause, changes = publisher.uow, publisher.key, publisher.cause, publisher.changes
+    active = active_decisions(stored)
+    for identity, decision in decided.items():
+        changes.changed += _apply_decision(publisher, decision, stored.get(identity))
+        if decision.why == "unmapped":
+            changes.unmapped.setdefault((key[0], decision.competence_name), cause)
+    mirrored = {decision.mirror_key for decision in decided.values() if decision.verdict == "mirror"}
+    for identity, decision in active.items():
+        revision = stored[identity].revision + 1
+        if decision.verdict == "mirror" and decision.mirror_key not in mirrored:
+            publish_ended_mirror(uow, key, decision, revision, cause)
+        if identity not in decided:
+            changes.removed.append((key, decision))
+            publisher.publish(None, decision, revision, _withdrawal_cause(decision, decided) or cause)
+            _supersede_parked_line(uow, key[0], decision)
+    if (review_on := _next_review(decided.values())) != _next_review(active.values()):
+        changes.reviews[key] = review_on
+
+
+def _next_review(decisions: Iterable[Decision]) -> date | None:
+    days = [decision.provenance.review_on for decision in decisions if decision.provenance.review_on]
+    return date.fromisoformat(min(days)) if days else None
+
+
+def _withdrawal_cause(removed: Decision, decided: Dictionary[tuple[str, str], Decision]) -> Cause | None:
+    """Return the LMS file that withdrew a completion, if that is why the decision was removed."""
+    for decision in decided.values():
+        is_same = (decision.certification, decision.provenance.day) == (removed.certification, removed.achieved_on)
+        if decision.verdict == "withdrawn" and removed.source == "lms" and is_same:
+            return Cause("lms", decision.version.file, decision.version.file_no)
+    return None
+
+
+async def _publish_missing_mappings(uow: UnitOfWork, unmapped: Dictionary[tuple[str, str], Cause]) -> None:
+    """Publish one event per competence that people hold and no mapping covers. Counts come from the API."""
+    for vpd, name in await queue.record_unmapped(uow.connection, unmapped):
+        uow.emit(MappingMissing(vpd=vpd, cause=unmapped[vpd, name], kind="competence", name=name), "competence", name)
+
+
+def _apply_decision(
+    publisher: _Publisher, decision: Decision, stored: StoredDecision | None
+) -> list[tuple[PersonKey, StoredDecision]]:
+    """Publish a decision and record its line's outcome. Return it for storing if it is new or changed."""
+    uow, key = publisher.uow, publisher.key
+    outcome = line_outcome(decision)
+    line = (key[0], decision.version.file, decision.version.line)
+    before = stored.decision if stored and stored.decision.verdict != "removed" else None
+    if outcome is not None and (before != decision or uow.has_outcome(*line)):
+        uow.set_outcome(*line, outcome)
+    if before is not None and before.verdict.startswith("parked"):
+        if outcome is None and before.version == decision.version:
+            uow.set_outcome(*line, Fate.APPLIED)
+        elif before.version != decision.version:
+            _supersede_parked_line(uow, key[0], before)
+    if stored is not None and before == decision:
+        return []
+    revision = stored.revision if stored else 0
+    has_changed = before is None or before.content != decision.content or _has_news_of_copies(decision, before)
+    if has_changed or (stored is not None and _has_news_for_hold(decision, stored)):
+        revision += 1
+        publisher.publish(decision, before, revision, publisher.cause)
+    return [(key, StoredDecision(decision, revision))]
+
+
+def _has_news_for_hold(decision: Decision, stored: StoredDecision) -> bool:
+    """Whether its doubt, or the trust's choice, changed before ESR got it. Afterwards, a revision could resend it."""
+    if decision.verdict != "to_esr" or (stored.answer and not stored.is_withdrawn_from_esr):
+        return False
+    new, old = decision.provenance, stored.decision.provenance
+    return new.is_doubted != old.is_doubted or new.is_kept_back != old.is_kept_back
+
+
+def _has_news_of_copies(decision: Decision, before: Decision) -> bool:
+    """Whether more copies must leave the LMS, or ESR may now load a completion that it turned down."""
+    new, old = decision.provenance, before.provenance
+    return not set(new.retired) <= set(old.retired) or new.newer_removed > old.newer_removed
+
+
+def _supersede_parked_line(uow: UnitOfWork, vpd: str, before: Decision) -> None:
+    """Mark a parked line as superseded by a newer record or a deletion."""
+    if before.verdict.startswith("parked"):
+        uow.set_outcome(vpd, before.version.file, before.version.line, Fate.SUPERSEDED)
+
+
+def _latest_cause(cause: Cause, facts: Sequence[Fact]) -> Cause:
+    """Return the barrier for a person's decisions: the newest ESR file that they derive from."""
+    version = newest([fact for fact in facts if fact.entity not in LMS_ENTITIES])
+    return cause if cause.file_no >= version.file_no else Cause("feed", version.file, version.file_no)

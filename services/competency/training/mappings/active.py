@@ -1,0 +1,85 @@
+"""Checks the active mappings, which may never have passed a draft's checks, and an edit that could not replace them."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Final
+
+import msgspec
+from sqlalchemy import text
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.competency.training.mappings.validation import (
+    MappingFinding,
+    check_names,
+    find_contradictions,
+    find_obstacles,
+)
+from services.competency.training.translation.catalogue import Catalogue, Definition
+from services.competency.versioning.store import BRIDGE_YAML
+from shared.config.mappings import MappingCode, MappingRow, MappingSet, mappings_from_json
+from shared.events import ListedCertification
+
+CONFIRM_ACTION: Final = "confirm"
+"""The entry in the history for a version whose differing subjects, levels or topics someone has confirmed."""
+
+
+@dataclass(frozen=True, slots=True)
+class ActiveMappings:
+    """A trust's active mappings. The catalogue has only the competences that are mapped."""
+
+    vpd: str
+    is_from_settings: bool
+    catalogue: Catalogue
+    confirmed: Sequence[MappingRow]
+
+    def list_unconfirmed(self) -> list[MappingFinding]:
+        """Return the differing names that nobody has confirmed."""
+        findings = [finding for finding in check_names(self.catalogue, self.confirmed) if finding.needs_confirmation]
+        if self.is_from_settings:
+            return findings
+        # 0.3.0 asked about a draft's subjects too, but kept no record of the answer.
+        return [finding for finding in findings if finding.code != MappingCode.MW10]
+
+
+async def load_active(connection: AsyncConnection, vpds: Sequence[str]) -> list[ActiveMappings]:
+    """Load these trusts' active mappings with one query."""
+    loaded = []
+    for row in await connection.execute(_ACTIVE, {"vpd": vpds}):
+        definitions = msgspec.convert(row.definitions or {}, dict[str, Definition])
+        certifications = msgspec.convert(row.certifications or [], list[ListedCertification])
+        listed = {certification.idnumber: certification for certification in certifications}
+        catalogue = Catalogue(definitions, mappings_from_json(row.content, stored=True), listed)
+        confirmed = mappings_from_json({"mappings": row.confirmed}, stored=True).mappings
+        loaded.append(ActiveMappings(row.vpd, row.version == BRIDGE_YAML, catalogue, confirmed))
+    return loaded
+
+
+async def count_settings_faults(connection: AsyncConnection, active: ActiveMappings, configured: MappingSet) -> int:
+    """Count the contradictions in ``bridge.yaml``, or the findings that keep an edit of it from taking effect."""
+    if not active.is_from_settings:
+        return 0
+    if configured == active.catalogue.mapping_set:
+        return len(find_contradictions(active.catalogue))
+    from services.competency.training.store import people as store  # noqa: PLC0415
+
+    edited = await store.load_catalogue(connection, active.vpd, configured)
+    return len(find_obstacles(edited, active.catalogue.mapping_set))
+
+
+_ACTIVE: Final = text(f"""
+SELECT s.vpd, s.version, active.content, confirmed.mappings AS confirmed, l.certifications,
+    (SELECT jsonb_object_agg(f.key, f.data) FROM competency.facts f
+        WHERE (f.vpd, f.owner, f.entity) = (s.vpd, '', 'competence')
+        AND (f.key = ANY(mapped.names) OR f.data ->> 'competence_name' = ANY(mapped.names))) AS definitions
+FROM competency.mapping_state s
+LEFT JOIN competency.mapping_versions v ON (v.vpd, v.version) = (s.vpd, s.version)
+LEFT JOIN competency.listings l ON l.vpd = s.vpd
+CROSS JOIN LATERAL (SELECT COALESCE(v.content, s.configured) AS content) active
+CROSS JOIN LATERAL (SELECT COALESCE(jsonb_agg(DISTINCT m), '[]') AS mappings
+    FROM competency.mapping_actions a JOIN competency.mapping_versions c USING (vpd, version),
+        jsonb_array_elements(c.content -> 'mappings') m
+    WHERE a.vpd = s.vpd AND a.action = '{CONFIRM_ACTION}') confirmed
+CROSS JOIN LATERAL (SELECT array_agg(COALESCE(m ->> 'competence_id', m ->> 'competence')) AS names
+    FROM jsonb_array_elements(active.content -> 'mappings' || confirmed.mappings) m) mapped
+WHERE s.vpd = ANY(CAST(:vpd AS text[])) AND active.content IS NOT NULL
+""")  # noqa: S608 - made of constants

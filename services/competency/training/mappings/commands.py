@@ -1,0 +1,260 @@
+"""Operator commands for mappings: check, propose and preview, on top of the commands for versions."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+from sqlalchemy import select
+
+from services.competency.schema import MAPPING_VERSIONS
+from services.competency.training.derivation.deriver import DecisionDeriver
+from services.competency.training.mappings import questions
+from services.competency.training.mappings.active import CONFIRM_ACTION
+from services.competency.training.mappings.successors import propose_successors
+from services.competency.training.mappings.validation import check_names, find_obstacles, validate_mappings
+from services.competency.training.store import mapping_versions as versions
+from services.competency.training.store import people as store
+from services.competency.training.store import queue
+from services.competency.training.store.lms_certifications import load_certifications, load_completed_idnumbers
+from services.competency.training.translation.catalogue import Catalogue, competence_names
+from services.competency.versioning.commands import SYSTEM_ACTOR, VersionCommands
+from services.competency.versioning.store import BRIDGE_YAML, MAPPINGS, ActiveVersion
+from shared.common.json_types import Json
+from shared.config.mappings import MappingSet, mappings_from_json, mappings_to_json
+from shared.db.facts import FactStore
+from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
+from shared.errors import DecisionError
+from shared.identity import HOW_TO_CONFIRM
+
+if TYPE_CHECKING:
+    from shared.contracts.training.mappings import (
+        Answer,
+        AnsweredQuestion,
+        Certification,
+        MappingCheck,
+        MappingQuestion,
+        Preview,
+        Proposal,
+        SavedDraft,
+    )
+
+INITIAL_VERSION_AUDIT: Final = ("bridge.yaml", "the mappings from bridge.yaml, before the first version was applied")
+
+
+class MappingCommands(VersionCommands[MappingSet]):
+    """Shows and changes the mappings of trusts. Applying a version queues the affected people for re-derivation."""
+
+    noun = "mappings"
+    versions = MAPPINGS
+
+    def __init__(self, work: UnitOfWorkFactory, deriver: DecisionDeriver, facts: FactStore) -> None:
+        super().__init__(work)
+        self._deriver = deriver
+        self._facts = facts
+        self.with_refused_edit: set[str] = set()
+        """The trusts whose ``bridge.yaml`` failed the checks. A new name in ESR or the LMS may let it pass."""
+
+    async def save_draft(
+        self, vpd: str, mappings: MappingSet, who: str, why: str, checksum: str | None = None
+    ) -> SavedDraft:
+        """Create a draft or replace its content. Nothing changes until it is applied."""
+        from shared.contracts.training.mappings import SavedDraft  # noqa: PLC0415
+
+        number = await self.store_draft(vpd, mappings, who, why, checksum)
+        return SavedDraft(version=number, mappings=len(mappings.mappings))
+
+    async def check(self, vpd: str) -> MappingCheck:
+        """Validate the draft, or the active mappings if there is no draft."""
+        from shared.contracts.training.mappings import MappingCheck  # noqa: PLC0415
+
+        async with self._work.unit() as uow:
+            mappings, number = await self._draft_or_active(uow, vpd)
+            if number == BRIDGE_YAML:  # the file may hold an edit that was refused
+                mappings = self._deriver.configured_mappings(vpd)
+            catalogue = await self._deriver.load_catalogue(uow, vpd, mappings)
+            active = await self._load(uow, vpd, (await self.versions.get_active(uow.connection, vpd)).version)
+        findings = validate_mappings(catalogue, self._work.clock.today(), active.mappings)
+        return MappingCheck(
+            version=number,
+            errors=sum(finding.is_error for finding in findings),
+            findings=[finding.describe() for finding in findings],
+        )
+
+    async def list_certifications(self, vpd: str) -> list[Certification]:
+        """Return the LMS's certifications, with the competences that the draft or active version maps to each."""
+        from shared.contracts.training.mappings import Certification  # noqa: PLC0415
+
+        async with self._work.unit() as uow:
+            mappings, _ = await self._draft_or_active(uow, vpd)
+            certifications = await load_certifications(uow.connection, vpd) or {}
+        return [
+            Certification(
+                **msgspec.structs.asdict(certification),
+                mapped=[row.competence_reference for row in mappings.mappings if row.certification == name],
+            )
+            for name, certification in sorted(certifications.items())
+        ]
+
+    async def get_proposal(self, vpd: str) -> Proposal:
+        """Return the competences that the draft or active version leaves unmapped, each with its best match."""
+        from services.competency.training.mappings.proposal import build_proposal  # noqa: PLC0415
+
+        async with self._work.unit() as uow:
+            mappings, number = await self._draft_or_active(uow, vpd)
+            catalogue = await self._deriver.load_catalogue(uow, vpd, mappings)
+            known = [] if catalogue.listed is not None else await load_completed_idnumbers(uow.connection, vpd)
+            unmapped = await queue.list_unmapped(uow.connection, vpd)
+        people = {entry.competence_id: entry.people for entry in unmapped if entry.competence_id}
+        return build_proposal(number, catalogue, known, people, self._work.clock.today())
+
+    async def preview(self, vpd: str, limit: int) -> Preview:
+        """Return the people that applying the draft would affect, and how. Raises DecisionError if there is none."""
+        from services.competency.training.mappings.preview import MappingPreviewer  # noqa: PLC0415
+        from shared.contracts.training.mappings import Preview  # noqa: PLC0415
+
+        async with self._work.unit() as uow:
+            checksum = await self._read_checksum(uow, vpd)
+            status = await self.versions.get_active(uow.connection, vpd)
+            now = await self._deriver.load_mappings(uow, vpd, status.version)
+            draft = await self._require_draft(uow, vpd)
+        previewer = MappingPreviewer(self._work, self._facts)
+        looked_at, totals, changes = await previewer.compare(vpd, now, mappings_from_json(draft.content), limit)
+        return Preview(
+            version=draft.version,
+            in_place_of=status.version,
+            people_looked_at=looked_at,
+            people=totals,
+            changes=changes,
+            checksum=checksum,
+        )
+
+    async def answer(self, vpd: str, number: int, answer: Answer, who: str, why: str) -> AnsweredQuestion:
+        """Record that a replaced mapping ended, or open a recall if it was wrong. Raises DecisionError."""
+        from shared.contracts.training.mappings import AnsweredQuestion  # noqa: PLC0415
+
+        async with self._work.unit() as uow:
+            await self.versions.lock_exclusive(uow.connection, vpd)
+            asked = {question.number: question for question in await questions.load_questions(uow.connection, vpd)}
+            if number not in asked:
+                raise DecisionError(f"question {number} is not open. Look at the mappings again for those that are")
+            recall = None
+            if answer == "wrong":
+                active, now = await self._load_active_catalogue(uow, vpd), self._work.clock.now()
+                recall = await questions.open_recall(uow.connection, vpd, asked[number].mapping, active, who, why, now)
+            await self.versions.update_version(uow.connection, vpd, number, state=answer, who=who, why=why)
+            await self._audit(uow, vpd, answer, number, who, why)
+        return AnsweredQuestion(number=number, answer=answer, recall=recall)
+
+    async def sync_configured(self, vpds: Collection[str]) -> int:
+        """Store the mappings of ``bridge.yaml`` if they pass the checks. Return the number of trusts changed."""
+        configured = {vpd: self._deriver.configured_mappings(vpd) for vpd in vpds}
+        async with self._work.reading() as connection:
+            stored = await versions.load_configured(connection, vpds)
+        changed = [vpd for vpd in sorted(configured) if stored.get(vpd) != mappings_to_json(configured[vpd])]
+        self.with_refused_edit.difference_update(vpds)
+        for vpd in changed:
+            await self._store_configured(vpd, configured[vpd])
+        return len(set(changed) - self.with_refused_edit)
+
+    async def _store_configured(self, vpd: str, configured: MappingSet) -> None:
+        async with self._work.unit() as uow:
+            status = await self.versions.lock_exclusive(uow.connection, vpd)
+            if status.version == BRIDGE_YAML:
+                before = await self._load(uow, vpd, BRIDGE_YAML)
+                if find_obstacles(await self._deriver.load_catalogue(uow, vpd, configured), before):
+                    self.with_refused_edit.add(vpd)
+                    return
+                await self._on_activated(uow, vpd, before, configured)
+            await versions.save_configured(uow.connection, vpd, configured)
+
+    async def draft_successors(self, vpd: str) -> int:
+        """Draft mappings for competences that ESR has replaced with new versions. Return the draft's number, or 0.
+
+        This never overwrites a draft or repeats a discarded one. ``check`` still reports the new versions.
+        """
+        async with self._work.unit() as uow:
+            status = await self.versions.get_active(uow.connection, vpd)
+            content = await self._deriver.load_mappings(uow, vpd, status.version)
+            mappings, why = propose_successors(await self._deriver.load_catalogue(uow, vpd, content))
+            if not why:
+                return 0
+            status = await self.versions.lock_exclusive(uow.connection, vpd)
+            if await self.versions.get_draft(uow.connection, vpd) or await _was_discarded(uow, vpd, mappings):
+                return 0
+            return await self._write_draft(uow, vpd, status, mappings, SYSTEM_ACTOR, why)
+
+    async def _load(self, uow: UnitOfWork, vpd: str, number: int) -> MappingSet:
+        return await self._deriver.load_mappings(uow, vpd, number)
+
+    async def _load_active_catalogue(self, uow: UnitOfWork, vpd: str) -> Catalogue:
+        status = await self.versions.get_active(uow.connection, vpd)
+        return await self._deriver.load_catalogue(uow, vpd, await self._load(uow, vpd, status.version))
+
+    async def _list_questions(self, uow: UnitOfWork, vpd: str) -> list[MappingQuestion]:
+        asked = await questions.load_questions(uow.connection, vpd)
+        if not asked:
+            return []
+        active = await self._load_active_catalogue(uow, vpd)
+        return await questions.describe_questions(uow.connection, vpd, asked, active)
+
+    def _to_json(self, content: MappingSet) -> Json:
+        return mappings_to_json(content)
+
+    async def _prepare_apply(self, uow: UnitOfWork, vpd: str, status: ActiveVersion, draft: Json) -> int:
+        await self._require_valid(uow, vpd, mappings_from_json(draft))
+        return await self._snapshot_configured(uow, vpd, status)
+
+    async def _require_valid(self, uow: UnitOfWork, vpd: str, mappings: MappingSet) -> None:
+        findings = validate_mappings(await self._deriver.load_catalogue(uow, vpd, mappings), self._work.clock.today())
+        errors = [finding for finding in findings if finding.is_error]
+        if errors:
+            raise DecisionError(
+                f"the draft has errors ({len(errors)}). The first is {errors[0].code} {errors[0].message}"
+            )
+
+    async def _require_confirmation(self, uow: UnitOfWork, vpd: str, old: int, new: int) -> None:
+        catalogue = await self._deriver.load_catalogue(uow, vpd, await self._load(uow, vpd, new))
+        active = await self._load(uow, vpd, old)
+        messages = [
+            finding.message for finding in check_names(catalogue, active.mappings) if finding.needs_confirmation
+        ]
+        if messages:
+            raise DecisionError(
+                f"{'; '.join(dict.fromkeys(messages))}. People would count as trained in something that they "
+                f"were not taught. Correct the mappings or, if this is intended, {HOW_TO_CONFIRM}"
+            )
+
+    async def _record_confirmation(self, uow: UnitOfWork, vpd: str, number: int, who: str, why: str) -> None:
+        catalogue = await self._deriver.load_catalogue(uow, vpd, await self._load(uow, vpd, number))
+        if any(check_names(catalogue, ())):
+            await self._audit(uow, vpd, CONFIRM_ACTION, number, who, why)
+
+    async def _snapshot_configured(self, uow: UnitOfWork, vpd: str, status: ActiveVersion) -> int:
+        """Store the ``bridge.yaml`` mappings as the first version so that undo can restore them. Return its number."""
+        if status.version != BRIDGE_YAML:
+            return status.version
+        mappings, (who, why) = await self._deriver.load_mappings(uow, vpd, BRIDGE_YAML), INITIAL_VERSION_AUDIT
+        values = {"content": mappings_to_json(mappings), "who": who, "why": why, "at": self._work.clock.now()}
+        number = await self.versions.add_version(uow.connection, vpd, state="applied", base=BRIDGE_YAML, **values)
+        await self._audit(uow, vpd, "apply", number, who, why)
+        await self.versions.set_active(uow.connection, vpd, ActiveVersion(number))
+        return number
+
+    async def _on_activated(self, uow: UnitOfWork, vpd: str, before: MappingSet, after: MappingSet) -> int:
+        """Queue the people affected by a change, and ask about what it leaves behind. Return the queue's length."""
+        from services.competency.training.mappings.preview import changed_rows  # noqa: PLC0415
+
+        rows = changed_rows(before, after)
+        catalogue = Catalogue(await store.load_definitions(uow.connection, vpd), after)
+        if rows:
+            await questions.update_questions(uow.connection, vpd, before, catalogue, self._work.clock.now())
+        names = competence_names(rows, catalogue)
+        return await queue.enqueue(uow.connection, vpd, names, sorted({row.certification for row in rows}))
+
+
+async def _was_discarded(uow: UnitOfWork, vpd: str, mappings: MappingSet) -> bool:
+    condition = (MAPPING_VERSIONS.c.vpd == vpd) & (MAPPING_VERSIONS.c.state == "discarded")
+    contents = await uow.connection.scalars(select(MAPPING_VERSIONS.c.content).where(condition))
+    return mappings_to_json(mappings) in list(contents)

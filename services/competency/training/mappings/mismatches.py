@@ -1,0 +1,72 @@
+"""Compares the levels and topics in the names of a competence and a certification. No I/O.
+
+A name that states no level or topic differs from nothing.
+"""
+
+from collections.abc import Mapping
+from typing import Final
+
+from services.competency.reporting.requirements.targets import parse_levels
+from services.competency.training.mappings.name_matching import (
+    find_levels,
+    find_subjects,
+    find_trailing_level,
+    split_words,
+)
+from shared.formats.cstf import shorten_competence_name
+
+_Topics = Mapping[str, set[str]]
+"""Topics that exclude each other, with the words that name each."""
+
+_PATIENTS: Final[_Topics] = {
+    "adult": {"adult", "adults", "abls"},
+    "paediatric": {"paediatric", "paediatrics", "pediatric", "paed", "paeds", "child", "children", "pbls", "pils"},
+    "newborn": {"newborn", "neonatal", "nbls", "nls"},
+}
+_SKILLS: Final[_Topics] = {
+    "basic": {"basic", "bls", "abls", "pbls", "nbls"},
+    "immediate": {"immediate", "ils", "pils"},
+    "advanced": {"advanced", "als"},
+}
+
+
+def describe_level_mismatch(competence: str, idnumber: str, name: str) -> str:
+    """Return a sentence if the levels or the topics differ, or else an empty string."""
+    title = shorten_competence_name(competence)
+    esr_levels = _read_levels(title)
+    lms_levels = _read_levels(name) or _read_levels(idnumber)
+    if esr_levels and lms_levels and esr_levels.isdisjoint(lms_levels):
+        return (
+            f"the levels differ: '{title}' is level {_join(esr_levels)}, but '{idnumber}' is level {_join(lms_levels)}"
+        )
+    if "resuscitation" not in find_subjects(split_words(title)):  # no other subject divides a level into topics
+        return ""
+    for topics in (_PATIENTS, _SKILLS):
+        in_esr = _read_topics(title, topics)
+        in_lms = _read_topics(name, topics) or _read_topics(idnumber, topics)
+        if in_esr and in_lms and in_esr.isdisjoint(in_lms):
+            return f"the topics differ: '{title}' is {_join(in_esr)}, but '{idnumber}' is {_join(in_lms)}"
+    return ""
+
+
+def _read_levels(name: str) -> set[str]:
+    words = split_words(name)
+    subjects = find_subjects(words)
+    levels = find_levels(name)
+    if levels is None and subjects == {"preventing_radicalisation"} and "basic" in words:
+        levels = parse_levels("basic")
+    if levels is None and subjects:  # the 1 of SGA1 is a level, and that of COURSE1 is not
+        levels = find_trailing_level(name)
+    if levels is None:
+        return set()
+    lowest, highest = levels
+    return {str(level) for level in range(lowest, highest + 1)}
+
+
+def _read_topics(name: str, topics: _Topics) -> set[str]:
+    words = split_words(name)
+    return {topic for topic, aliases in topics.items() if aliases & words}
+
+
+def _join(values: set[str]) -> str:
+    return " and ".join(sorted(values))

@@ -1,0 +1,314 @@
+"""Finds errors and warnings in a trust's mappings. No I/O."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from datetime import date
+from itertools import combinations
+from typing import TYPE_CHECKING
+
+from services.competency.training.mappings.mismatches import describe_level_mismatch
+from services.competency.training.mappings.name_matching import describe_subject_mismatch
+from services.competency.training.mappings.successors import find_successions
+from services.competency.training.translation.catalogue import Catalogue, Definition, version_family
+from shared.config.mappings import MappingCode, MappingRow, MappingSet
+
+if TYPE_CHECKING:
+    from shared.contracts.training import mappings as contract
+
+NumberedRow = tuple[int, MappingRow, Definition | None]
+"""A mapping with its 1-based number and its definition."""
+
+
+@dataclass(frozen=True, slots=True)
+class MappingFinding:
+    """An error or warning. ``rows`` holds the 1-based numbers of the mappings concerned."""
+
+    code: MappingCode
+    message: str
+    rows: tuple[int, ...] = ()
+    needs_confirmation: bool = False
+
+    @property
+    def is_error(self) -> bool:
+        """Whether this finding prevents the mappings from being applied."""
+        return self.code.startswith("ME")
+
+    def describe(self) -> contract.MappingFinding:
+        """Return the finding as the API shows it, with advice added to the message."""
+        from shared.contracts.training import mappings as contract  # noqa: PLC0415
+
+        return contract.MappingFinding(
+            code=str(self.code),
+            level="error" if self.is_error else "warning",
+            mappings=list(self.rows),
+            sentence=f"{self.message}. {self.code.advice}",
+            needs_confirmation=self.needs_confirmation,
+        )
+
+
+def validate_mappings(catalogue: Catalogue, day: date, active: Sequence[MappingRow] = ()) -> list[MappingFinding]:
+    """Return all findings on the business ``day``, errors and differing names first."""
+    rows = _number_rows(catalogue)
+    findings = [
+        *_check_definitions(rows),
+        *find_contradictions(catalogue),
+        *_check_shared_certifications(rows),
+        *check_names(catalogue, active),
+        *_check_coverage(rows, catalogue, day),
+        *_check_scope(rows, catalogue),
+        *_check_successors(catalogue),
+        *_check_basis_rules(catalogue.mapping_set),
+        *_check_against_lms(rows, catalogue, day),
+    ]
+    of_names = (MappingCode.MW10, MappingCode.MW11)
+    return sorted(
+        findings,
+        key=lambda finding: (not finding.is_error, finding.code not in of_names, finding.code, finding.rows),
+    )
+
+
+def find_contradictions(catalogue: Catalogue) -> list[MappingFinding]:
+    """Return the errors that lie in the mappings themselves, and not in what ESR or the LMS has yet to report."""
+    rows = _number_rows(catalogue)
+    return [
+        *_check_overlaps(rows),
+        *_check_cycles(rows),
+        *_check_duplicate_versions(rows, catalogue),
+        *_check_round_trips(rows),
+    ]
+
+
+def find_obstacles(edited: Catalogue, active: MappingSet) -> list[MappingFinding]:
+    """Return the contradictions and unconfirmed names that an edit of ``bridge.yaml`` adds to the active mappings.
+
+    ME04 and ME05 are only reported, because a file that has them worked in 0.3.0.
+    """
+    known = {finding.message for finding in find_contradictions(Catalogue(edited.definitions, active))}
+    rows = _number_rows(edited)
+    errors = [finding for finding in (*_check_overlaps(rows), *_check_cycles(rows)) if finding.message not in known]
+    unconfirmed = [finding for finding in check_names(edited, active.mappings) if finding.needs_confirmation]
+    return errors + unconfirmed
+
+
+def _number_rows(catalogue: Catalogue) -> list[NumberedRow]:
+    rows = enumerate(catalogue.mapping_set.mappings, start=1)
+    return [(number, row, catalogue.definition_for(row)) for number, row in rows]
+
+
+def check_names(catalogue: Catalogue, active: Sequence[MappingRow]) -> Iterator[MappingFinding]:
+    """Find mappings between different subjects, levels or topics.
+
+    One needs confirmation unless the ``active`` mappings already do all that it does, so that an unrelated edit is not
+    held up, but another direction or a longer period is.
+    """
+    for number, row in enumerate(catalogue.mapping_set.mappings, start=1):
+        definition, listed = catalogue.definition_for(row), (catalogue.listed or {}).get(row.certification)
+        competence = definition.competence_name if definition else row.competence
+        name = listed.name if listed else ""
+        code, message = MappingCode.MW10, describe_subject_mismatch(competence, row.certification, name)
+        if not message:
+            code, message = MappingCode.MW11, describe_level_mismatch(competence, row.certification, name)
+        if message:
+            is_accepted = row.confirmed or _is_covered(row, active, catalogue)
+            yield MappingFinding(code, message, (number,), needs_confirmation=not is_accepted)
+
+
+def _is_covered(row: MappingRow, active: Sequence[MappingRow], catalogue: Catalogue) -> bool:
+    subject, (first, last) = _subject(row, catalogue.definition_for(row)), _span(row)
+    covering = [
+        other
+        for other in active
+        if (other.certification, _subject(other, catalogue.definition_for(other))) == (row.certification, subject)
+        and _span(other)[0] <= first
+        and last <= _span(other)[1]
+    ]
+    to_lms, to_esr = any(other.to_lms for other in covering), any(other.to_esr for other in covering)
+    return (to_lms or not row.to_lms) and (to_esr or not row.to_esr)
+
+
+def _check_definitions(rows: Iterable[NumberedRow]) -> Iterator[MappingFinding]:
+    for number, row, definition in rows:
+        if definition is None:
+            yield MappingFinding(
+                MappingCode.ME01, f"no definition of '{row.competence_reference}' has been received from ESR", (number,)
+            )
+
+
+def _check_overlaps(rows: Iterable[NumberedRow]) -> Iterator[MappingFinding]:
+    for (number, a, first), (other_number, b, second) in combinations(rows, 2):
+        same = a.competence_reference == b.competence_reference or (first is not None and first == second)
+        same_direction = (a.to_lms and b.to_lms) or (a.to_esr and b.to_esr)
+        if same and same_direction and a.certification == b.certification and _spans_overlap(_span(a), _span(b)):
+            message = (
+                f"'{a.competence_reference}' and '{a.certification}' are mapped twice in the same direction with "
+                "overlapping dates"
+            )
+            yield MappingFinding(MappingCode.ME02, message, (number, other_number))
+
+
+def _check_cycles(rows: list[NumberedRow]) -> Iterator[MappingFinding]:
+    """Find cycles: ESR's A becomes X, X is sent to ESR as B, B becomes Y, and Y is sent as A."""
+    steps: dict[str, set[tuple[str, str]]] = defaultdict(set)
+    for _, row, definition in rows:
+        for _, back, target in rows:
+            start, end = _key(row, definition), _key(back, target)
+            if row.to_lms and back.to_esr and row.certification == back.certification and start != end:
+                steps[start].add((row.certification, end))
+    reach = {start: _reachable(start, steps) for start in steps}
+    for start in sorted(steps):
+        cycle = {start} | {node for node in reach[start] if start in reach.get(node, ())}
+        used = {certification for node in cycle for certification, end in steps.get(node, ()) if end in cycle}
+        if start == min(cycle) and len(cycle) > 1 and len(used) > 1:
+            numbers = tuple(n for n, row, defined in rows if row.certification in used and _key(row, defined) in cycle)
+            yield MappingFinding(MappingCode.ME03, f"{', '.join(sorted(used))} form a loop through ESR", numbers)
+
+
+def _check_duplicate_versions(rows: Iterable[NumberedRow], catalogue: Catalogue) -> Iterator[MappingFinding]:
+    outgoing = [
+        (number, row, first)
+        for number, row, first in rows
+        if first and row.to_esr and catalogue.is_sent_to_esr(row, first)
+    ]
+    for (number, a, first), (other_number, b, second) in combinations(outgoing, 2):
+        versions = first != second and version_family(first) == version_family(second)
+        if versions and a.certification == b.certification and _spans_overlap(_span(a, first), _span(b, second)):
+            message = (
+                f"a completion of '{a.certification}' would be sent as both {first.competence_id} and "
+                f"{second.competence_id}"
+            )
+            yield MappingFinding(MappingCode.ME04, message, (number, other_number))
+
+
+def _check_round_trips(rows: list[NumberedRow]) -> Iterator[MappingFinding]:
+    by_certification: dict[str, list[NumberedRow]] = defaultdict(list)
+    for entry in rows:
+        by_certification[entry[1].certification].append(entry)
+    for certification, group in sorted(by_certification.items()):
+        incoming = {_subject(row, definition) for _, row, definition in group if row.to_lms}
+        outgoing = {_subject(row, definition) for _, row, definition in group if row.to_esr}
+        if incoming and outgoing and not incoming & outgoing:
+            message = f"'{certification}' is received from ESR as one competence and sent back as another"
+            yield MappingFinding(MappingCode.ME05, message, tuple(number for number, _, _ in group))
+
+
+def _check_shared_certifications(rows: Iterable[NumberedRow]) -> Iterator[MappingFinding]:
+    by_certification: dict[str, list[NumberedRow]] = defaultdict(list)
+    for entry in rows:
+        if entry[1].to_lms:
+            by_certification[entry[1].certification].append(entry)
+    for certification, group in sorted(by_certification.items()):
+        numbers = {
+            number
+            for (one_number, a, first), (other_number, b, second) in combinations(group, 2)
+            if _subject(a, first) != _subject(b, second) and _spans_overlap(_span(a), _span(b))
+            for number in (one_number, other_number)
+        }
+        if numbers:
+            message = f"'{certification}' is received from ESR as several subjects, and any one of them certifies"
+            yield MappingFinding(MappingCode.MW08, message, tuple(sorted(numbers)))
+
+
+def _check_coverage(rows: Iterable[NumberedRow], catalogue: Catalogue, day: date) -> Iterator[MappingFinding]:
+    covering = [
+        (row, defined) for _, row, defined in rows if defined is not None and (row.until is None or day <= row.until)
+    ]
+    in_lms = {defined.competence_id for row, defined in covering if row.to_lms}
+    in_esr = {version_family(defined) for row, defined in covering if row.to_esr}
+    for definition in sorted(catalogue.definitions.values(), key=lambda defined: defined.competence_name):
+        if definition.skill is None or not definition.is_current_on(day):
+            continue
+        name = f"'{definition.competence_name}' ({definition.competence_id})"
+        if not catalogue.rows_for(definition) and definition.competence_id not in in_lms:
+            yield MappingFinding(MappingCode.MW01, f"{name} is not mapped to the LMS")
+        if version_family(definition) not in in_esr:
+            yield MappingFinding(MappingCode.MW02, f"no certification is sent to ESR as {name}")
+
+
+def _check_scope(rows: Iterable[NumberedRow], catalogue: Catalogue) -> Iterator[MappingFinding]:
+    for number, row, definition in rows:
+        if row.to_esr and not catalogue.is_sent_to_esr(row, definition):
+            yield MappingFinding(
+                MappingCode.MW03, f"'{row.competence_reference}' is not one of the competences sent to ESR", (number,)
+            )
+        elif row.to_esr and definition is not None and definition.skill is None:
+            message = f"'{row.competence_reference}' is not in the CSTF, but completions are sent to ESR as it"
+            yield MappingFinding(MappingCode.MW09, message, (number,))
+
+
+def _check_basis_rules(mapping_set: MappingSet) -> Iterator[MappingFinding]:
+    mapped = {row.certification for row in mapping_set.mappings}
+    for course in mapping_set.basis.courses:
+        if course.certification not in mapped:
+            yield MappingFinding(MappingCode.MW12, f"'basis' names '{course.certification}', which is not mapped")
+
+
+def _check_successors(catalogue: Catalogue) -> Iterator[MappingFinding]:
+    for number, row, old, new in find_successions(catalogue):
+        ended = f"ESR ended {old.competence_id} on {old.date_to} and started {new.competence_id} on {new.date_from}"
+        yield MappingFinding(
+            MappingCode.MW04, f"{ended}. '{row.certification}' is not mapped to the new competence yet", (number,)
+        )
+
+
+def _check_against_lms(rows: Iterable[NumberedRow], catalogue: Catalogue, day: date) -> Iterator[MappingFinding]:
+    """Check the mappings against the LMS's list of certifications, if it provides one.
+
+    A mapping that has ended may still name a deleted certification. An LMS without renewals lists only what can be
+    rated, which is not what people complete there.
+    """
+    if catalogue.listed is None:
+        return
+    renews = any(certification.renewal for certification in catalogue.listed.values())
+    numbers: dict[str, list[int]] = defaultdict(list)
+    current: dict[str, list[int]] = defaultdict(list)
+    for number, row, _ in rows:
+        if not (row.to_lms or renews):
+            continue
+        numbers[row.certification].append(number)
+        if row.until is None or day <= row.until:
+            current[row.certification].append(number)
+    for name, group in sorted(numbers.items()):
+        if name not in catalogue.listed:
+            code = MappingCode.ME06 if current[name] else MappingCode.MW05
+            yield MappingFinding(
+                code, f"certification '{name}' does not exist in the LMS", tuple(current[name] or group)
+            )
+        elif not catalogue.listed[name].renewal:
+            continue
+        elif (listed := catalogue.listed_renewal(name)) is None:
+            yield MappingFinding(MappingCode.MW07, f"'{name}' has no usable periods in the LMS", tuple(group))
+        elif catalogue.renewal_for(name) != listed:
+            yield MappingFinding(
+                MappingCode.MW06, f"the LMS renewal settings for '{name}' differ from those in 'renewals'", tuple(group)
+            )
+
+
+def _key(row: MappingRow, definition: Definition | None) -> str:
+    return definition.competence_id if definition else row.competence_reference
+
+
+def _subject(row: MappingRow, definition: Definition | None) -> tuple[str, ...]:
+    return version_family(definition) if definition else (row.competence_reference,)
+
+
+def _reachable(start: str, steps: dict[str, set[tuple[str, str]]]) -> set[str]:
+    seen: set[str] = set()
+    pending = [start]
+    while pending:
+        for _, end in steps.get(pending.pop(), ()):
+            if end not in seen:
+                seen.add(end)
+                pending.append(end)
+    return seen
+
+
+def _span(row: MappingRow, definition: Definition | None = None) -> tuple[date, date]:
+    ends = [day for day in (row.until, definition.date_to if definition else None) if day]
+    return (row.starts or date.min, min(ends, default=date.max))
+
+
+def _spans_overlap(first: tuple[date, date], second: tuple[date, date]) -> bool:
+    return max(first[0], second[0]) <= min(first[1], second[1])

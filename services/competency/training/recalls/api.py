@@ -1,0 +1,84 @@
+"""HTTP API for recalls."""
+
+import re
+from collections.abc import AsyncIterator
+from typing import Annotated
+
+from fastapi import APIRouter, Depends, HTTPException, Path
+
+from services.competency.training.recalls import store
+from services.competency.training.recalls.commands import RecallCommands
+from services.competency.training.recalls.views import RecallViews
+from shared.contracts.base import MAX_BIGINT, Identifier
+from shared.contracts.lms.approvals import DecidedHold, HoldDecision, HoldDetails, HoldQuery, Holds
+from shared.contracts.training import recalls as contract
+from shared.errors import DecisionError
+from shared.network.service_client import ServiceClient, ServiceError
+from shared.platform.service.component import Context
+from shared.platform.service.routing import Vpd, handle
+
+Number = Annotated[int, Path(ge=0, le=MAX_BIGINT)]
+
+
+def make_recall_router(context: Context, client: ServiceClient) -> APIRouter:
+    """Return the routes."""
+    router = APIRouter(dependencies=[Depends(_report_failed_peer)])
+    commands = RecallCommands(context.work, context.config, client)
+    views = RecallViews(context.reader, context.config, context.clock, client)
+
+    @handle(router, contract.LIST_RECALLS)
+    async def list_recalls(vpd: Vpd) -> list[contract.Recall]:
+        """List the recalls, newest first."""
+        async with context.reader.trust(vpd) as connection:
+            return await store.list_recalls(connection, vpd)
+
+    @handle(router, contract.OPEN_RECALL, refusal_code=False)
+    async def open_recall(vpd: Vpd, body: contract.RecallRequest) -> contract.Recall:
+        """Select training to recall, which then waits for approval. Returns 409 if nothing matches."""
+        return await commands.open(vpd, body)
+
+    @handle(router, contract.GET_RECALL, refusal_code=False)
+    async def get_recall(vpd: Vpd, number: Number, query: contract.RecallQuery) -> contract.RecallDetails:
+        """Show a recall's progress and one of its lists. Returns 409 if there is no such recall."""
+        return await views.show(vpd, number, query)
+
+    @handle(router, contract.UNDO_RECALL, refusal_code=False)
+    async def undo_recall(vpd: Vpd, number: Number, body: contract.UndoRequest) -> contract.Recall:
+        """Let recalled training count again, and write its copies back."""
+        return await commands.undo(vpd, number, body.only)
+
+    @handle(router, contract.LIST_HOLDS)
+    async def list_recall_holds(vpd: Vpd) -> Holds:
+        """List the recalls that wait for approval."""
+        return Holds(holds=await views.list_holds(vpd))
+
+    @handle(router, contract.GET_HOLD, refusal_code=False)
+    async def get_recall_hold(vpd: Vpd, hold: Identifier, query: HoldQuery) -> HoldDetails:
+        """Show a page of a recall's waiting records."""
+        return await views.show_hold(vpd, _parse_hold_id(hold), query)
+
+    @handle(router, contract.APPROVE_HOLD, refusal_code=False)
+    async def approve_recall(vpd: Vpd, hold: Identifier, body: HoldDecision) -> DecidedHold:
+        """Recall the records that were shown with the checksum. Returns 409 if the list has changed."""
+        return await commands.decide(vpd, _parse_hold_id(hold), "approve", body)
+
+    @handle(router, contract.REJECT_HOLD, refusal_code=False)
+    async def reject_recall(vpd: Vpd, hold: Identifier, body: HoldDecision) -> DecidedHold:
+        """Keep the records that were shown with the checksum. Returns 409 if the list has changed."""
+        return await commands.decide(vpd, _parse_hold_id(hold), "reject", body)
+
+    return router
+
+
+def _parse_hold_id(hold_id: str) -> int:
+    match = re.fullmatch(f"{contract.HOLD_PREFIX}([0-9]{{1,9}})", hold_id)
+    if match is None:
+        raise DecisionError("no recall has this ID. 'esrbridge approvals list' shows the IDs")
+    return int(match[1])
+
+
+async def _report_failed_peer() -> AsyncIterator[None]:
+    try:
+        yield
+    except ServiceError as error:
+        raise HTTPException(503, f"{error.sentence}. Try again in a moment") from None

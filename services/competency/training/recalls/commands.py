@@ -1,0 +1,147 @@
+"""Opens, decides and undoes recalls. A decision only changes marks and queues their people to be derived again."""
+
+from collections.abc import Collection, Sequence
+from dataclasses import replace
+from datetime import date
+from typing import Literal
+
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.competency.reporting.month_closing.store.open_months import recount_since
+from services.competency.training.recalls import store
+from services.competency.training.recalls.entries import RecallEntry, choose_entries, compute_checksum
+from services.competency.training.recalls.opening import (
+    PEOPLE_PER_PAGE,
+    find_competence_ids,
+    save_recall,
+    select_entries,
+)
+from services.competency.training.recalls.selection import CompletionKey, Criteria, is_still_mapped
+from services.competency.training.store import queue
+from services.competency.training.store.mapping_versions import load_active_mappings
+from services.competency.training.store.people import load_catalogue, load_definitions
+from services.competency.versioning.store import MAPPINGS
+from shared.config import BridgeConfig
+from shared.contracts.lms.approvals import DecidedHold, HoldDecision
+from shared.contracts.training import recalls as contract
+from shared.contracts.training.recalls import Recall, RecallRequest, Selection
+from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.errors import DecisionError
+from shared.network.service_client import ServiceClient
+
+
+class RecallCommands:
+    """Changes a trust's recalls. Each method raises DecisionError if it cannot, and has then changed nothing."""
+
+    def __init__(self, work: UnitOfWorkFactory, config: BridgeConfig, client: ServiceClient) -> None:
+        self._work = work
+        self._config = config
+        self._client = client
+
+    async def open(self, vpd: str, request: RecallRequest) -> Recall:
+        """Store the selected training, to wait for approval."""
+        _check_selection(request)
+        criteria = await self._resolve(vpd, request)
+        if criteria.files and criteria.files["lms"]:
+            criteria = replace(criteria, published_from=await self._fetch_publications(vpd))
+        async with self._work.reading() as connection:
+            entries = await select_entries(connection, vpd, criteria)
+        if not entries:
+            raise DecisionError(
+                "no training matches the selection, or it has been recalled already. Check the dates, the spelling "
+                "and the capitals, and give a file's name without its folder"
+            )
+        now = self._work.clock.now()
+        async with self._work.engine.begin() as connection:
+            await self._check_mapping_ended(connection, vpd, request, entries)
+            number = await save_recall(connection, vpd, request, entries, who=request.who, why=request.why, at=now)
+            return await store.require_recall(connection, vpd, number)
+
+    async def decide(
+        self, vpd: str, number: int, verdict: Literal["approve", "reject"], decision: HoldDecision
+    ) -> DecidedHold:
+        """Approve or reject the records that were shown with the checksum, or some of them."""
+        async with self._work.engine.begin() as connection:
+            await MAPPINGS.lock_exclusive(connection, vpd)
+            recall = await store.require_recall(connection, vpd, number)
+            entries = await store.load_entries(connection, vpd, number)
+            chosen = choose_entries(entries, "waiting", decision.only)
+            if decision.checksum != compute_checksum(number, entries):
+                raise DecisionError("the records that wait have another checksum. Review them again before you decide")
+            if verdict == "approve":
+                await self._check_mapping_ended(connection, vpd, Selection.model_validate(recall.selection), chosen)
+                await store.set_state(connection, vpd, number, chosen, "approved")
+                await self._queue_effects(connection, vpd, chosen)
+            else:
+                await store.set_state(connection, vpd, number, chosen, "rejected")
+        waiting = recall.waiting - len(chosen)
+        return DecidedHold(id=recall.hold_id, decision=verdict, decided=len(chosen), waiting=waiting, plan=None)
+
+    async def undo(self, vpd: str, number: int, only: Collection[str]) -> Recall:
+        """Let the recalled records, or some of them, count again."""
+        async with self._work.engine.begin() as connection:
+            await MAPPINGS.lock_exclusive(connection, vpd)
+            await store.require_recall(connection, vpd, number)
+            chosen = choose_entries(await store.load_entries(connection, vpd, number), "approved", only)
+            await store.set_state(connection, vpd, number, chosen, "undone")
+            await self._queue_effects(connection, vpd, chosen)
+            return await store.require_recall(connection, vpd, number)
+
+    async def _queue_effects(self, connection: AsyncConnection, vpd: str, entries: Sequence[RecallEntry]) -> None:
+        await queue.enqueue_people(connection, {(vpd, entry.person_id) for entry in entries})
+        if days := [date.fromisoformat(entry.record.day) for entry in entries if entry.record.day]:
+            await recount_since(connection, vpd, min(days), self._work.clock.today())
+
+    async def _check_mapping_ended(
+        self, connection: AsyncConnection, vpd: str, selection: Selection, entries: Sequence[RecallEntry]
+    ) -> None:
+        """Refuse to recall the whole of a mapping that is in force, because it would go on making false records."""
+        if not selection.competence or selection.course or selection.basis or selection.file or selection.since:
+            return
+        catalogue = await load_catalogue(connection, vpd, await load_active_mappings(connection, vpd, self._config))
+        today = self._work.clock.today()
+        if any(is_still_mapped(entry.record, catalogue, today) for entry in entries):
+            raise DecisionError("this mapping is still in force. Correct or remove it first, and then recall it")
+
+    async def _resolve(self, vpd: str, selection: Selection) -> Criteria:
+        criteria = Criteria(
+            course=selection.course or "",
+            basis=selection.basis or "",
+            is_sent_unasked=bool(selection.sent),
+            origin=selection.origin or "",
+        )
+        if selection.competence and selection.certification:
+            async with self._work.reading() as connection:
+                definitions = await load_definitions(connection, vpd)
+            competence_ids = find_competence_ids(selection.competence, definitions)
+            criteria = replace(criteria, competence_ids=competence_ids, certification=selection.certification)
+        name = selection.file
+        if name:
+            sent = await self._client.call(contract.LIST_SENT.at(vpd), name=name)
+            if sent:
+                criteria = replace(criteria, sent={(item.person_id, item.key) for item in sent})
+                name = None
+        if name or selection.since:
+            operation = contract.LIST_FILE_NUMBERS.at(vpd)
+            numbers = await self._client.call(operation, name=name, since=selection.since, until=selection.until)
+            criteria = replace(criteria, files={source: set(found) for source, found in numbers.items()})
+        return criteria
+
+    async def _fetch_publications(self, vpd: str) -> dict[CompletionKey, int]:
+        async with self._work.reading() as connection:
+            people = await store.list_with_completions(connection, vpd)
+        published_from: dict[CompletionKey, int] = {}
+        for start in range(0, len(people), PEOPLE_PER_PAGE):
+            page = people[start : start + PEOPLE_PER_PAGE]
+            copies = await self._client.call(contract.LIST_COPIES.at(vpd), person_ids=page)
+            published_from |= {(copy.person_id, copy.key): copy.file_no for copy in copies.in_esr if copy.file_no}
+        return published_from
+
+
+def _check_selection(selection: Selection) -> None:
+    if bool(selection.competence) != bool(selection.certification):
+        raise DecisionError("a mapping needs both its competence and its certification. Or select a course instead")
+    if selection.until and not (selection.since and selection.since <= selection.until):
+        raise DecisionError("a period needs a first day, which is not after its last")
+    if not (selection.competence or selection.course or selection.basis or selection.file or selection.since):
+        raise DecisionError("select the training by a mapping, a course, a basis, a file or a period of arrival")

@@ -1,0 +1,107 @@
+"""Shows recalls, and those that wait as holds."""
+
+from collections.abc import Sequence
+from typing import Final
+
+from services.competency.training.recalls import store
+from services.competency.training.recalls.entries import RecallEntry, compute_checksum
+from services.competency.training.recalls.opening import PEOPLE_PER_PAGE
+from services.competency.training.recalls.progress import ProgressReader
+from services.competency.training.store.mapping_versions import load_active_mappings
+from services.competency.training.store.people import load_catalogue
+from shared.common.clock import Clock
+from shared.config import BridgeConfig
+from shared.contracts.lms.approvals import HeldChange, Hold, HoldDetails, HoldQuery
+from shared.contracts.training.recalls import LIST_COPIES, LIST_LABELS, Recall, RecallDetails, RecallQuery, RecallRow
+from shared.db.engine import TrustReader
+from shared.network.service_client import ServiceClient
+
+_ON_APPROVAL: Final = "The training stops counting, and its copies are withdrawn from ESR and the LMS."
+
+
+class RecallViews:
+    """Reads recalls. It asks ``outbound`` what each side holds."""
+
+    def __init__(self, reader: TrustReader, config: BridgeConfig, clock: Clock, client: ServiceClient) -> None:
+        self._reader = reader
+        self._config = config
+        self._clock = clock
+        self._client = client
+
+    async def show(self, vpd: str, number: int, query: RecallQuery) -> RecallDetails:
+        """Return a recall's progress with one of its lists."""
+        async with self._reader.trust(vpd) as connection:
+            recall = await store.require_recall(connection, vpd, number)
+            entries = await store.load_entries(connection, vpd, number)
+        rows = await self._describe(vpd, recall, entries, reveal=query.reveal)
+        lists: dict[str, list[RecallRow]] = {name: [] for name in LIST_LABELS}
+        for row in rows:
+            for name in row.lists:
+                lists[name].append(row)
+        return RecallDetails(
+            **vars(recall),
+            checksum=compute_checksum(number, entries),
+            is_clear=bool(recall.approved) and not (recall.waiting or lists["outstanding"]),
+            counts={name: len(members) for name, members in lists.items()},
+            rows=lists[query.rows][query.offset :][: query.limit],
+        )
+
+    async def list_holds(self, vpd: str) -> list[Hold]:
+        """Return the recalls that wait for approval, oldest first."""
+        holds = []
+        async with self._reader.trust(vpd) as connection:
+            for recall in reversed(await store.list_recalls(connection, vpd)):
+                if recall.waiting:
+                    entries = await store.load_entries(connection, vpd, recall.number)
+                    holds.append(_as_hold(recall, entries))
+        return holds
+
+    async def show_hold(self, vpd: str, number: int, query: HoldQuery) -> HoldDetails:
+        """Return a page of the records that wait."""
+        async with self._reader.trust(vpd) as connection:
+            recall = await store.require_recall(connection, vpd, number)
+            entries = await store.load_entries(connection, vpd, number)
+        rest = [entry for entry in entries if entry.state == "waiting" and entry.key > query.after]
+        rows = await self._describe(vpd, recall, rest[: query.limit], reveal=query.reveal)
+        cursor = rows[-1].key if len(rest) > query.limit else ""
+        return HoldDetails(**vars(_as_hold(recall, entries)), changes=[_as_change(row) for row in rows], next=cursor)
+
+    async def _describe(
+        self, vpd: str, recall: Recall, entries: Sequence[RecallEntry], *, reveal: bool
+    ) -> list[RecallRow]:
+        async with self._reader.trust(vpd) as connection:
+            catalogue = await load_catalogue(connection, vpd, await load_active_mappings(connection, vpd, self._config))
+            standings = await store.load_standings(connection, vpd, entries, self._clock.today(), reveal=reveal)
+        rows: list[RecallRow] = []
+        for start in range(0, len(entries), PEOPLE_PER_PAGE):
+            page = entries[start : start + PEOPLE_PER_PAGE]
+            copies = await self._client.call(LIST_COPIES.at(vpd), person_ids=sorted({item.person_id for item in page}))
+            progress = ProgressReader(copies, catalogue, recall.at.date())
+            rows += [progress.describe(entry, standings[entry.position]) for entry in page]
+        return rows
+
+
+def _as_hold(recall: Recall, entries: Sequence[RecallEntry]) -> Hold:
+    return Hold(
+        id=recall.hold_id,
+        kind="recall",
+        checksum=compute_checksum(recall.number, entries),
+        count=recall.waiting,
+        rejected=0,
+        since=recall.at,
+        on_approval=_ON_APPROVAL,
+        on_rejection="The training stays.",
+    )
+
+
+def _as_change(row: RecallRow) -> HeldChange:
+    return HeldChange(
+        name=row.name,
+        ward=row.ward,
+        key=row.key,
+        person_id=row.person_id,
+        subject=row.competence or row.certification,
+        before=f"{row.certification} {row.achieved_on} (ESR: {row.in_esr}, LMS: {row.in_lms})".strip(),
+        after="recalled",
+        state="held",
+    )

@@ -1,0 +1,1 @@
+"""The queries that several parts of ``training`` use."""

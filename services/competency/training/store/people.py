@@ -1,0 +1,336 @@
+"""Queries for known people and their decisions."""
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from datetime import date
+from typing import Any, Final
+
+import msgspec
+from sqlalchemy import text
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.competency.schema import DECISIONS, FACTS, METADATA, PEOPLE, SCHEMA
+from services.competency.training.store.esr_confirmations import LAST_SENT_FIRST
+from services.competency.training.store.lms_certifications import index_by_idnumber
+from services.competency.training.translation.domain import Catalogue, Decision, Definition, PersonState
+from services.competency.training.translation.recall_marks import NO_MARKS, RecallMark, RecallMarks
+from services.competency.training.translation.shared_training import NO_LINKS, PersonLinks
+from shared.config.mappings import MappingSet
+from shared.contracts.completions.confirmation_codes.remedies import get_remedy
+from shared.db.bulk import build_bulk_insert, build_unnest, execute_bulk
+from shared.events import Person, PersonEvent
+from shared.records import Batch
+
+__all__ = ["DECISIONS", "FACTS", "METADATA", "PEOPLE", "SCHEMA", "PersonKey", "StoredDecision"]
+
+PersonKey = tuple[str, str]
+"""(trust, person ID)."""
+
+_DECISION: Final = msgspec.json.Decoder(Decision)
+
+
+class StoredDecision(msgspec.Struct, frozen=True, gc=False):
+    """A stored decision and the number of times it has changed."""
+
+    decision: Decision
+    revision: int
+    is_withdrawn_from_esr: bool = False
+    """Whether the bridge has taken the completion out of ESR and not sent it again, as in a rollback."""
+    refusal: str = ""
+    """The file and position of the last item sent, if ESR refused its content."""
+    answer: str = ""
+    """The summary of ESR's answer to the last item sent, or that it is overdue."""
+    confirmed_day: str = ""
+    """The day of the training in that item, if ESR loaded it."""
+
+
+async def lock_people(connection: AsyncConnection, keys: Iterable[PersonKey]) -> dict[PersonKey, PersonState]:
+    """Lock people in key order, creating rows for new ones. Return the state of each."""
+    ordered = sorted(set(keys))
+    columns = {"vpd": [vpd for vpd, _ in ordered], "person_id": [person_id for _, person_id in ordered]}
+    await connection.execute(_CREATE, columns)
+    rows = await connection.execute(_LOCK, columns)
+    return {(vpd, person_id): _to_state(*state) for vpd, person_id, *state in rows.all()}
+
+
+async def load_people(connection: AsyncConnection, keys: Iterable[PersonKey]) -> dict[PersonKey, PersonState]:
+    """Return people's states without locking. Unknown people are omitted."""
+    ordered = sorted(set(keys))
+    columns = {"vpd": [vpd for vpd, _ in ordered], "person_id": [person_id for _, person_id in ordered]}
+    rows = await connection.execute(_KNOWN, columns)
+    return {(vpd, person_id): _to_state(*state) for vpd, person_id, *state in rows.all()}
+
+
+def _to_state(
+    state: str,
+    hire_date: str,
+    file_no: int,
+    links: object,
+    shared_with: Sequence[str] | None,
+    awaits_file: bool,
+    marks: object,
+) -> PersonState:
+    parsed = msgspec.convert(links, PersonLinks) if links else NO_LINKS
+    recalls = RecallMarks(msgspec.convert(marks, tuple[RecallMark, ...])) if marks else NO_MARKS
+    return PersonState(state, hire_date, file_no, parsed, tuple(shared_with or ()), awaits_file, recalls)
+
+
+def _encode_links(person: Person) -> str | None:
+    links = tuple(link for link in person.links if link.state != "proposed")
+    if not links:
+        return None
+    left_on = person.termination_date if person.state == "leaver" else ""
+    return msgspec.json.encode(PersonLinks(links, bool(person.same_as), left_on)).decode()
+
+
+async def upsert_people(connection: AsyncConnection, received: Mapping[PersonKey, PersonEvent]) -> None:
+    """Store people's states from ``people``. The highest revision wins."""
+    ordered, people = sorted(received), {key: event.person for key, event in received.items()}
+    await connection.execute(
+        _UPSERT_PEOPLE,
+        {
+            "vpd": [vpd for vpd, _ in ordered],
+            "person_id": [person_id for _, person_id in ordered],
+            "state": [people[key].state for key in ordered],
+            "revision": [people[key].revision for key in ordered],
+            "hire_date": [people[key].hire_date for key in ordered],
+            "projected_hire_date": [people[key].projected_hire_date for key in ordered],
+            "file_no": [received[key].cause.file_no for key in ordered],
+            "links": [_encode_links(people[key]) for key in ordered],
+        },
+    )
+
+
+async def advance_history_revisions(connection: AsyncConnection, keys: Collection[PersonKey]) -> dict[PersonKey, int]:
+    """Return the next revision of each person's training history. The caller must hold their locks."""
+    if not keys:
+        return {}
+    columns = {"vpd": [vpd for vpd, _ in keys], "person_id": [person_id for _, person_id in keys]}
+    rows = await connection.execute(_ADVANCE_HISTORY, columns)
+    return {(vpd, person_id): revision for vpd, person_id, revision in rows.all()}
+
+
+async def schedule_reviews(connection: AsyncConnection, days: Mapping[PersonKey, date | None]) -> None:
+    """Set the day on which each person is derived again without a new fact. The caller must hold their locks."""
+    if days:
+        columns = {"vpd": [vpd for vpd, _ in days], "person_id": [person_id for _, person_id in days]}
+        await connection.execute(_SCHEDULE_REVIEWS, columns | {"day": list(days.values())})
+
+
+async def load_definitions(connection: AsyncConnection, vpd: str) -> dict[str, Definition]:
+    """Return a trust's live competence definitions, keyed by ID."""
+    return _decode_definitions((await connection.execute(_CATALOGUE, {"vpd": vpd})).one().definitions)
+
+
+def _decode_definitions(rows: Sequence[Mapping[str, Any]]) -> dict[str, Definition]:
+    current_names = {row["data"]["competence_name"] for row in rows}
+    definitions = {}
+    for row in rows:
+        earlier_names = sorted(set(row["names"]) - current_names)
+        lost_names = sorted(current_names.intersection(row["names"]) - {row["data"]["competence_name"]})
+        names = {"earlier_names": earlier_names, "lost_names": lost_names}
+        definitions[row["key"]] = msgspec.convert(row["data"] | names, Definition)
+    return definitions
+
+
+async def remember_names(connection: AsyncConnection, batch: Batch) -> None:
+    """Store the names of a batch's definitions, and those that they are about to replace."""
+    definitions = [fact for _, fact in batch.facts if fact.entity == "competence"]
+    names = {(fact.vpd, fact.key, fact.data["competence_name"]) for fact in definitions}
+    await execute_bulk(connection, _REMEMBER_NAMES, ("vpd", "key", "name"), sorted(names))
+
+
+async def load_catalogue(connection: AsyncConnection, vpd: str, mappings: MappingSet) -> Catalogue:
+    """Return a trust's competences and certifications, combined with these mappings."""
+    row = (await connection.execute(_CATALOGUE, {"vpd": vpd})).one()
+    certifications = None if row.certifications is None else index_by_idnumber(row.certifications)
+    return Catalogue(_decode_definitions(row.definitions), mappings, certifications)
+
+
+async def load_decisions(
+    connection: AsyncConnection, keys: Iterable[PersonKey]
+) -> dict[PersonKey, dict[tuple[str, str], StoredDecision]]:
+    """Return each person's stored decisions."""
+    ordered = sorted(keys)
+    rows = await connection.execute(
+        _DECISIONS, {"vpd": [vpd for vpd, _ in ordered], "person_id": [person_id for _, person_id in ordered]}
+    )
+    by_person: dict[PersonKey, dict[tuple[str, str], StoredDecision]] = defaultdict(dict)
+    for vpd, person_id, revision, encoded, is_withdrawn, refused, answer, confirmed_day in rows.all():
+        decision = _DECISION.decode(encoded)
+        refusal = refused[1] if refused and get_remedy(refused[0]) == "content" else ""
+        by_person[vpd, person_id][decision.identity] = StoredDecision(
+            decision, revision, is_withdrawn, refusal, answer, confirmed_day
+        )
+    return by_person
+
+
+async def save_decisions(connection: AsyncConnection, changed: Sequence[tuple[PersonKey, StoredDecision]]) -> None:
+    """Save new and changed decisions. The caller must hold the locks on the affected people."""
+    if not changed:
+        return
+    ordered = sorted(changed, key=lambda pair: (pair[0], pair[1].decision.identity))
+    await connection.execute(
+        _SAVE,
+        {
+            "vpd": [key[0] for key, _ in ordered],
+            "person_id": [key[1] for key, _ in ordered],
+            "source": [stored.decision.source for _, stored in ordered],
+            "key": [stored.decision.key for _, stored in ordered],
+            "verdict": [stored.decision.verdict for _, stored in ordered],
+            "revision": [stored.revision for _, stored in ordered],
+            "need": [stored.decision.need for _, stored in ordered],
+            "decision": [msgspec.json.encode(stored.decision).decode() for _, stored in ordered],
+        },
+    )
+
+
+async def mark_recalls_derived(connection: AsyncConnection, people: Collection[PersonKey]) -> None:
+    """Note that these people's decisions now follow their marks. The caller must hold their locks."""
+    await execute_bulk(connection, _MARK_DERIVED, ("vpd", "person_id"), sorted(people))
+
+
+async def mark_approved(connection: AsyncConnection, approved: Sequence[tuple[PersonKey, Decision]]) -> None:
+    """Note that a recall caused the stored revision of these decisions, so that a resync says so too."""
+    rows = [(*key, *decision.identity) for key, decision in approved]
+    await execute_bulk(connection, _APPROVE, ("vpd", "person_id", "source", "key"), rows)
+
+
+async def mark_removed(connection: AsyncConnection, removed: Sequence[tuple[PersonKey, Decision]]) -> None:
+    """Mark decisions whose fact was deleted. The row remains so that its revision keeps increasing."""
+    if removed:
+        await connection.execute(
+            _REMOVE,
+            {
+                "vpd": [key[0] for key, _ in removed],
+                "person_id": [key[1] for key, _ in removed],
+                "source": [decision.source for _, decision in removed],
+                "key": [decision.key for _, decision in removed],
+            },
+        )
+
+
+_KEYS: Final = "unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[])) AS t(vpd, person_id)"
+
+_CREATE: Final = text(
+    f"INSERT INTO competency.people (vpd, person_id, state, revision) SELECT t.vpd, t.person_id, '', 0 FROM {_KEYS} "
+    "ORDER BY 1, 2 ON CONFLICT (vpd, person_id) DO NOTHING"
+)
+
+AWAITS_FILE: Final = (
+    "(p.links IS NOT NULL AND p.file_no > COALESCE((SELECT max(g.upto) FROM competency.gates g "
+    "WHERE g.vpd = p.vpd AND g.stream <> 'lms'), 0))"
+)
+"""SQL condition: the linked record ``p`` may be about to get, from its own ESR, the training that it would be sent."""
+
+_MARKS: Final = """(SELECT jsonb_agg(jsonb_build_array(r.record, r.state = 'undone', r.is_due))
+    FILTER (WHERE r.state IN ('approved', 'undone'))
+    FROM competency.recalled_records r WHERE (r.vpd, r.person_id) = (p.vpd, p.person_id))"""
+
+_PEOPLE: Final = (
+    "SELECT p.vpd, p.person_id, p.state, "
+    "CASE WHEN p.state = 'applicant' THEN GREATEST(p.hire_date, p.projected_hire_date) ELSE p.hire_date END, "
+    f"p.file_no, p.links, p.shared_with, {AWAITS_FILE}, {_MARKS} "
+    f"FROM (SELECT * FROM {_KEYS} ORDER BY 1, 2) t CROSS JOIN LATERAL ("
+    "SELECT * FROM competency.people p WHERE (p.vpd, p.person_id) = (t.vpd, t.person_id) {lock}) p"
+)
+
+_KNOWN: Final = text(_PEOPLE.replace("{lock}", "OFFSET 0"))
+
+_LOCK: Final = text(_PEOPLE.replace("{lock}", "FOR UPDATE"))
+
+_UPSERT_PEOPLE: Final = build_bulk_insert(
+    PEOPLE,
+    ("vpd", "person_id", "state", "revision", "hire_date", "projected_hire_date", "file_no", "links"),
+    on_conflict="update",
+    update_if="held.revision < excluded.revision",
+)
+
+_ADVANCE_HISTORY: Final = text(
+    "UPDATE competency.people SET history_revision = history_revision + 1 WHERE ctid = ANY(ARRAY("
+    f"SELECT p.at FROM {_KEYS} CROSS JOIN LATERAL (SELECT ctid AS at FROM competency.people p "
+    "WHERE (p.vpd, p.person_id) = (t.vpd, t.person_id) OFFSET 0) p)) RETURNING vpd, person_id, history_revision"
+)
+
+_SCHEDULE_REVIEWS: Final = text(
+    "UPDATE competency.people p SET review_on = t.day "
+    "FROM unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[]), CAST(:day AS date[])) AS t(vpd, person_id, day) "
+    "WHERE (p.vpd, p.person_id) = (t.vpd, t.person_id)"
+)
+
+MAX_NAME_LENGTH: Final = 700
+"""ESR's own limit, which also keeps a name within the size of an index entry."""
+
+_REMEMBER_NAMES: Final = text(f"""
+WITH t AS (SELECT * FROM {build_unnest("vpd", "key", "name")})
+INSERT INTO competency.competence_names (vpd, competence_id, name)
+SELECT vpd, key, left(name, {MAX_NAME_LENGTH}) FROM t UNION
+SELECT t.vpd, t.key, left(f.data ->> 'competence_name', {MAX_NAME_LENGTH}) FROM t CROSS JOIN LATERAL (
+    SELECT data FROM competency.facts WHERE (vpd, entity, key) = (t.vpd, 'competence', t.key) LIMIT 1) f
+ORDER BY 1, 2, 3 ON CONFLICT DO NOTHING
+""")
+
+_CATALOGUE: Final = text("""
+SELECT COALESCE(json_agg(live), '[]') AS definitions,
+    (SELECT certifications FROM competency.listings WHERE vpd = :vpd) AS certifications
+FROM (
+    SELECT f.key, f.data,
+        ARRAY(SELECT n.name FROM competency.competence_names n WHERE (n.vpd, n.competence_id) = (f.vpd, f.key)) AS names
+    FROM competency.facts f LEFT JOIN competency.deletions d USING (vpd, entity, key)
+    WHERE f.vpd = :vpd AND f.owner = '' AND f.entity = 'competence'
+        AND (d.vpd IS NULL OR (d.file_no, d.line) < (f.file_no, f.line))
+) live
+""")
+
+_IS_WITHDRAWN: Final = f"""CASE WHEN starts_with(d.answer, 'withdrawal ') THEN (
+    SELECT (array_agg(a.reference ORDER BY {LAST_SENT_FIRST})
+            FILTER (WHERE a.change <> 'withdrawal' AND a.state <> 'rejected'))[1]
+        <> ALL(array_agg(a.reference) FILTER (WHERE a.change = 'withdrawal')) IS NOT TRUE
+    FROM competency.answers a WHERE (a.vpd, a.person_id, a.key) = (d.vpd, d.person_id, d.key)) ELSE false END"""
+"""The last record sent must be among those withdrawn, because withdrawing a duplicate leaves the completion in ESR."""
+
+_REFUSED: Final = f"""CASE WHEN d.answer LIKE 'rejected %' OR d.answer LIKE 'correction rejected %' THEN (
+    SELECT ARRAY[a.code, a.sent_file || '~' || a.position] FROM competency.answers a
+    WHERE (a.vpd, a.person_id, a.key) = (d.vpd, d.person_id, d.key) ORDER BY {LAST_SENT_FIRST} LIMIT 1
+) END"""
+"""The code and the item, if ESR rejected the last record sent."""
+
+_CONFIRMED_DAY: Final = f"""CASE WHEN d.answer NOT LIKE 'confirmed%' AND d.answer NOT LIKE 'correction confirmed%'
+    THEN ''
+    WHEN d.decision -> 'provenance' -> 'earlier_days' IS NULL THEN d.decision ->> 'achieved_on'
+    ELSE COALESCE((SELECT a.achieved_on FROM competency.answers a
+        WHERE (a.vpd, a.person_id, a.key) = (d.vpd, d.person_id, d.key) ORDER BY {LAST_SENT_FIRST} LIMIT 1), '') END"""
+"""Only a completion that was re-dated needs the look-up."""
+
+_DECISIONS: Final = text(
+    f"SELECT d.vpd, d.person_id, d.revision, CAST(d.decision AS text), {_IS_WITHDRAWN}, {_REFUSED}, d.answer, "
+    f"{_CONFIRMED_DAY} "
+    f"FROM {_KEYS} CROSS JOIN LATERAL ("
+    "SELECT * FROM competency.decisions d WHERE (d.vpd, d.person_id) = (t.vpd, t.person_id) OFFSET 0) d"
+)
+
+_SAVE: Final = build_bulk_insert(
+    DECISIONS, ("vpd", "person_id", "source", "key", "verdict", "revision", "need", "decision"), on_conflict="update"
+)
+
+_DECISION_KEYS: Final = (
+    "unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[]), CAST(:source AS text[]), CAST(:key AS text[])) "
+    "AS t(vpd, person_id, source, key)"
+)
+
+_MARK_DERIVED: Final = text(f"""
+UPDATE competency.recalled_records SET is_due = false WHERE ctid = ANY(ARRAY(
+    SELECT e.at FROM {build_unnest("vpd", "person_id")} CROSS JOIN LATERAL (SELECT ctid AS at
+    FROM competency.recalled_records WHERE (vpd, person_id) = (t.vpd, t.person_id) AND is_due OFFSET 0) e))
+""")
+
+_APPROVE: Final = text(
+    f"UPDATE competency.decisions d SET approved_revision = d.revision FROM {_DECISION_KEYS} "
+    "WHERE (d.vpd, d.person_id, d.source, d.key) = (t.vpd, t.person_id, t.source, t.key)"
+)
+
+_REMOVE: Final = text(
+    "UPDATE competency.decisions d SET verdict = 'removed', need = '', revision = d.revision + 1, "
+    f"decision = jsonb_set(d.decision, '{{verdict}}', '\"removed\"') FROM {_DECISION_KEYS} "
+    "WHERE (d.vpd, d.person_id, d.source, d.key) = (t.vpd, t.person_id, t.source, t.key)"
+)

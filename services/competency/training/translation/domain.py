@@ -1,0 +1,193 @@
+"""Derives the meaning of each achievement and LMS completion from all of a person's facts. No I/O.
+
+ESR achievements become LMS certifications if the trust maps the competence, and evidence otherwise. LMS completions
+become ESR competences. What the bridge writes on the other side is a copy: it is never new training, and it follows
+every correction of its source.
+"""
+
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from datetime import date, timedelta
+
+import msgspec
+
+from services.competency.training.translation import shared_imports
+from services.competency.training.translation.acceptance import PersonState
+from services.competency.training.translation.achievements import Achievement, PersonContext, parse_achievement
+from services.competency.training.translation.basis_policy import apply_basis_rules
+from services.competency.training.translation.catalogue import Catalogue, Definition, version_family
+from services.competency.training.translation.certification_status import (
+    certification_statuses,
+    flag_outdated_current_records,
+)
+from services.competency.training.translation.copies import mark_left_over
+from services.competency.training.translation.corrections import apply_corrections, decide_removals
+from services.competency.training.translation.decision import (
+    IGNORED_OUTCOMES,
+    PARKED_OUTCOMES,
+    Decision,
+    PreviousDecisions,
+)
+from services.competency.training.translation.disagreements import flag_disagreements
+from services.competency.training.translation.legacy import add_missing_provenance
+from services.competency.training.translation.lineage import Lineage
+from services.competency.training.translation.lms_records import LmsRecord, LmsRecords, read_lms_records
+from services.competency.training.translation.recall_effects import retire_orphaned_copies, revive_completions
+from services.competency.training.translation.renamed_elements import list_elements
+from services.competency.training.translation.spelling import respell_certifications
+from services.competency.training.translation.to_esr import (
+    EsrAchievement,
+    EsrAchievements,
+    decide_completion,
+    deduplicate_for_esr,
+    track_newer_records,
+)
+from services.competency.training.translation.to_lms import CertificationContext, decide_achievement
+from services.competency.training.translation.training_records import Completion, Element, ReportRow
+from shared.facts import Fact
+
+__all__ = [
+    "IGNORED_OUTCOMES",
+    "PARKED_OUTCOMES",
+    "Catalogue",
+    "Completion",
+    "Decision",
+    "Definition",
+    "Element",
+    "PersonState",
+    "ReportRow",
+    "decide",
+    "is_shown_in_lms",
+]
+
+
+def decide(
+    known: PersonState | bool,
+    facts: Iterable[Fact],
+    catalogue: Catalogue,
+    before: PreviousDecisions,
+    day: date = date.min,
+    refusals: Mapping[str, str] | None = None,
+    confirmed: Mapping[str, str] | None = None,
+    *,
+    ends_short_records: bool = False,
+) -> dict[tuple[str, str], Decision]:
+    """Decide what each of one person's facts means.
+
+    ``known`` is the person's state from ``people``. ``before`` holds all earlier decisions, including removed ones. An
+    achievement that expired before the business ``day`` is not written to the LMS as a certification. ``refusals``
+    identifies, by decision key, the last item sent to ESR if ESR refused its content. ``confirmed`` has the day of
+    the training in each that ESR loaded. ``ends_short_records`` is the default ``SHORT_RECORDS_END``.
+    """
+    person = known if isinstance(known, PersonState) else PersonState("employee" if known else "")
+    all_facts = respell_certifications(facts, catalogue, before)
+    before = add_missing_provenance(before, person, all_facts)
+    before = revive_completions(before, person.recalls)
+    lineage, lms = Lineage(before), read_lms_records(all_facts, None if day == date.min else day)
+    apply_corrections(lms, lineage)
+    copies = {record.completion.key for record in lms.live if lineage.is_copy(record)}
+    own = [record for record in lms.live if record.completion.key not in copies]
+    imports = shared_imports.read_imports(all_facts, person, catalogue, before)
+    shared_days = shared_imports.list_shared_days(imports, before)
+    identities = lineage.assign_identities(lms.live)
+    lms_expiries = {record.certification_day: record.last_expiry for record in lms.live} if ends_short_records else {}
+    context = PersonContext(person, catalogue, lineage, own, identities, day, shared_days, refusals or {}, lms_expiries)
+    parsed = [
+        parse_achievement(fact, msgspec.convert(fact.data, Element), context)
+        for fact in list_elements(all_facts, catalogue, lineage)
+    ]
+    decided = [item for item in parsed if isinstance(item, Decision)]
+    achievements = [item for item in parsed if isinstance(item, Achievement)]
+    counting = [item for item in achievements if context.is_plausible_date(item.day) and not item.is_outdated_copy]
+    imported = shared_imports.parse_imports(imports, achievements, context) if imports else []
+    shared = [item for _, item in imported if context.is_plausible_date(item.day)]
+    certifications = _describe_certifications([*counting, *shared], lms, context)
+    for achievement in achievements:
+        decided += decide_achievement(achievement, context, certifications)
+    for item, achievement in imported:
+        decided += shared_imports.decide_for_lms(item, achievement, context, certifications)
+    if lms.live or imported:
+        in_esr = _group_by_competence(item for item in counting if _stands_in_esr(item, context))
+        completions = [
+            apply_basis_rules(decision, catalogue.mapping_set.basis, before, confirmed or {})
+            for record in lms.live
+            for decision in decide_completion(record, context, in_esr, before, is_copy=record.completion.key in copies)
+        ]
+        completions += shared_imports.decide_for_esr(imported, context, in_esr, before)
+        by_day = sorted(achievements, key=lambda item: item.day)
+        newest = {item.definition.competence_id: item.day.isoformat() for item in by_day}
+        completions = [
+            track_newer_records(decision, before, newest)
+            for decision in deduplicate_for_esr(completions, before, catalogue)
+        ]
+        completions = [mark_left_over(decision, certifications.statuses) for decision in completions]
+        decided += flag_outdated_current_records(completions, lms, certifications.statuses, day)
+    decided += decide_removals(lms, context, before)
+    decisions = {decision.identity: decision for decision in decided}
+    if certifications.statuses and day != date.min and person.state != "leaver":
+        for decision in flag_disagreements(decided, [*counting, *shared], lms, certifications.statuses, day):
+            decisions[decision.identity] = decision
+    for decision in retire_orphaned_copies(decisions, before, person.recalls):
+        decisions[decision.identity] = decision
+    return decisions
+
+
+def _stands_in_esr(item: Achievement, context: PersonContext) -> bool:
+    """A recalled achievement keeps no completion from ESR, except one that would be the very same record."""
+    return not item.is_recalled or context.was_completed_in_lms(item.definition.competence_id, item.day)
+
+
+def is_shown_in_lms(facts: Iterable[Fact], decision: Decision, same_within_days: int) -> bool:
+    """Whether the LMS has ever reported the completion that a decision wrote, or a newer one."""
+    lms = read_lms_records(facts)
+    retired = {(copy.certification, date.fromisoformat(copy.completed_on)) for copy in decision.provenance.retired}
+    days = [
+        record.day
+        for record in (*lms.live, *lms.withdrawals)
+        if record.completion.certification_idnumber == decision.certification
+        and record.certification_day not in retired
+    ]
+    return max(days, default=date.min) >= date.fromisoformat(decision.achieved_on) - timedelta(days=same_within_days)
+
+
+def _describe_certifications(
+    achievements: Sequence[Achievement], lms: LmsRecords, context: PersonContext
+) -> CertificationContext:
+    newest: dict[str, date] = {}
+    newest_valid: dict[str, date] = {}
+    for item in achievements:
+        for row, validity in item.accepted:
+            for days in (newest,) if context.has_expired(validity) else (newest, newest_valid):
+                days[row.certification] = max(days.get(row.certification, item.day), item.day)
+    if not (lms.live or lms.rows or lms.withdrawals or lms.removed):
+        return CertificationContext({}, newest, newest_valid)
+    current_copies = _find_current_copies(achievements, lms.live, context)
+    removed_own = [item for item in (*lms.removed, *lms.withdrawals) if not context.lineage.is_removed_copy(item)]
+    statuses = certification_statuses(context.own_completions, current_copies, removed_own, lms.rows)
+    return CertificationContext(statuses, newest, newest_valid)
+
+
+def _find_current_copies(
+    achievements: Sequence[Achievement], records: Sequence[LmsRecord], context: PersonContext
+) -> list[LmsRecord]:
+    """Return the copies whose source still has the same day and has not been ended. The others count for nothing."""
+    recalls = context.person.recalls
+    current = {
+        (copy.certification, item.day)
+        for item in achievements
+        if not (context.has_expired(item.expiry) and item.find_written_expiry())
+        for decision in item.previous.values()
+        for copy in decision.provenance.copies
+        if (copy.day, copy.competence_id) == (item.day.isoformat(), item.definition.competence_id)
+        and not recalls.covers_achievement(
+            item.element.competency_element_id, copy.competence_id, copy.day, copy.certification
+        )
+    }
+    return [record for record in records if record.certification_day in current]
+
+
+def _group_by_competence(achievements: Iterable[Achievement]) -> EsrAchievements:
+    grouped: dict[tuple[str, ...], list[EsrAchievement]] = defaultdict(list)
+    for item in achievements:
+        grouped[version_family(item.definition)].append(EsrAchievement(item.day, item.expiry.day))
+    return grouped

@@ -1,0 +1,126 @@
+"""Works out which competences a person holds, from the decisions on their training. No I/O.
+
+* An ESR achievement counts for as long as ``translation.validity`` says. Achievements that the trust does not accept
+  (see docs/mapping.md) or that have an unreadable renewal period do not count.
+* An LMS completion counts as the competences it is mapped to in the ESR direction, whether or not they are sent to ESR,
+  with the mapping's expiry. So does one known only from a certification report, but an expired or assigned row with no
+  expiry has lost its dates and is ignored.
+* Recalled training does not count. Nor does a completion with a doubted basis, until ESR has it.
+* A copy never counts by itself. The LMS's copy of an achievement is ignored. ESR's copy of a completion stands in for
+  it only while the LMS still has the completion.
+* The same competence achieved on the same day is the same training from two sources: an expiry takes precedence over
+  none, and a later expiry over an earlier one.
+* Of several records, the one that lasts longest counts. A record that neither starts earlier nor lasts longer than
+  another never counts on any day, and is omitted.
+"""
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from datetime import date
+from typing import Final
+
+import msgspec
+
+from services.competency.reporting.requirements.status import NEVER_EXPIRES
+from services.competency.training.translation.catalogue import Catalogue
+from services.competency.training.translation.domain import Decision
+from services.competency.training.translation.recall_marks import NO_MARKS, RECALLED, RecallMarks
+
+_NOT_COUNTED: Final = ("not_accepted", "taken_back", "no_longer_mapped", RECALLED)
+
+
+class Holding(msgspec.Struct, frozen=True, order=True, gc=False):
+    """A competence held from ``achieved_on`` to ``expires_on`` inclusive. None means it never expires."""
+
+    competence_id: str
+    achieved_on: date
+    expires_on: date | None
+
+
+def compute_holdings(
+    catalogue: Catalogue, decided: Mapping[tuple[str, str], Decision], recalls: RecallMarks = NO_MARKS
+) -> list[Holding]:
+    """Return a person's holdings in order, one for each competence and date that can count."""
+    expiries: dict[tuple[str, date], set[date | None]] = defaultdict(set)
+    for holding in _lms_holdings(decided.values(), catalogue, recalls):
+        expiries[holding.competence_id, holding.achieved_on].add(holding.expires_on)
+    from_lms = set(expiries)
+    for decision in decided.values():
+        if decision.source != "esr" or not decision.achieved_on or decision.why in _NOT_COUNTED:
+            continue
+        key = (decision.competence_id, date.fromisoformat(decision.achieved_on))
+        if decision.provenance.is_copy and key in from_lms:
+            continue
+        if decision.valid_until:
+            expiries[key].add(date.fromisoformat(decision.valid_until))
+        elif _never_expires(decision, key[1], catalogue):
+            expiries[key].add(None)
+    records = (Holding(competence, day, _latest_expiry(dates)) for (competence, day), dates in expiries.items())
+    return _drop_redundant(sorted(records, key=lambda holding: (holding.competence_id, holding.achieved_on)))
+
+
+def latest_expiries(holdings: Iterable[Holding], day: date) -> dict[str, date]:
+    """Return the latest expiry of each competence achieved by ``day``, which is ``NEVER_EXPIRES`` if it has none."""
+    expiries: dict[str, date] = {}
+    for holding in holdings:
+        if holding.achieved_on <= day:
+            until = holding.expires_on or NEVER_EXPIRES
+            if until >= expiries.get(holding.competence_id, until):
+                expiries[holding.competence_id] = until
+    return expiries
+
+
+def _never_expires(decision: Decision, day: date, catalogue: Catalogue) -> bool:
+    """Whether a record without an expiry really never expires, rather than having an unreadable period."""
+    definition = catalogue.find(decision.competence_id, decision.competence_name)
+    return definition is None or catalogue.esr_expiry(definition, day).known
+
+
+def _lms_holdings(decisions: Collection[Decision], catalogue: Catalogue, recalls: RecallMarks) -> Iterator[Holding]:
+    completions = {
+        (decision.certification, decision.provenance.day, decision.provenance.lms_expiry)
+        for decision in decisions
+        if decision.provenance.completion
+        and not (decision.provenance.is_copy or decision.provenance.is_undated)
+        and not decision.provenance.is_uncounted
+    }
+    # A completion that stands for several competences may have been approved as only one.
+    uncounted = {
+        (decision.certification, decision.provenance.day, decision.competence_id)
+        for decision in decisions
+        if decision.provenance.is_uncounted and decision.verdict == "to_esr"
+    }
+    for certification, completed_on, lms_expiry in completions:
+        day = date.fromisoformat(completed_on)
+        for row in catalogue.mapping_set.mappings:
+            if row.certification != certification or not row.to_esr or not row.covers(day):
+                continue
+            definition = catalogue.definition_for(row)
+            if definition is None or (certification, completed_on, definition.competence_id) in uncounted:
+                continue
+            if not recalls.covers_completion(certification, completed_on, definition.competence_id):
+                expiry = catalogue.expiry(row, definition, day, date.fromisoformat(lms_expiry) if lms_expiry else None)
+                if expiry.known:
+                    yield Holding(definition.competence_id, day, expiry.day)
+                elif lms_expiry:  # the only validity that anyone can see
+                    yield Holding(definition.competence_id, day, date.fromisoformat(lms_expiry))
+
+
+def _latest_expiry(expiries: Iterable[date | None]) -> date | None:
+    return max([expiry for expiry in expiries if expiry is not None], default=None)
+
+
+def _drop_redundant(ordered: Iterable[Holding]) -> list[Holding]:
+    """Drop records that are outlasted by an earlier record of the same competence."""
+    kept: list[Holding] = []
+    for holding in ordered:
+        last = kept[-1] if kept and kept[-1].competence_id == holding.competence_id else None
+        if last is None or _outlasts(holding, last):
+            kept.append(holding)
+    return kept
+
+
+def _outlasts(holding: Holding, other: Holding) -> bool:
+    if other.expires_on is None:
+        return False
+    return holding.expires_on is None or holding.expires_on > other.expires_on

@@ -1,0 +1,124 @@
+"""Tells the LMS's own completions from the bridge's copies, and follows a completion through edits. No I/O."""
+
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from itertools import product
+
+from services.competency.training.translation.decision import Decision, PreviousDecisions
+from services.competency.training.translation.lms_records import LmsRecord
+from services.competency.training.translation.provenance import Provenance
+
+_Day = tuple[str, str]
+"""A certification or competence, and an ISO day."""
+
+
+class Lineage:
+    """An index of everything that was ever decided for one person, including removed decisions."""
+
+    def __init__(self, before: PreviousDecisions) -> None:
+        self.by_element: dict[str, dict[str, Decision]] = defaultdict(dict)
+        self.by_identity: dict[str, dict[str, Decision]] = defaultdict(dict)
+        self.counting: set[str] = set()
+        """The keys of the completions that were live in the last round."""
+        self._copied_days: set[_Day] = set()
+        self._sent_days: set[_Day] = set()
+        self._by_completion: dict[str, Provenance] = {}
+        self._by_day: dict[_Day, list[Provenance]] = defaultdict(list)
+        # Where several decisions are about one completion, an active one that was sent takes precedence.
+        for decision in sorted(before.values(), key=lambda item: (item.verdict == "removed", not item.was_sent)):
+            provenance = decision.provenance
+            if decision.source == "esr":
+                self.by_element[decision.key.partition("|")[0]][decision.key] = decision
+                self._copied_days.update((copy.certification, copy.day) for copy in provenance.copies)
+                continue
+            if provenance.identity:
+                self.by_identity[provenance.identity][decision.key] = decision
+                self._by_completion.setdefault(provenance.completion, provenance)
+                if decision.verdict != "removed":
+                    self.counting.add(provenance.completion)
+                self._by_day[decision.certification, provenance.day].append(provenance)
+            if decision.was_sent and (provenance.identity or provenance.shared_from):
+                days = (decision.achieved_on, *provenance.earlier_days)
+                self._sent_days.update((decision.competence_id, day) for day in days)
+                self._sent_days.update(product(provenance.earlier_competences, provenance.earlier_days))
+
+    def was_sent_to_esr(self, competence_id: str, day: str) -> bool:
+        """Whether an ESR record with this competence and day is the bridge's copy, in any version ever sent."""
+        return (competence_id, day) in self._sent_days
+
+    def is_known(self, completion_key: str) -> bool:
+        """Whether the completion has ever been decided on."""
+        return completion_key in self._by_completion
+
+    def is_copy(self, record: LmsRecord) -> bool:
+        """Whether the bridge wrote a completion as a copy of an ESR achievement, in any version ever written."""
+        certification, day = record.certification_day
+        same_day = self._by_day.get((certification, day.isoformat()), ())
+        edited = [
+            known for item in record.earlier_days for known in self._by_day.get((certification, item.isoformat()), ())
+        ]
+        # The bridge also writes the LMS's own completions, after a restore. The steps of an edit arrive in any order,
+        # so one that seemed to be a copy can turn out to descend from such a completion.
+        if any(not known.is_copy for known in (*same_day, *edited)):
+            return False
+        if edited or any(known.completion == record.completion.key for known in same_day):
+            return True
+        if record.origin:
+            return record.origin == "bridge"
+        if any((certification, earlier.isoformat()) in self._copied_days for earlier in record.earlier_days):
+            return True
+        # The bridge writes only a day, which the LMS stores as midnight in some time zone.
+        time = record.completion.completed_at
+        return (certification, day.isoformat()) in self._copied_days and not (time.minute or time.second)
+
+    def is_removed_copy(self, record: LmsRecord) -> bool:
+        """Whether a day that the LMS has removed held only a copy."""
+        key = (record.completion.certification_idnumber, record.day.isoformat())
+        if same_day := self._by_day.get(key):
+            return all(known.is_copy for known in same_day)
+        if self._had_day(*key):
+            return False
+        return record.origin == "bridge" if record.origin else key in self._copied_days
+
+    def find_basis(self, record: LmsRecord) -> str:
+        """Return a completion's basis. It outlasts a plugin that no longer knows it, as after a reinstallation."""
+        if record.basis:
+            return record.basis
+        for day in (record.day, *record.earlier_days):
+            for known in self._by_day.get((record.completion.certification_idnumber, day.isoformat()), ()):
+                if known.completion_basis:
+                    return known.completion_basis
+        return ""
+
+    def assign_identities(self, records: Sequence[LmsRecord]) -> Mapping[str, str]:
+        """Return the identity of each live completion by its key. An edited one keeps the identity it had."""
+        identities: dict[str, str] = {}
+        for record in records:
+            known = self._by_completion.get(record.completion.key)
+            if known is not None and known.identity not in identities.values():
+                identities[record.completion.key] = known.identity
+        for record in sorted(records, key=lambda item: item.completion.key):
+            key = record.completion.key
+            if key not in identities:
+                taken = set(identities.values())
+                inherited = (identity for identity in self._earlier_identities(record) if identity not in taken)
+                identities[key] = next(inherited, "") or self._new_identity(key)
+        return identities
+
+    def _had_day(self, certification: str, day: str) -> bool:
+        return any(
+            decision.certification == certification and day in decision.provenance.earlier_days
+            for decisions in self.by_identity.values()
+            for decision in decisions.values()
+        )
+
+    def _earlier_identities(self, record: LmsRecord) -> Iterable[str]:
+        for day in (*record.earlier_days, record.day):  # the same day again: it was removed, and then put back
+            for known in self._by_day.get((record.completion.certification_idnumber, day.isoformat()), ()):
+                yield known.identity
+
+    def _new_identity(self, key: str) -> str:
+        """Return the key, marked if a completion that has since been re-dated first had the same time."""
+        while key in self.by_identity:
+            key += "+"
+        return key

@@ -1,0 +1,145 @@
+"""Lists the training that a record shares with another record of the same person. No I/O.
+
+Only training that began on this record is shared. A copy is not, so nothing can go round in a circle.
+"""
+
+import hashlib
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from datetime import date
+from typing import Final
+
+from msgspec.structs import replace
+
+from services.competency.training.translation.catalogue import Catalogue, Definition, version_family
+from services.competency.training.translation.decision import Decision
+from services.competency.training.translation.lms_records import LmsRecord
+from services.competency.training.translation.recall_marks import NO_MARKS, RECALLED, RecallMarks
+from services.competency.training.translation.shared_training import SharedTraining
+from shared.config.mappings import MappingRow
+from shared.events import RecordLink
+
+_NO_LONGER_TRUE: Final = ("taken_back", "no_longer_mapped", RECALLED)
+
+
+@dataclass(frozen=True, slots=True)
+class TrainingSource:
+    """A record with its decisions and its account's live completions. ``key`` is ``<trust>-<person ID>``."""
+
+    key: str
+    decisions: Sequence[Decision]
+    completions: Sequence[LmsRecord]
+    catalogue: Catalogue
+    recalls: RecallMarks = NO_MARKS
+
+
+def list_exports(source: TrainingSource, link: RecordLink, earlier: Sequence[SharedTraining]) -> list[SharedTraining]:
+    """Return what the linked record should have now. ``earlier`` is what it was given last time."""
+    exports = list(_list_completions(source, link, earlier))
+    if not link.is_host:
+        exports += _list_achievements(source, link)
+    return [training for training in exports if _is_covered(training, link)]
+
+
+def _is_covered(training: SharedTraining, link: RecordLink) -> bool:
+    """A host reports what was done during a placement, and is told what is valid at some time in it."""
+    if link.purpose != "placement":
+        return True
+    if link.end and training.achieved_on > link.end:
+        return False
+    if link.is_host:
+        return training.achieved_on >= link.start
+    return training.is_accepted and (not training.expires_on or training.expires_on >= link.start)
+
+
+def _list_achievements(source: TrainingSource, link: RecordLink) -> Iterable[SharedTraining]:
+    by_element: dict[str, SharedTraining] = {}
+    for decision in source.decisions:
+        is_own = not (decision.provenance.is_copy or decision.provenance.shared_from)
+        if decision.source == "esr" and decision.achieved_on and is_own and decision.why not in _NO_LONGER_TRUE:
+            element = decision.key.partition("|")[0]
+            by_element[element] = SharedTraining(
+                source=source.key,
+                identity=element,
+                # Within a trust the ID is unique, and keeping it finds evidence that an earlier release wrote.
+                element_id=element if link.purpose == "duplicate" else make_element_id(source.key, element),
+                competence_id=decision.competence_id,
+                competence_name=decision.competence_name,
+                achieved_on=decision.achieved_on,
+                expires_on=decision.expires_on,
+                is_accepted=decision.why != "not_accepted",
+            )
+    return by_element.values()
+
+
+def _list_completions(
+    source: TrainingSource, link: RecordLink, earlier: Sequence[SharedTraining]
+) -> Iterator[SharedTraining]:
+    identities = {
+        provenance.completion: provenance.identity
+        for provenance in (decision.provenance for decision in source.decisions)
+        if provenance.completion and not (provenance.is_copy or provenance.is_undated)
+    }
+    uncounted = {decision.provenance.identity for decision in source.decisions if decision.provenance.is_uncounted}
+    kept_back = uncounted - {training.identity for training in earlier}  # only a recall takes back what was shared
+    for record in source.completions:
+        completion, identity = record.completion, identities.get(record.completion.key)
+        certification, day = completion.certification_idnumber, record.day.isoformat()
+        if identity is None or identity in kept_back or source.recalls.covers_completion(certification, day):
+            continue
+        is_shared_site = link.purpose == "shared-site"
+        training = SharedTraining(
+            source=source.key,
+            identity=identity,
+            element_id=make_element_id(source.key, identity),
+            competence_id="",
+            competence_name="",
+            achieved_on=record.day.isoformat(),
+            certification="" if link.purpose == "placement" else completion.certification_idnumber,
+            lms_expiry=record.last_expiry.isoformat() if is_shared_site and record.last_expiry else "",
+            completed_at=completion.local_time.isoformat(),
+            method=completion.method,
+            course=completion.course_idnumber,
+        )
+        shared_as = [item.competence_id for item in earlier if item.identity == identity]
+        shared_as += source.recalls.list_restored_competences(certification, day)
+        competences = [
+            (row, definition)
+            for row, definition in find_competences(certification, record.day, shared_as, source.catalogue)
+            if not source.recalls.covers_completion(certification, day, definition.competence_id, identity)
+        ]
+        if is_shared_site and not competences:
+            yield training  # the other trust may map the certification
+        for row, definition in competences:
+            expiry = source.catalogue.expiry(row, definition, record.day, record.last_expiry).day
+            yield replace(
+                training,
+                element_id=make_element_id(source.key, identity, definition.competence_id),
+                competence_id=definition.competence_id,
+                competence_name=definition.competence_name,
+                expires_on=expiry.isoformat() if expiry else "",
+            )
+
+
+def find_competences(
+    certification: str, day: date, earlier_ids: Iterable[str], catalogue: Catalogue
+) -> list[tuple[MappingRow, Definition]]:
+    """Return a completion's competences. It keeps those that it had, so a changed mapping withdraws nothing."""
+    targets = {
+        version_family(definition): (row, definition)
+        for row, definition in catalogue.competences_for(certification, day)
+        if definition is not None
+    }
+    for competence_id in earlier_ids:
+        if definition := catalogue.definitions.get(competence_id):
+            family, default = (
+                version_family(definition),
+                MappingRow(competence_id=competence_id, certification=certification),
+            )
+            targets[family] = (targets[family][0] if family in targets else default, definition)
+    return list(targets.values())
+
+
+def make_element_id(*parts: str) -> str:
+    """Return a stable ID for shared training, which cannot collide with one of ESR's."""
+    return "shared-" + hashlib.blake2b("|".join(parts).encode(), digest_size=8).hexdigest()

@@ -1,0 +1,1 @@
+"""Contracts for running the bridge: health, connections, the console and dead letters."""

@@ -1,0 +1,1 @@
+"""The issues that need attention, and their kinds."""

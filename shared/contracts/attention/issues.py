@@ -1,0 +1,95 @@
+"""The issues that need attention, shared by all services. No I/O here.
+
+Each service reports its own issues, for all trusts at once, in its ``attention`` module.
+"""
+
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, replace
+from datetime import datetime, timedelta
+from typing import Final
+
+from shared.contracts.attention.issue_kinds import IssueKind, Severity
+from shared.errors import LmsUnavailableError
+from shared.esr.faults import FileCode
+
+__all__ = [
+    "ACCEPTABLE_KINDS",
+    "ADVANCE_KINDS",
+    "URGENT_KINDS",
+    "Issue",
+    "IssueCause",
+    "IssueKind",
+    "has_current_issues",
+    "merge_issues",
+]
+
+URGENT_KINDS: Final = tuple(kind for kind in IssueKind if kind.is_urgent)
+ADVANCE_KINDS: Final = tuple(kind for kind in IssueKind if kind.declaration.severity is Severity.ADVANCE)
+
+ACCEPTABLE_KINDS: Final = frozenset(
+    {IssueKind.REQUIREMENTS_JUMP, IssueKind.RULE_UNMATCHED, IssueKind.RULE_NAME_REUSED, IssueKind.REQUIREMENTS_EMPTY}
+)
+"""Changes to the requirements that a month waits for. Acknowledging one accepts the change, which ends the issue."""
+
+OPERATOR_DECISION_CODES: Final = frozenset({FileCode.F017.value, FileCode.F018.value, FileCode.F023.value})
+"""Codes of held files that need an operator's decision. Other held files are waiting for another file."""
+
+GRACE_PERIOD: Final = timedelta(hours=1)
+"""An issue that usually resolves itself needs attention once it has lasted this long."""
+
+
+IssueCause = tuple[str, IssueKind, str]
+"""The key of an issue: its trust, kind and code."""
+
+
+@dataclass(frozen=True, slots=True)
+class Issue:
+    """A count of items of one kind that need attention in a trust."""
+
+    vpd: str
+    """Empty if the issue affects the whole installation."""
+    what: IssueKind
+    number: int
+    code: str = ""
+    """The reason, for kinds that have several."""
+    since: datetime | None = None
+    """When the oldest of them arose, if known."""
+    latest: datetime | None = None
+    """When the newest of them arose, if known."""
+
+    @property
+    def cause(self) -> IssueCause:
+        """The (VPD, kind, code) tuple that identifies the issue."""
+        return (self.vpd, self.what, self.code)
+
+    @property
+    def as_json(self) -> dict[str, str | int]:
+        """The issue as JSON, with its advice."""
+        what = self.what
+        description = {"what": what.value, "meaning": what.meaning, "advice": what.advice}
+        return {**description, "number": self.number, "code": self.code}
+
+    def is_transient(self, now: datetime) -> bool:
+        """Whether the issue will probably resolve itself, such as an LMS that is being updated."""
+        if self.what is IssueKind.FILE_HELD:
+            usually_resolves = self.code not in OPERATOR_DECISION_CODES
+        else:
+            usually_resolves = self.what is IssueKind.LMS_WAITS and self.code == LmsUnavailableError.code
+        return usually_resolves and (self.since is None or now - self.since < GRACE_PERIOD)
+
+
+def merge_issues(issues: Iterable[Issue]) -> list[Issue]:
+    """Merge issues that have the same cause, summing their counts.
+
+    For example, several services may each report a late step with the same name.
+    """
+    merged: dict[IssueCause, Issue] = {}
+    for issue in issues:
+        other = merged.get(issue.cause)
+        merged[issue.cause] = replace(other, number=other.number + issue.number) if other else issue
+    return list(merged.values())
+
+
+def has_current_issues(issues: Iterable[Mapping[str, object]]) -> bool:
+    """Return whether any of these issues, given as JSON, is more than an advance notice."""
+    return any(issue["what"] not in ADVANCE_KINDS for issue in issues)

@@ -1,0 +1,1 @@
+"""Contracts for the completions sent to ESR, and its confirmations."""

@@ -1,0 +1,1 @@
+"""Contracts for what is written to an LMS: accounts, plans, approvals and reconciliation."""

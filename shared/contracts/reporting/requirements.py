@@ -1,0 +1,308 @@
+"""HTTP contract of ``competency`` for a trust's training requirements. Versions work as they do for mappings."""
+
+from collections.abc import Iterator
+from typing import Annotated, Any, Final
+
+from pydantic import AwareDatetime, Field
+
+from shared.contracts.attention.issues import IssueKind
+from shared.contracts.base import MAX_BIGINT, TRUST, NoParameters, RequestModel, ResponseModel
+from shared.contracts.command import Command, Option, Table
+from shared.contracts.operation import Audit, Operation
+from shared.contracts.reporting.requirement_source import SourceStatus
+from shared.contracts.rights import Right
+from shared.contracts.training.mappings import (
+    APPLIED_TEXT,
+    DISCARDED_TEXT,
+    HISTORY_TEXT,
+    UNDONE_TEXT,
+    AppliedVersion,
+    ApplyRequest,
+    DiscardedDraft,
+    Draft,
+    MappingAction,
+    ScheduledVersion,
+    StateChecksum,
+    UndoneVersion,
+    VersionRequest,
+)
+from shared.formats.cstf import format_competence_name
+
+_Document = Annotated[dict[str, Any], Field(description="Requirements, as described in docs/requirements.md.")]
+
+
+class RequirementsDraftRequest(VersionRequest):
+    """A request to replace the draft's entire content."""
+
+    content: _Document
+
+
+class CheckQuery(RequestModel):
+    """The version to check."""
+
+    version: int | None = Field(
+        default=None, ge=0, le=MAX_BIGINT, description="Defaults to the draft, or else the active version."
+    )
+
+
+class AcceptChangesRequest(RequestModel):
+    """The kind of issue that was acknowledged, and the time of its newest item."""
+
+    what: IssueKind
+    latest: AwareDatetime
+
+
+class AcceptedChanges(ResponseModel):
+    """How many changes were accepted."""
+
+    accepted: int
+
+
+class RequirementsDraft(Draft):
+    """The draft, and who last changed it."""
+
+    content: _Document
+
+
+class RequirementVersions(ResponseModel):
+    """The active requirements, the scheduled version and the draft. Version 0 is ``bridge.yaml``."""
+
+    version: int
+    in_force: _Document
+    later: ScheduledVersion | None
+    draft: RequirementsDraft | None
+    checksum: StateChecksum = ""
+
+
+class SavedRequirements(ResponseModel):
+    """The draft's version number."""
+
+    version: int
+
+
+class RuleEffect(ResponseModel):
+    """The people that a rule names. ESR's requirements or a more specific rule may take its place for some."""
+
+    number: int
+    requirement: str
+    people: int
+    replaced_by_esr: int
+    covered: int
+
+
+class RuleWarning(ResponseModel):
+    """A reason why requirements may not do what was meant, and the numbers of the rules concerned."""
+
+    code: str
+    message: str
+    advice: str
+    rules: list[int]
+
+
+class EsrRequirementEffect(ResponseModel):
+    """Training that ESR requires, and of how many people."""
+
+    requirement: str
+    people: int
+
+
+class RequirementCheck(ResponseModel):
+    """The effect of a version on today's staff. ``esr_requirements`` counts ESR's records in force."""
+
+    version: int
+    people: int
+    esr_requirements: int
+    from_esr: list[EsrRequirementEffect]
+    rules: list[RuleEffect]
+    warnings: list[RuleWarning]
+    requirements: SourceStatus = Field(default_factory=SourceStatus)
+
+
+class TrainingChoice(ResponseModel):
+    """Something that can be required, with the fields of a rule that requires it."""
+
+    label: str
+    rule: dict[str, str]
+
+
+class AudienceChoice(ResponseModel):
+    """A value for one of a rule's lists. ``depth`` is an organisation's level in the tree."""
+
+    value: str
+    label: str
+    depth: int
+    people: int
+
+
+class RequirementChoices(ResponseModel):
+    """The pick lists. ``subjects`` has titles by key, ``competences`` names by ID, and ``audiences`` is by list."""
+
+    training: list[TrainingChoice]
+    subjects: dict[str, str]
+    competences: dict[str, str]
+    audiences: dict[str, list[AudienceChoice]]
+
+
+class RequirementTotals(ResponseModel):
+    """How many requirements there are over all people, and how many are met."""
+
+    required: int
+    valid: int
+
+
+class RequirementChange(ResponseModel):
+    """The people who would newly need a requirement, no longer need it, or still need it with another result."""
+
+    requirement: str
+    added: int
+    added_lacking: int
+    removed: int
+    now_valid: int
+    now_lacking: int
+
+
+class RequirementPreview(ResponseModel):
+    """The changes that applying the draft would make today. ``people`` counts those affected."""
+
+    version: int
+    in_place_of: int
+    people: int
+    before: RequirementTotals
+    after: RequirementTotals
+    changes: list[RequirementChange]
+    notes: list[str] = Field(default_factory=list, description="Why either total cannot be relied on.")
+    checksum: StateChecksum = ""
+
+
+_PATH: Final = f"{TRUST}/requirements"
+
+GET_REQUIREMENTS: Final = Operation("competency", "GET", _PATH, NoParameters, RequirementVersions, right=Right.SEE)
+GET_VERSION: Final = Operation(
+    "competency", "GET", f"{_PATH}/versions/{{number}}", NoParameters, dict[str, Any], right=Right.SEE
+)
+LIST_HISTORY: Final = Operation(
+    "competency", "GET", f"{_PATH}/history", NoParameters, list[MappingAction], right=Right.SEE
+)
+CHECK: Final = Operation("competency", "GET", f"{_PATH}/check", CheckQuery, RequirementCheck, right=Right.SEE)
+LIST_CHOICES: Final = Operation(
+    "competency", "GET", f"{_PATH}/choices", NoParameters, RequirementChoices, right=Right.SEE
+)
+PREVIEW_DRAFT: Final = Operation(
+    "competency", "GET", f"{_PATH}/preview", NoParameters, RequirementPreview, slow=True, right=Right.SEE
+)
+ACCEPT_CHANGES: Final = Operation(
+    "competency", "POST", f"{_PATH}/accept", AcceptChangesRequest, AcceptedChanges, since="0.4.0"
+)
+SAVE_DRAFT: Final = Operation(
+    "competency",
+    "POST",
+    f"{_PATH}/draft",
+    RequirementsDraftRequest,
+    SavedRequirements,
+    Audit("requirements: draft", "draft"),
+    right=Right.DRAFT,
+    since="0.3.0",
+)
+DISCARD_DRAFT: Final = Operation(
+    "competency",
+    "POST",
+    f"{_PATH}/discard",
+    VersionRequest,
+    DiscardedDraft,
+    Audit("requirements: discard", "draft"),
+    right=Right.DRAFT,
+    since="0.3.0",
+)
+APPLY_DRAFT: Final = Operation(
+    "competency",
+    "POST",
+    f"{_PATH}/apply",
+    ApplyRequest,
+    AppliedVersion,
+    Audit("requirements: apply", "draft"),
+    right=Right.APPLY,
+    since="0.3.0",
+)
+UNDO_VERSION: Final = Operation(
+    "competency",
+    "POST",
+    f"{_PATH}/undo",
+    VersionRequest,
+    UndoneVersion,
+    Audit("requirements: undo", "requirements"),
+    right=Right.APPLY,
+    since="0.3.0",
+)
+
+
+def _describe_check(check: dict[str, Any]) -> Iterator[str]:
+    yield f"Version {check['version']}" if check["version"] else "From bridge.yaml"
+    source = SourceStatus.model_validate(check.get("requirements", {}))
+    if source.uses_lms:
+        yield "The LMS's assignments are requirements."
+    if source.warning:
+        yield source.warning
+    for rule in check["rules"]:
+        replaced = f", replaced by ESR's requirements: {rule['replaced_by_esr']:,}" if rule["replaced_by_esr"] else ""
+        people = rule["people"] - rule["replaced_by_esr"]
+        yield f"{rule['number']:>3}. {format_competence_name(rule['requirement'])} (people: {people:,}{replaced})"
+    for warning in check["warnings"]:
+        yield f"warning {warning['code']}: {warning['message']} {warning['advice']}"
+    yield f"rules: {len(check['rules'])}, warnings: {len(check['warnings'])}"
+
+
+COMMANDS: Final = (
+    Command(
+        "requirements check",
+        CHECK,
+        """Show how many people each rule applies to, and warn of rules and ESR requirements without effect.
+
+        Warnings do not change the exit code.
+        """,
+        text=_describe_check,
+        pipes_text=True,
+    ),
+    Command(
+        "requirements history",
+        LIST_HISTORY,
+        "List the changes to the requirements, newest first, with who and why.",
+        text=HISTORY_TEXT,
+    ),
+    Command("requirements discard", DISCARD_DRAFT, "Discard the draft.", text=DISCARDED_TEXT),
+    Command(
+        "requirements preview",
+        PREVIEW_DRAFT,
+        "Show how applying the draft would change what people need. Nothing is applied.",
+        text=(
+            "Version {version} in place of version {in_place_of} affects {people:person/people}.",
+            "Requirements met: {before.valid:,} of {before.required:,} now.",
+            "With the draft: {after.valid:,} of {after.required:,}.",
+            lambda preview: preview.get("notes", ()),
+            Table(
+                {
+                    "Added": "{added:,}",
+                    "Added, not met": "{added_lacking:,}",
+                    "Removed": "{removed:,}",
+                    "Now met": "{now_valid:,}",
+                    "Now not met": "{now_lacking:,}",
+                    "Requirement": "{requirement!c}",
+                },
+                of="changes",
+            ),
+            "[next: esrbridge requirements apply {target} --checksum {checksum} --why REASON]",
+        ),
+    ),
+    Command(
+        "requirements apply",
+        APPLY_DRAFT,
+        "Make the draft active, today or on a later day.",
+        (Option("day", "Day on which it becomes active.", name="--from"),),
+        text=APPLIED_TEXT,
+    ),
+    Command(
+        "requirements undo",
+        UNDO_VERSION,
+        "Go back to the previous version, or cancel one that is not active yet.",
+        text=UNDONE_TEXT,
+    ),
+)

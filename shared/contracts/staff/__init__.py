@@ -1,0 +1,1 @@
+"""Contracts for people, their posts and their erasure."""

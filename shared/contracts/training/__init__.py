@@ -1,0 +1,1 @@
+"""Contracts for what people have done: training decisions, mappings and recalls."""
