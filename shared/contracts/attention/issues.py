@@ -8,7 +8,8 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Final
 
-from shared.contracts.attention.issue_kinds import IssueKind, Severity
+from shared.contracts.attention.declaration import Severity
+from shared.contracts.attention.issue_kinds import IssueKind
 from shared.errors import LmsUnavailableError
 from shared.esr.faults import FileCode
 

@@ -1,0 +1,85 @@
+"""What is declared about a kind of issue. No I/O here.
+
+Status lines, notifications and the console read these declarations. ``make docs`` writes the alert rules and the
+runbook from them.
+"""
+
+from dataclasses import dataclass
+from datetime import timedelta
+from enum import Enum, StrEnum, auto
+from typing import NamedTuple
+
+
+class Severity(Enum):
+    """How soon a kind of issue needs attention."""
+
+    URGENT = auto()
+    """It cannot wait until the next morning, so by default it raises a notification."""
+    NORMAL = auto()
+    ADVANCE = auto()
+    """It gives notice of a later problem. Nothing is wrong yet, so it does not change a command's exit code."""
+
+
+class Topic(StrEnum):
+    """A heading of the runbook."""
+
+    FILES = "Files"
+    FAILED_RECORDS = "Failed records"
+    LMS = "The LMS and its accounts"
+    PEOPLE = "People"
+    TRAINING = "Training"
+    COMPLETIONS = "Completions sent to ESR"
+    RECONCILIATION = "Reconciliation"
+    INSTALLATION = "The installation"
+
+
+class Command(NamedTuple):
+    """The command that shows an issue's details."""
+
+    words: str
+    options: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Alert:
+    """A Prometheus alert. Its name is also its anchor in the runbook, and people route alerts by name and labels."""
+
+    name: str
+    after: str = "1h"
+    """How long the condition must last, as a Prometheus duration."""
+    critical: bool = False
+    """Whether it is for whoever is on call. Otherwise it is a warning."""
+    by_code: bool = False
+    """Whether each code raises an alert of its own."""
+    query: str = ""
+    """Replaces the usual condition, which is that the trust has an unacknowledged issue of this kind."""
+    summary: str = ""
+    """Replaces the kind's meaning, as ``advice`` and ``runbook`` replace its other texts."""
+    advice: str = ""
+    runbook: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Declaration:
+    """Everything about a kind of issue, except how a service finds it."""
+
+    name: str
+    meaning: str
+    advice: str
+    alert: Alert
+    topic: Topic
+    runbook: str
+    """The runbook's entry, in Markdown. Links are relative to ``docs/``."""
+    severity: Severity = Severity.NORMAL
+    notify_after: timedelta = timedelta(minutes=10)
+    """How long a notification waits, because many issues resolve themselves."""
+    page: str = ""
+    """The trust's page in the console that deals with it, if there is one."""
+    section: str = "accounts"
+    """The section of the page "Last night" that reports it."""
+    command: Command | None = None
+    """None if the status report itself shows the details."""
+    escalation: Alert | None = None
+    """A second alert, for an issue that has lasted too long."""
+    since: str = ""
+    """The release that added it. A console of an earlier one is not told of it."""

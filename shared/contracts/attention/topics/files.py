@@ -1,0 +1,193 @@
+"""The kinds of issue about ESR's files."""
+
+from datetime import timedelta
+from typing import Final
+
+from shared.contracts.attention.declaration import Alert, Command, Declaration, Severity, Topic
+
+FILE_LATE: Final = Declaration(
+    "file-late",
+    meaning="an expected file has not arrived",
+    advice="Ask the ESR service desk for the file.",
+    page="files",
+    section="files",
+    command=Command("files alarms"),
+    alert=Alert("FileLate", after="5m"),
+    topic=Topic.FILES,
+    runbook="""
+    An expected file had not arrived by `calendar.latest`. Check `esrbridge files alarms TARGET` and the connection,
+    then ask ESR's service desk for the file.
+    """,
+)
+
+FEED_SILENT: Final = Declaration(
+    "feed-silent",
+    meaning="no files have arrived from ESR for several days",
+    advice="Check that the bridge can access the ESR files, then contact the ESR service desk.",
+    severity=Severity.URGENT,
+    page="files",
+    section="files",
+    command=Command("files alarms"),
+    alert=Alert("FeedSilent", after="5m", critical=True),
+    topic=Topic.FILES,
+    runbook="""
+    ESR has sent nothing for `calendar.silent_after_days`. Test the connection with `esrbridge doctor TARGET`, then
+    contact ESR's service desk. The backlog is applied in order when it arrives.
+    """,
+)
+
+FILE_HELD: Final = Declaration(
+    "file-held",
+    meaning="a file is on hold and has not been applied",
+    advice="Get the missing or complete file, or release or discard this one.",
+    severity=Severity.URGENT,
+    notify_after=timedelta(hours=1),
+    page="files",
+    section="files",
+    command=Command("files list"),
+    alert=Alert("FileHeld", after="2h", by_code=True),
+    topic=Topic.FILES,
+    runbook="""
+    A valid file is on hold, and later files wait behind it. Find its code:
+
+    ```sh
+    esrbridge files list TARGET
+    esrbridge files show TARGET NAME
+    ```
+
+    * **F006 or F008:** an earlier file is missing. Ask ESR for it and put it into the trust's `from-esr`. If ESR no
+      longer has it, request a full file, which overtakes the held ones. Release the file only if ESR confirms that
+      there never was an earlier one, because the missing changes are lost.
+    * **F016:** changes came before the first full file. Wait for one, or request it.
+    * **F017:** more full files came than agreed. Release the newest and discard the others.
+    * **F023:** a [staff list](staff-list.md#what-needs-attention) seems cut off or filtered. Send a whole one, or
+      release it.
+    * **F018:** a full file leaves out too many people. Ask ESR or HR whether it is complete. If so, release it:
+      nobody loses an account merely by being absent. If not, discard it and request another.
+
+    ```sh
+    esrbridge files release TARGET NAME --why REASON
+    esrbridge files discard TARGET NAME --why REASON
+    esrbridge files request TARGET --why REASON
+    esrbridge files requests TARGET
+    ```
+
+    A request must reach ESR before the end of its next window.
+    """,
+    escalation=Alert(
+        "FilesHeldForADay",
+        after="5m",
+        critical=True,
+        query=(
+            'max by (vpd) (esrbridge_attention_seconds{what="file-held"} '
+            "unless on (vpd, what, code) esrbridge_attention_acknowledged) > 86400"
+        ),
+        summary="a file has been on hold for a day and may be blocking later files",
+        runbook="""
+        A file has been on hold for a day, so the LMS is falling behind ESR. Follow [FileHeld](#fileheld) now.
+        """,
+    ),
+)
+
+FILE_QUARANTINED: Final = Declaration(
+    "file-quarantined",
+    meaning="a file was rejected and has been quarantined",
+    advice="Ask for the file to be sent again, correct the profile and recheck the file, or discard it. "
+    "If it came too late (F015), get a full file. A staff list belongs in from-posts; check its columns.",
+    severity=Severity.URGENT,
+    page="files",
+    section="files",
+    command=Command("files list"),
+    alert=Alert("FileRefused", after="5m", by_code=True),
+    topic=Topic.FILES,
+    runbook="""
+    A file was rejected as a whole. `esrbridge files show TARGET NAME` gives the code and line. If the profile is
+    wrong, correct it and run `esrbridge files recheck TARGET NAME --why REASON`. Otherwise ask the sender for a
+    corrected file.
+
+    The issue ends with a valid file of the same name, a later full file, or `files discard`. An export of
+    completions counts as the replacement only if it comes within 12 hours and has at least as many rows. Otherwise
+    send the missing rows, then discard the file.
+    """,
+)
+
+FILE_STUCK: Final = Declaration(
+    "file-stuck",
+    meaning="a file has made no progress for an hour",
+    advice="Check whether the services are waiting for anything. If they are not, resync the trust.",
+    severity=Severity.URGENT,
+    page="files",
+    section="files",
+    command=Command("files list"),
+    alert=Alert("FileStuck", after="10m", critical=True),
+    topic=Topic.FILES,
+    runbook="""
+    A file has made no progress for an hour. Check each service's `/health/ready` and fix what it is waiting for. If
+    none is waiting, messages were lost, so [resync the trust](recovery.md#after-a-lost-broker).
+    """,
+)
+
+FILE_LOST: Final = Declaration(
+    "file-lost",
+    meaning="a file was lost from the archive before it was fully read",
+    advice="Ask the sender for the same file, then put it in its folder.",
+    severity=Severity.URGENT,
+    page="files",
+    section="files",
+    command=Command("files list"),
+    alert=Alert("FileLost", after="5m"),
+    topic=Topic.FILES,
+    runbook="""
+    A file vanished from the archive before it was fully read. `esrbridge files list TARGET` shows it with F019. Ask
+    its sender for the same file and put it into its folder, or have an HTTP batch posted again.
+    """,
+)
+
+POSTS_STALE: Final = Declaration(
+    "posts-stale",
+    since="0.4.0",
+    meaning="no staff list or GO file has been applied lately, so wards and managers may be out of date",
+    advice="Deliver a new one. If you have, check why it was not applied.",
+    section="files",
+    alert=Alert("PostsStale"),
+    page="staff-list",
+    command=Command("staff-list status"),
+    topic=Topic.FILES,
+    runbook="""
+    Nothing from the [source of posts](staff-list.md) has been applied for `posts.stale_after_days`. Everyone keeps
+    their last posts, and starters have none. Put a new file in `from-posts`, or restart the job that exports it.
+    """,
+)
+
+PROFILE_INCOMPLETE: Final = Declaration(
+    "profile-incomplete",
+    since="0.4.0",
+    meaning="the trust's ESR profile is invalid or lacks something, so files are not being read or written",
+    advice="Run `esrbridge check` and fix the errors it lists.",
+    page="settings",
+    section="files",
+    alert=Alert("ProfileIncomplete", after="5m", critical=True),
+    topic=Topic.FILES,
+    runbook="""
+    The bridge cannot do all its work with the trust's [profile](your-esr.md). Run `esrbridge check PATH`, which
+    names what is missing. Waiting files and completions go on once it is corrected.
+    """,
+)
+
+FULL_FILE_NEEDED: Final = Declaration(
+    "full-file-needed",
+    meaning="a full file is needed, to replace a discarded file or for people who moved into scope or were erased",
+    advice="Request a full file from ESR.",
+    page="full-file",
+    section="files",
+    command=Command("files request", "--why REASON"),
+    alert=Alert("FullFileNeeded"),
+    topic=Topic.FILES,
+    runbook="""
+    An ESR file was discarded, so its changes are missing. With the code `moved-into-scope`, people
+    [whose details were not stored](data-protection.md#people-out-of-scope) now need accounts. With
+    `returned-after-erasure`, an [erased person is back](data-protection.md#someone-comes-back) without their
+    training. Run `esrbridge files request TARGET --why REASON`. For a discarded file, the issue returns if the full
+    file is two days late; for people, it stays until the file has come.
+    """,
+)

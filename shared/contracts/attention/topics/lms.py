@@ -1,0 +1,293 @@
+"""The kinds of issue about the LMS and its accounts."""
+
+from datetime import timedelta
+from typing import Final
+
+from shared.contracts.attention.declaration import Alert, Command, Declaration, Severity, Topic
+
+LMS_WAITS: Final = Declaration(
+    "lms-waits",
+    meaning="the LMS or its folder is unavailable, or rejects the bridge's requests",
+    advice="Fix the problem shown by the error code.",
+    severity=Severity.URGENT,
+    notify_after=timedelta(hours=1),
+    page="lms",
+    command=Command("doctor"),
+    alert=Alert(
+        "LmsWaits",
+        after="30m",
+        by_code=True,
+        # The metric drops out during each retry, so take its maximum over 15 minutes.
+        query=(
+            'max by (vpd, code) (max_over_time(esrbridge_attention{what="lms-waits"}[15m]) '
+            "unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0"
+        ),
+    ),
+    topic=Topic.LMS,
+    runbook="""
+    The LMS is unavailable or rejects the bridge. Its work waits and nothing is lost. `esrbridge status TARGET`
+    gives the code.
+
+    * `LMS_UNAVAILABLE`: ask the LMS's administrators. The bridge retries at least every five minutes.
+    * `LMS_BUSY`: the site asked for fewer calls, or an import file is still waiting. If this is frequent, lower
+      `lms.calls_per_minute`.
+    * `LMS_MISCONFIGURED`: follow the [finding's](lms-codes.md) message. If a token or secret was refused, get a new
+      one and save it in the file that `bridge.yaml` names.
+    * `CONFIGURATION`: make the named secret file readable.
+    * `STORAGE_UNAVAILABLE`: free space in the trust's `to-lms`, or correct its owner or mode.
+    * `DIRECTORY_UNAVAILABLE`: check the server and login in `accounts.directory`.
+
+    Work resumes within ten minutes of the fix, or at once if you choose *Retry now* in the console.
+    """,
+    escalation=Alert(
+        "LmsShutForADay",
+        after="1d",
+        critical=True,
+        query=(
+            'max by (vpd) (max_over_time(esrbridge_attention{what="lms-waits"}[15m]) '
+            "unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0"
+        ),
+        summary=("LMS updates have been paused for a day, so starters have no account and leavers are not suspended"),
+        runbook="""
+        The LMS has been unusable for a day, so starters have no accounts and leavers keep theirs. Follow
+        [LmsWaits](#lmswaits), and escalate to its administrators.
+        """,
+    ),
+)
+
+SUSPENSIONS: Final = Declaration(
+    "suspensions",
+    meaning="the number of accounts to suspend is over the trust's daily limit",
+    advice="Ask HR whether these people have left. Then approve or reject the suspensions.",
+    severity=Severity.URGENT,
+    page="guards",
+    command=Command("approvals list"),
+    alert=Alert("SuspensionsWait", after="15m"),
+    topic=Topic.LMS,
+    runbook="""
+    The day's suspensions are over [the limit](accounts.md#too-many-suspensions), and none has been made. Ask HR
+    whether these people have left.
+
+    ```sh
+    esrbridge approvals list TARGET
+    esrbridge approvals show TARGET suspensions
+    esrbridge approvals approve TARGET suspensions --checksum CHECKSUM --why REASON
+    esrbridge approvals reject TARGET suspensions --checksum CHECKSUM --why REASON
+    ```
+
+    If they have, [approve](approvals.md) the suspensions, giving the checksum that you saw. If not, reject them and
+    have ESR corrected. Their accounts and jobs then stay open. `--only` decides some of them.
+    """,
+)
+
+MATCHES: Final = Declaration(
+    "matches",
+    meaning="a person may already have an account, or theirs was deleted",
+    advice="Decide which account is theirs, or whether they get a new one.",
+    page="matches",
+    command=Command("accounts matches"),
+    alert=Alert("MatchesWait"),
+    topic=Topic.LMS,
+    runbook="""
+    Someone may already have an account, or theirs was deleted. They get nothing until you decide.
+    [Answer the questions](matching.md#answer-the-questions).
+    """,
+)
+
+LINKS_REFUSED: Final = Declaration(
+    "links-refused",
+    since="0.4.0",
+    meaning="an operator linked a person to an account, but the link could not be made",
+    advice="Link the person again, or acknowledge that their present account is right.",
+    page="lms",
+    command=Command("accounts waiting"),
+    alert=Alert("LinksRefused"),
+    topic=Topic.LMS,
+    runbook="""
+    The account that an operator chose was missing, was someone else's, contradicted the person's details or was
+    refused by the LMS. The person kept their account or was matched afresh, so their earlier training may be in
+    another one. `esrbridge accounts waiting TARGET` lists them with the reason. [Link them again](matching.md), or
+    acknowledge the issue.
+    """,
+)
+
+ACCOUNTS_MISSING: Final = Declaration(
+    "accounts-missing",
+    meaning="a person has had no account for more than a day",
+    advice="Check why the LMS did not create the account.",
+    page="lms",
+    alert=Alert("AccountsMissing"),
+    topic=Topic.LMS,
+    runbook="""
+    People have had no account for more than a day. `esrbridge accounts waiting TARGET` lists them. Follow
+    [ChangesOverdue](#changesoverdue).
+    """,
+)
+
+CHANGES_OVERDUE: Final = Declaration(
+    "changes-overdue",
+    since="0.3.0",
+    meaning="work on the LMS has been pending for more than a day",
+    advice="Check why the LMS is not taking the changes. It may be busy, slow or not collecting its files.",
+    page="lms",
+    command=Command("doctor"),
+    alert=Alert("ChangesOverdue"),
+    topic=Topic.LMS,
+    runbook="""
+    Work on the LMS has been pending for more than a day, whatever the cause. People who have no account yet are
+    counted as `accounts-missing` instead. Run `esrbridge doctor TARGET`, and check whether
+    [the LMS is waiting](#lmswaits), whether it keeps answering that it is busy (HTTP 429) and, with HR Import,
+    whether Totara's scheduled import has run. The bridge keeps trying, and the issue ends when the work is done.
+    """,
+)
+
+ACCOUNTS_REFUSED: Final = Declaration(
+    "accounts-refused",
+    meaning="the LMS rejected an account",
+    advice="Fix the problem shown by the error code.",
+    page="lms",
+    command=Command("accounts waiting"),
+    alert=Alert("AccountsRefused", by_code=True),
+    topic=Topic.LMS,
+    runbook="""
+    The LMS rejected an account. `esrbridge accounts waiting TARGET` gives the code.
+    [Fix the cause and retry](lms-codes.md#rejections).
+    """,
+)
+
+LEARNING_REFUSED: Final = Declaration(
+    "learning-refused",
+    meaning="the LMS rejected a training record",
+    advice="Fix the problem shown by the error code.",
+    page="lms",
+    alert=Alert("LearningRefused", by_code=True),
+    topic=Topic.LMS,
+    runbook="""
+    The LMS rejected a training record, often because no certification has the mapping's ID number.
+    `esrbridge status TARGET` gives the code. [Fix the cause and retry](lms-codes.md#rejections).
+    """,
+)
+
+JOBS_REFUSED: Final = Declaration(
+    "jobs-refused",
+    meaning="the LMS rejected a job assignment, organisation or position",
+    advice="Fix the problem shown by the error code.",
+    page="lms",
+    alert=Alert("JobsRefused", by_code=True),
+    topic=Topic.LMS,
+    runbook="""
+    Totara rejected a job assignment, organisation or position. `esrbridge status TARGET` gives the code.
+    [Fix the cause and retry](lms-codes.md#rejections).
+    """,
+)
+
+ACCOUNT_UPDATES: Final = Declaration(
+    "account-updates",
+    since="0.4.0",
+    meaning="account updates wait: ID numbers that do not match ESR's, or one field of unusually many accounts",
+    advice="Look at the values. For many, check ESR's last file and the settings. Then approve or reject them.",
+    page="guards",
+    command=Command("approvals list"),
+    alert=Alert("AccountUpdatesHeld", after="15m"),
+    topic=Topic.LMS,
+    runbook="""
+    [A mass update](approvals.md#surges) of accounts is on hold. Their other fields are kept up to date. See the
+    values with `esrbridge approvals show TARGET account-updates --reveal`. If they are wrong, reject them, and
+    correct ESR, the profile or `accounts.fields`.
+
+    The group `idnumber unmatched` has [accounts that your own import cannot
+    match](own-import.md#correct-existing-accounts). They may have no job and no training until you approve.
+    """,
+)
+
+JOB_UPDATES: Final = Declaration(
+    "job-updates",
+    since="0.4.0",
+    meaning="unusually many job assignments would change, or one that an administrator entered would be replaced",
+    advice="Check them with HR or the LMS's administrator. Then approve or reject the updates.",
+    page="guards",
+    command=Command("approvals list"),
+    alert=Alert("JobUpdatesHeld", after="15m"),
+    topic=Topic.LMS,
+    runbook="""
+    [A mass update](approvals.md#surges) of jobs is on hold. It could change who must do which training. See the
+    values with `esrbridge approvals show TARGET job-updates`. If they are wrong, reject them, and correct ESR or
+    the settings. Some changes to [an administrator's jobs](accounts.md#jobs-that-an-administrator-entered) always
+    wait.
+    """,
+)
+
+VALUES_NOT_CLEARED: Final = Declaration(
+    "values-not-cleared",
+    meaning="ESR has cleared a value, but the import cannot clear it in the LMS",
+    advice="Clear the value in the LMS, then acknowledge this issue.",
+    command=Command("accounts waiting"),
+    alert=Alert("ValuesNotCleared"),
+    topic=Topic.LMS,
+    runbook="""
+    ESR cleared a value that HR Import cannot clear. `esrbridge accounts waiting TARGET` lists these under
+    `uncleared`. Clear them in Totara and acknowledge the issue, or
+    [let HR Import erase values](lms-totara.md#accounts-through-hr-import).
+    """,
+)
+
+UPCOMING_SUSPENSIONS: Final = Declaration(
+    "upcoming-suspensions",
+    meaning="the number of accounts to suspend on a coming day is over the trust's daily limit",
+    advice="Check the leavers with HR, then approve or reject them in advance.",
+    severity=Severity.ADVANCE,
+    page="guards",
+    command=Command("approvals list"),
+    alert=Alert("UpcomingSuspensionsOverLimit"),
+    topic=Topic.LMS,
+    runbook="""
+    A day in the next 14 will exceed the limit. Check the leavers with HR, then
+    [approve the day in advance](accounts.md#too-many-suspensions). This issue does not change a command's exit
+    code.
+    """,
+)
+
+LMS_UNHEALTHY: Final = Declaration(
+    "lms-unhealthy",
+    since="0.3.0",
+    meaning="the plugin reports a problem in the LMS",
+    advice="Run `esrbridge doctor`, and follow its advice.",
+    command=Command("doctor"),
+    alert=Alert("LmsUnhealthy", by_code=True),
+    topic=Topic.LMS,
+    runbook="""
+    The plugin reports a problem in the LMS, such as a stopped cron, a course that nobody can complete, or resets
+    that wait for approval. `esrbridge doctor TARGET` has the details. [Fix it in the LMS](lms-codes.md#health). The
+    issue clears with a folder's next run, or within an hour for services.
+    """,
+)
+
+CERTIFICATION_MISSING: Final = Declaration(
+    "certification-missing",
+    since="0.3.0",
+    meaning="a mapping names a certification or course that the LMS does not have",
+    advice="Correct its ID number in the LMS, or the mapping.",
+    command=Command("mappings check"),
+    alert=Alert("CertificationMissing"),
+    topic=Topic.LMS,
+    runbook="""
+    An active mapping names an ID number that no certification or course has. `esrbridge mappings check TARGET`
+    names it as ME06. Correct the LMS or the mapping. In Moodle, a course counts only while it tracks completion.
+    """,
+)
+
+CANNOT_SIGN_IN: Final = Declaration(
+    "cannot-sign-in",
+    since="0.3.0",
+    meaning="an account has no working e-mail address, so no password can be sent to its owner",
+    advice="Add an address in ESR, or set a password in the LMS and acknowledge this issue.",
+    command=Command("accounts waiting", "--warnings"),
+    alert=Alert("CannotSignIn"),
+    topic=Topic.LMS,
+    runbook="""
+    An account has no working e-mail address, so the LMS can send no password.
+    `esrbridge accounts waiting TARGET --warnings` lists these: the address is missing (A105), invalid (A104) or
+    shared (A107). Correct it in ESR, and the password follows. Or set a password in the LMS, give it to the person,
+    and acknowledge the issue.
+    """,
+)

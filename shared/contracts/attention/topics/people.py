@@ -1,0 +1,127 @@
+"""The kinds of issue about people."""
+
+from typing import Final
+
+from shared.contracts.attention.declaration import Alert, Command, Declaration, Topic
+
+DUPLICATES: Final = Declaration(
+    "duplicates",
+    meaning="2 ESR records may be the same person",
+    advice="Decide whether they are the same person. If they are, ask for ESR to be corrected.",
+    page="duplicates",
+    command=Command("people duplicates"),
+    alert=Alert("DuplicatesSuspected"),
+    topic=Topic.PEOPLE,
+    runbook="""
+    Two ESR records may be the same person. [Compare them and decide](people.md#duplicate-records), then ask for ESR
+    to be corrected.
+    """,
+)
+
+PLACEMENTS: Final = Declaration(
+    "placements",
+    meaning="a placement is not linked to the employer's record, so no training crosses",
+    advice="List the unlinked placements and follow the advice for each one.",
+    command=Command("people links", "--state unlinked"),
+    alert=Alert(
+        "PlacementsNotLinked",
+        query=(
+            'sum by (vpd) (max by (vpd, code) (esrbridge_attention{what="placements"} '
+            "unless on (vpd, what, code) esrbridge_attention_acknowledged)) > 0"
+        ),
+    ),
+    topic=Topic.PEOPLE,
+    runbook="""
+    A [placement](agreements.md#placements) is not linked to the employer's record, so no training crosses.
+    `esrbridge people links TARGET --state unlinked` gives the reason. For `no-agreement`, check `employer_vpd` and
+    both trusts' settings. For `unknown-number` or `details-differ`, check the number, last name and birth date with
+    the employer, and that its restriction includes the person.
+    """,
+)
+
+POSTS_UNMATCHED: Final = Declaration(
+    "posts-unmatched",
+    since="0.4.0",
+    meaning="the staff list or GO feed does not fit the people in ESR's feed, so wards or managers are missing",
+    advice="Check the rows and people concerned, and correct the report.",
+    alert=Alert("PostsUnmatched", by_code=True),
+    page="staff-list",
+    command=Command("staff-list status"),
+    topic=Topic.PEOPLE,
+    runbook="""
+    `esrbridge staff-list status TARGET` lists them. With `unknown-number` or `unknown-manager`, a row has a number
+    that nobody has in ESR's feed; it is joined if that person arrives. A manager who has left counts too.
+    With `no-row`, an employee is not in the
+    [list](staff-list.md), and keeps any earlier posts. With `unreadable-row`, a row was left out for the reason
+    given. Correct the report's filters or the record in ESR, or acknowledge a difference that you expect.
+    """,
+)
+
+RESTRICTION: Final = Declaration(
+    "restriction",
+    meaning="a restriction was changed in bridge.yaml but has not been applied yet",
+    advice="Check who it affects, then apply it.",
+    command=Command("people restriction show"),
+    alert=Alert("RestrictionNotApplied"),
+    topic=Topic.PEOPLE,
+    runbook="""
+    The choice of people was changed in `bridge.yaml` and awaits review.
+    [Check its effect and apply it](people.md#which-people), or revert the edit.
+    """,
+)
+
+ERASURE_UNFINISHED: Final = Declaration(
+    "erasure-unfinished",
+    meaning="an erasure from an earlier day has not finished, so some of the person's data is still stored",
+    advice="Check that the services that have not finished are running. In a folder, the next run finishes it.",
+    command=Command("people retention"),
+    alert=Alert("ErasureUnfinished"),
+    topic=Topic.PEOPLE,
+    runbook="""
+    An [erasure](data-protection.md#erasure) requested before today has not finished.
+    `esrbridge people retention TARGET` lists the person IDs and the services that have not finished. In a folder,
+    run `esrbridge once TARGET`. With services, look for [ServiceDown](#servicedown) or
+    [MessagesUnpublished](#messagesunpublished), first in the people service, because the others wait for it. Each
+    service then finishes by itself. `ingest` also waits until it can write [the record](recovery.md#erasures) to
+    both of its disks.
+    """,
+)
+
+ERASURES_HELD: Final = Declaration(
+    "erasures-held",
+    since="0.3.0",
+    meaning="unusually many people are past their retention period, so their erasure needs approval",
+    advice="Check their leaving dates and the periods. Then approve or reject the erasures.",
+    page="guards",
+    command=Command("approvals list"),
+    alert=Alert("ErasuresHeld"),
+    topic=Topic.PEOPLE,
+    runbook="""
+    More people are past their [retention period](data-protection.md#retention) than one night may erase. List them
+    with `esrbridge approvals show TARGET erasures`, and check the periods and their leaving dates. Have wrong dates
+    corrected, and [approve](approvals.md) the others. The next retention step erases them. Raising
+    `retention.max_erasures` releases nobody who is on hold.
+    """,
+)
+
+ERASURE_RECORD: Final = Declaration(
+    "erasure-record",
+    since="0.3.0",
+    meaning="the record of erasures could not be applied, so erased people may be stored again",
+    advice="Follow the runbook's advice for the code.",
+    command=Command("people retention"),
+    alert=Alert("ErasureRecord", by_code=True),
+    topic=Topic.PEOPLE,
+    runbook="""
+    [The record of erasures](recovery.md#erasures) could not be applied. `esrbridge people retention TARGET` lists
+    the stored people concerned.
+
+    * `restored`: someone erased since the backup is stored again, and is still employed, merged with another
+      record, or waiting for their account's suspension. Let the files since the backup load, or request a full
+      file. Then they are erased by themselves; `esrbridge people erase` shows any obstacle. If they have really
+      come back, acknowledge the issue.
+    * `rejected`: a record is damaged or from another installation. It is now `erasures-rejected-*.txt`, in the
+      trust's folder or the archive. If the database was restored, check the erasures since the backup against your
+      own log of requests, and repeat any that are missing. Then delete the file.
+    """,
+)

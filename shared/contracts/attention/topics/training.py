@@ -1,0 +1,417 @@
+"""The kinds of issue about training."""
+
+from typing import Final
+
+from shared.contracts.attention.declaration import Alert, Command, Declaration, Severity, Topic
+
+NOTHING_MAPPED: Final = Declaration(
+    "nothing-mapped",
+    meaning="no competences are mapped, so training does not count between ESR and the LMS",
+    advice="Map competences to certifications.",
+    page="mappings",
+    section="mappings",
+    command=Command("mappings proposal"),
+    alert=Alert("NothingMapped"),
+    topic=Topic.TRAINING,
+    runbook="""
+    Training is arriving but nothing is mapped, so none of it counts on the other side.
+    [Map the competences](mapping.md#map-competences).
+    """,
+)
+
+MONTH_NOT_CLOSED: Final = Declaration(
+    "month-not-closed",
+    meaning="a month's compliance figures are still provisional after 7 days",
+    advice="Supply what the month is waiting for, or ask an approver to close it or leave it out.",
+    page="compliance/months",
+    section="requirements",
+    command=Command("reports months list"),
+    alert=Alert("MonthNotClosed"),
+    topic=Topic.TRAINING,
+    runbook="""
+    The board pack lacks this month. The list of months says [what it waits for](month-ends.md#when-a-month-closes).
+    """,
+    since="0.4.0",
+)
+
+MONTH_IN_DOUBT: Final = Declaration(
+    "month-in-doubt",
+    meaning="a closed month has another figure since a recall",
+    advice="Ask an approver to restate the month, or to keep its figure.",
+    page="compliance/months",
+    section="requirements",
+    command=Command("reports months list"),
+    alert=Alert("MonthInDoubt"),
+    topic=Topic.TRAINING,
+    runbook="""
+    The board pack still shows the old figure, with a caveat, until an approver
+    [decides](month-ends.md#after-a-recall).
+    """,
+    since="0.4.0",
+)
+
+RECALL_WAITING: Final = Declaration(
+    "recall-waiting",
+    meaning="a recall of false training needs approval",
+    advice="Check whose training it covers, then approve or reject it.",
+    page="recalls",
+    section="mappings",
+    command=Command("approvals list"),
+    alert=Alert("RecallWaits"),
+    topic=Topic.TRAINING,
+    runbook="""
+    Someone has selected training as false, or has said that a mapping was wrong. It still counts, and ESR still
+    passes it on to other employers. Ask an approver to [decide the recall](recall.md#approve-it).
+    """,
+    since="0.4.0",
+)
+
+UNEXPLAINED_IN_ESR: Final = Declaration(
+    "unexplained-in-esr",
+    meaning="ESR was sent completions for which the LMS shows no training",
+    advice="Open a recall to list them. Nothing changes until it is approved.",
+    page="recalls",
+    section="mappings",
+    command=Command("completions recall open", "--basis unknown --sent unasked --why REASON"),
+    alert=Alert("UnexplainedCompletionsInEsr"),
+    topic=Topic.TRAINING,
+    runbook="""
+    They were sent before their basis was known, usually before an upgrade, and they still count.
+    [List them](prior-learning.md#unexplained-renewals-that-esr-already-has), and recall those that are false.
+    """,
+    since="0.4.0",
+)
+
+RECALL_ORIGINS: Final = Declaration(
+    "recall-origins",
+    meaning="recalled training is still in the system where it was entered, which shows those people as trained",
+    advice="Remove the records on the recall's list of origins there.",
+    page="recalls",
+    section="mappings",
+    command=Command("completions recall list"),
+    alert=Alert("RecalledOriginsRemain", after="1d"),
+    topic=Topic.TRAINING,
+    runbook="""
+    A recall withdraws copies, and never deletes an original. Until the LMS's or ESR's administrator removes the
+    records on [the list `origins`](recall.md#follow-it), that system does not ask these people to train.
+    """,
+    since="0.4.0",
+)
+
+MAPPING_DRAFT: Final = Declaration(
+    "mapping-draft",
+    meaning="a draft of the mappings needs approval",
+    advice="Preview it, then apply or discard it.",
+    page="mappings",
+    section="mappings",
+    command=Command("mappings preview"),
+    alert=Alert("MappingDraftWaits", after="1d"),
+    topic=Topic.TRAINING,
+    runbook="""
+    A draft of the mappings is waiting. The bridge may have written it for a new version of a competence. Ask an
+    approver to [preview it](mapping.md#map-competences), then apply or discard it.
+    """,
+)
+
+SUBJECTS_DIFFER: Final = Declaration(
+    "subjects-differ",
+    since="0.3.0",
+    meaning="a mapping joins different subjects, levels or topics, so untrained people may count as trained",
+    advice="Correct the mapping, or acknowledge this issue if it is intended.",
+    page="mappings",
+    section="mappings",
+    command=Command("mappings check"),
+    alert=Alert("SubjectsDiffer"),
+    topic=Topic.TRAINING,
+    runbook="""
+    A mapping is active, although the names of its competence and its certification suggest
+    [different training](mapping.md#different-subjects-levels-and-topics) and nobody has confirmed it.
+    `mappings check` lists it as MW10 or MW11. Correct it, and say that it [was wrong](mapping.md#after-a-change).
+    If it is intended, give it `confirmed: true` or acknowledge the issue.
+    """,
+)
+
+MAPPING_REPLACED: Final = Declaration(
+    "mapping-replaced",
+    since="0.4.0",
+    meaning="a mapping was changed or removed, and the training that was copied under it may be false",
+    advice="Say whether it ended or was wrong.",
+    page="mappings",
+    section="mappings",
+    command=Command("mappings show"),
+    alert=Alert("MappingReplaced", after="1d"),
+    topic=Topic.TRAINING,
+    runbook="""
+    ESR or the LMS keeps training that no mapping covers any more. Ask an approver to say whether the mapping
+    [ended or was wrong](mapping.md#after-a-change). The second opens a recall.
+    """,
+)
+
+MAPPINGS_INVALID: Final = Declaration(
+    "mappings-invalid",
+    since="0.4.0",
+    meaning="the mappings in bridge.yaml have an error or need a confirmation, so an edit may not be active",
+    advice="Correct them, or add 'confirmed: true' to a mapping whose names differ on purpose.",
+    page="mappings",
+    section="mappings",
+    command=Command("mappings check"),
+    alert=Alert("MappingsInvalid"),
+    topic=Topic.TRAINING,
+    runbook="""
+    The mappings in `bridge.yaml` fail [the checks](mapping.md#mappings-in-the-settings). If an edit caused this,
+    the earlier mappings stay active, as `mappings show` lists them. Correct what `mappings check` reports.
+    """,
+)
+
+REQUIREMENTS_DRAFT: Final = Declaration(
+    "requirements-draft",
+    meaning="a draft of the training requirements needs approval",
+    advice="Preview it, then apply or discard it.",
+    page="requirements",
+    section="requirements",
+    alert=Alert("RequirementsDraftWaits", after="1d"),
+    topic=Topic.TRAINING,
+    runbook="""
+    A draft of the requirements is waiting. Ask an approver to [preview it](requirements.md#change-them), then apply
+    or discard it.
+    """,
+)
+
+REQUIREMENTS_JUMP: Final = Declaration(
+    "requirements-jump",
+    since="0.4.0",
+    meaning="the number of training requirements has jumped",
+    advice="Correct the cause in ESR, the LMS or the rules. If the change is right, acknowledge this issue.",
+    page="requirements",
+    section="requirements",
+    command=Command("requirements check"),
+    alert=Alert("RequirementsJump"),
+    topic=Topic.TRAINING,
+    runbook="""
+    `esrbridge requirements check TARGET` gives the numbers. Look for a reorganisation, an edit of `bridge.yaml`, or
+    requirements that were added or ended at their source. Correct that, or [accept
+    it](requirements.md#changes-that-need-attention).
+    """,
+)
+
+RULE_UNMATCHED: Final = Declaration(
+    "rule-unmatched",
+    since="0.4.0",
+    meaning="a requirement rule, or one of its values, no longer matches anybody",
+    advice="Correct the rule. If nobody should match it for now, acknowledge this issue.",
+    page="requirements",
+    section="requirements",
+    command=Command("requirements check"),
+    alert=Alert("RuleUnmatched"),
+    topic=Topic.TRAINING,
+    runbook="""
+    `esrbridge requirements check TARGET` names the rule. Its people may have moved to a new ward, or their job role
+    may have a new name, so that they need nothing now. Correct the rule. If the post is only vacant, [accept
+    it](requirements.md#changes-that-need-attention).
+    """,
+)
+
+RULE_NAME_REUSED: Final = Declaration(
+    "rule-name-reused",
+    since="0.4.0",
+    meaning="ESR has given a name that a requirement rule uses to something else",
+    advice="Put the ID of the right one in the rule. If the rule is right, acknowledge this issue.",
+    page="requirements",
+    section="requirements",
+    command=Command("requirements check"),
+    alert=Alert("RuleNameReused"),
+    topic=Topic.TRAINING,
+    runbook="""
+    `esrbridge requirements check TARGET` says what the rule applies to now. Replace the name with the ID of the
+    organisation, position or competence that you mean, or [accept it](requirements.md#changes-that-need-attention).
+    """,
+)
+
+REQUIREMENTS_EMPTY: Final = Declaration(
+    "requirements-empty",
+    since="0.4.0",
+    meaning="ESR's latest full file has no training requirements",
+    advice="Ask the ESR team for a complete file. To keep the earlier requirements, acknowledge this issue.",
+    page="requirements",
+    section="requirements",
+    command=Command("requirements check"),
+    alert=Alert("RequirementsEmpty"),
+    topic=Topic.TRAINING,
+    runbook="""
+    The earlier requirements still apply. Ask for a full file that has them, or [accept
+    it](requirements.md#changes-that-need-attention). If the trust no longer keeps requirements in ESR, set
+    `esr_requirements: ignored`.
+    """,
+)
+
+REQUIREMENT_UNUSABLE: Final = Declaration(
+    "requirement-unusable",
+    since="0.4.0",
+    meaning="a training requirement from ESR cannot be applied",
+    advice="Have it corrected in ESR, or add a rule in its place and acknowledge this issue.",
+    page="requirements",
+    section="requirements",
+    command=Command("requirements check"),
+    alert=Alert("RequirementUnusable"),
+    topic=Topic.TRAINING,
+    runbook="""
+    `esrbridge requirements check TARGET` lists these as QW07 and QW08, each with what to do. If you add a rule in
+    its place and it stays in ESR, acknowledge the issue.
+    """,
+)
+
+MISSING_IN_ESR: Final = Declaration(
+    "missing-in-esr",
+    meaning="a completion that ESR confirmed is missing from its latest full file",
+    advice="Ask the ESR service desk whether it was removed on purpose.",
+    page="completions",
+    section="sent",
+    command=Command("completions differences"),
+    alert=Alert("MissingInEsr"),
+    topic=Topic.TRAINING,
+    runbook="""
+    ESR's latest full file lacks a completion that it had confirmed. List these with
+    `esrbridge completions differences TARGET`, and ask ESR's service desk. The bridge does not resend them, because
+    they may have been removed on purpose.
+    """,
+)
+
+ASSIGNMENTS_UNREAD: Final = Declaration(
+    "assignments-unread",
+    meaning="requirements come from the LMS, but its assignments have not been read in the last 2 days",
+    advice="Check that the LMS is reachable and has this release's plugin, or take requirements from rules.",
+    page="lms",
+    alert=Alert("AssignmentsUnread", after="1h"),
+    topic=Topic.TRAINING,
+    runbook="""
+    Figures use the last complete read, and count nothing if there is none. Only
+    [Totara plugin 6.0 and Moodle plugin 5.0](lms-requirements.md) list assignments, with the driver `totara-plugin`
+    or `moodle-plugin`. Run `esrbridge doctor TARGET`, and look for `failed to read assignments` in the log of
+    `ingest`. If both are clear, events were lost: run `esrbridge resync TARGET --why TEXT`.
+    """,
+    since="0.4.0",
+)
+
+MISSING_IN_LMS: Final = Declaration(
+    "missing-in-lms",
+    meaning="training was included in upload files 3 times but is still not in the LMS",
+    advice="Check that the files are being submitted, and check the import log in the LMS.",
+    page="lms",
+    alert=Alert("MissingInLms"),
+    topic=Topic.TRAINING,
+    runbook="""
+    Training was in three upload files but is still not in Totara. `esrbridge mappings warnings TARGET` lists it as
+    RW18. Check that the files are [being submitted](lms-totara.md#upload-training), and read Totara's import
+    report.
+    """,
+)
+
+COMPLETIONS_PARKED: Final = Declaration(
+    "completions-parked",
+    meaning="a completion has been waiting a week for ESR to send the person's record",
+    advice="Check the learner's ID number in the LMS.",
+    page="files",
+    section="sent",
+    command=Command("files list"),
+    alert=Alert("CompletionsParked"),
+    topic=Topic.TRAINING,
+    runbook="""
+    A completion has waited a week for ESR to send its person. The learner's ID number in the LMS is probably wrong:
+    it needs ESR's person ID, not the employee number. `GET /v1/trusts/{vpd}/parked` at `competency` lists the
+    lines. Correct the ID number, send the completion again, and acknowledge the issue, because the first line keeps
+    waiting.
+    """,
+)
+
+ESR_COMPLETIONS: Final = Declaration(
+    "esr-completions",
+    since="0.4.0",
+    meaning="completions for ESR need approval: they may not be training, are unusually many, or expire too late",
+    advice="Check in the LMS whether the training took place. Then approve or reject the completions.",
+    page="guards",
+    command=Command("approvals list"),
+    alert=Alert("EsrCompletionsHeld", after="15m"),
+    topic=Topic.TRAINING,
+    runbook="""
+    A course or the whole trust has [far more completions than usual](approvals.md#surges), or one expires years too
+    late. Ask whether a course was edited, a mapping added or a file uploaded. For
+    [prior learning](prior-learning.md), read the reason in the LMS. If the plugin cannot tell what a course's
+    learners did, [decide once for that course](prior-learning.md#decide-once-for-a-course).
+
+    ```sh
+    esrbridge approvals show TARGET esr-completions
+    esrbridge approvals approve TARGET esr-completions --checksum CHECKSUM --why REASON
+    esrbridge approvals reject TARGET esr-completions --checksum CHECKSUM --why REASON
+    ```
+
+    A rejected completion is not sent. Unless its basis is in doubt, it counts for compliance until it is corrected
+    in the LMS or [recalled](recall.md).
+    """,
+)
+
+TRAINING_ASSIGNS: Final = Declaration(
+    "training-assigns",
+    since="0.4.0",
+    meaning="recording training still assigns people to its certification, so they must renew it in any job",
+    advice="Set lms.plugin.assign to false to stop that, or to true to keep it.",
+    severity=Severity.ADVANCE,
+    alert=Alert("TrainingAssigns"),
+    topic=Topic.TRAINING,
+    runbook="""
+    The trust recorded training in Totara before 0.4, and keeps that behaviour until it
+    [chooses](upgrading.md#choose-whether-training-assigns-people). Neither choice removes an assignment unasked.
+    """,
+)
+
+ASSIGNMENT_REMOVALS: Final = Declaration(
+    "assignment-removals",
+    since="0.4.0",
+    meaning="the LMS still has individual assignments that the bridge made when it recorded training",
+    advice="Check who would stop being required to do the training. Then approve or reject the removals.",
+    page="guards",
+    command=Command("approvals list"),
+    alert=Alert("AssignmentRemovalsHeld"),
+    topic=Topic.TRAINING,
+    runbook="""
+    See them with `esrbridge approvals show TARGET assignment-removals`, and
+    [decide them](approvals.md#the-bridges-own-assignments). One that returns unchanged after approval could not be
+    removed: check the person's record in Totara's completion editor, or remove the assignment there.
+    """,
+)
+
+ESR_WITHDRAWALS: Final = Declaration(
+    "esr-withdrawals",
+    meaning="the number of completions to withdraw from ESR is over the trust's daily limit",
+    advice="Check whether the LMS has lost data. Then approve or reject the withdrawals.",
+    page="guards",
+    command=Command("approvals list"),
+    alert=Alert("EsrWithdrawalsHeld", after="15m"),
+    topic=Topic.TRAINING,
+    runbook="""
+    The LMS has removed more completions than [the daily limit](corrections.md#too-many-withdrawals). Ask its
+    administrators whether that was intended.
+
+    ```sh
+    esrbridge approvals show TARGET esr-withdrawals
+    esrbridge approvals approve TARGET esr-withdrawals --checksum CHECKSUM --why REASON
+    esrbridge approvals reject TARGET esr-withdrawals --checksum CHECKSUM --why REASON
+    ```
+
+    Approving withdraws them from ESR. Rejecting keeps them there and writes them back to the LMS. Reject them even
+    if you restore the LMS from a backup, because a restore does not cancel a removal.
+    """,
+)
+
+LMS_WITHDRAWALS: Final = Declaration(
+    "lms-withdrawals",
+    meaning="the number of training records to withdraw from the LMS is over the trust's daily limit",
+    advice="Check that they were removed from ESR on purpose. Then approve or reject the withdrawals.",
+    page="guards",
+    command=Command("approvals list"),
+    alert=Alert("LmsWithdrawalsHeld", after="15m"),
+    topic=Topic.TRAINING,
+    runbook="""
+    ESR has removed more records than the daily limit. Ask whether that was intended, and use the commands above
+    with the ID `lms-withdrawals`. Approving removes the training from the LMS, and rejecting keeps it.
+    """,
+)
