@@ -9,6 +9,7 @@ from services.competency import attention, handlers
 from services.competency.handlers import CompetencyHandlers
 from services.competency.reporting.month_closing.closer import JOB as CLOSE_JOB
 from services.competency.reporting.month_closing.closer import MonthCloser
+from services.competency.reporting.month_closing.store.open_months import recount_since
 from services.competency.reporting.requirement_changes.watcher import RequirementWatcher
 from services.competency.schema import METADATA
 from services.competency.subject_access import PERSONAL_DATA, erase_people
@@ -62,7 +63,7 @@ def build(context: Context) -> Component:
         add_exemption_routes(router, context)
         add_comparison_route(router, context.reader, context.config, context.clock)
         add_starter_routes(router, context.reader, context.config, context.clock)
-        router.include_router(make_recall_router(context, create_peer_client(context)))
+        router.include_router(make_recall_router(context, create_peer_client(context), recount_since))
         add_erasure_route(router, context.reader, PERSONAL_DATA)
         return add_export_route(router, NAME, context.reader, PERSONAL_DATA)
 

@@ -33,6 +33,9 @@ _REMARK: Final = re.compile(r"\s*\([^)]*\)")
 _LEVEL: Final = re.compile(r"levels?\s+(.+)", re.IGNORECASE)
 _PERIOD: Final = re.compile(r"(\d+)\s+(year|month|week|day)s?", re.IGNORECASE)
 _BASIC: Final = "basic prevent awareness"
+_BASIC_LEVELS: Final = (1, 2)
+"""In the CSTF, basic Prevent awareness covers levels 1 and 2 of preventing radicalisation."""
+_RANGE: Final = re.compile(r"(\d+)(?:\s*-\s*(\d+))?")
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,3 +99,19 @@ def _shorten_level(text: str) -> str:
     if not numbers:
         return text.casefold()
     return numbers[0] if len(numbers) == 1 else f"{numbers[0]}-{numbers[-1]}"
+
+
+def parse_levels(level: str) -> tuple[int, int] | None:
+    """Return the lowest and highest level in a string, or None if it has none."""
+    if level == "basic":
+        return _BASIC_LEVELS
+    match = _RANGE.fullmatch(level)
+    return (int(match[1]), int(match[2] or match[1])) if match else None
+
+
+def format_subject(title: str, level: str, topic: str) -> str:
+    """Return a subject's display name, with its level and topic if it has them."""
+    is_named = " " in level and level[0].isalpha()  # such as "tier 2"
+    if level and not is_named:
+        level = f"level {level}"
+    return ", ".join(part for part in (title, level, topic) if part)

@@ -19,13 +19,12 @@ from services.competency.reporting.requirements.organisations import Organisatio
 from services.competency.reporting.requirements.post_gaps import find_post_gaps
 from services.competency.reporting.requirements.requirements import EsrRequirement, Requirements
 from services.competency.reporting.requirements.staff import Individual, Staff, combine_records
-from services.competency.reporting.requirements.status import NEVER_EXPIRES
 from services.competency.reporting.statistics.counting import count_members
 from services.competency.reporting.statistics.expiries import ExpiryTable
 from services.competency.reporting.statistics.figures import Figures
 from services.competency.reporting.statistics.scope import ComplianceScope, select_members
 from services.competency.training.store.people import load_definitions
-from services.competency.training.translation.holdings import Holding
+from services.competency.training.translation.holdings import NEVER_EXPIRES, Holding
 from shared.common.json_types import Json
 from shared.config import BridgeConfig
 from shared.config.compliance import ComplianceSettings

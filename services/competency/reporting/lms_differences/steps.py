@@ -10,9 +10,9 @@ from services.competency.reporting.lms_assignments.history import LmsAccount, Lm
 from services.competency.reporting.lms_differences.causes import CauseFinder, Difference, subtract_assignments
 from services.competency.reporting.lms_differences.workforce import Workforce
 from services.competency.reporting.requirements.staff import Individual
-from services.competency.reporting.requirements.status import NEVER_EXPIRES
 from services.competency.reporting.statistics.figures import compute_percent
 from services.competency.reporting.statistics.scope import ComplianceScope
+from services.competency.training.translation.holdings import NEVER_EXPIRES
 from shared.config.mappings import MappingSet
 from shared.contracts.reporting.lms_comparison import CAUSES, Cause, ComparedFigure, ComparisonRow, ComparisonStep
 

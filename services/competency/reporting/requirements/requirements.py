@@ -17,11 +17,11 @@ from services.competency.reporting.requirements.audiences import TraitExpander, 
 from services.competency.reporting.requirements.organisations import OrganisationTree
 from services.competency.reporting.requirements.personal import ActiveExemption, LmsRequirements, map_certifications
 from services.competency.reporting.requirements.staff import EVERYONE, Individual, make_trait
-from services.competency.reporting.requirements.status import NEVER_EXPIRES
 from services.competency.reporting.requirements.subjects import Parts, SubjectCatalogue
 from services.competency.reporting.requirements.targets import ANY_LEVEL, Target, make_level_key
 from services.competency.reporting.requirements.unit_names import UnitNames
 from services.competency.training.translation.catalogue import Definition
+from services.competency.training.translation.holdings import NEVER_EXPIRES
 from shared.config.compliance import ComplianceSettings
 
 _FALSE_FLAGS: Final = ("N", "NO")

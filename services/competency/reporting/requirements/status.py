@@ -6,6 +6,8 @@ Only dates are stored and the status is computed on request, so any date works w
 from datetime import date
 from typing import Final, Literal
 
+from services.competency.training.translation.holdings import NEVER_EXPIRES
+
 Status = Literal["compliant", "due_30", "due_60", "due_90", "expired", "never"]
 """The statuses are mutually exclusive. ``compliant``: valid for more than 90 days, or never expires.
 
@@ -21,9 +23,6 @@ STATUS_FILTERS: Final[dict[str, tuple[Status, ...]]] = {
     "lacking": ("expired", "never"),
     "all": STATUSES,
 }
-
-NEVER_EXPIRES: Final = date.max
-"""The expiry date of training that does not expire."""
 
 
 def status_on(day: date, expires: date | None) -> Status:

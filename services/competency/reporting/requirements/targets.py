@@ -5,15 +5,12 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Final
 
-from shared.formats.cstf import SUBJECT_TITLES, CoreSkill
+from shared.formats.cstf import SUBJECT_TITLES, CoreSkill, format_subject, parse_levels
 
 ANY_LEVEL: Final = "any"
 """In a level's key, stands for a requirement that names no level."""
 
 _PATIENT_GROUP: Final = re.compile(r"paediatric|newborn|neonatal")
-_RANGE: Final = re.compile(r"(\d+)(?:\s*-\s*(\d+))?")
-_BASIC_LEVELS: Final = (1, 2)
-"""In the CSTF, basic Prevent awareness covers levels 1 and 2 of preventing radicalisation."""
 
 
 @dataclass(frozen=True, slots=True, order=True)
@@ -30,9 +27,7 @@ class Target:
 
     def describe(self, subject_titles: Mapping[str, str] = SUBJECT_TITLES) -> str:
         """Return the display name, including level and topic."""
-        is_named = " " in self.level and self.level[0].isalpha()  # such as "tier 2"
-        level = self.level if is_named or not self.level else f"level {self.level}"
-        return ", ".join(part for part in (subject_titles.get(self.subject, self.subject), level, self.topic) if part)
+        return format_subject(subject_titles.get(self.subject, self.subject), self.level, self.topic)
 
 
 def make_level_key(subject: str, level: str) -> str:
@@ -68,11 +63,3 @@ def parse_patient_group(topic: str) -> str:
     """Return whose care a topic is about: ``paediatric``, ``newborn``, or otherwise ``adult``."""
     match = _PATIENT_GROUP.search(topic.casefold())
     return match[0].replace("neonatal", "newborn") if match else "adult"
-
-
-def parse_levels(level: str) -> tuple[int, int] | None:
-    """Return the lowest and highest level in a string, or None if it has none."""
-    if level == "basic":
-        return _BASIC_LEVELS
-    match = _RANGE.fullmatch(level)
-    return (int(match[1]), int(match[2] or match[1])) if match else None

@@ -6,10 +6,9 @@ from typing import Final
 
 import msgspec
 
-from services.competency.reporting.requirements.status import NEVER_EXPIRES
 from services.competency.training.translation.catalogue import Definition, version_family
 from services.competency.training.translation.decision import Decision
-from services.competency.training.translation.holdings import Holding
+from services.competency.training.translation.holdings import NEVER_EXPIRES, Holding
 from services.competency.training.translation.recall_marks import RECALLED
 from shared.contracts.reporting.starters import INDUCTION_DAYS, RENEWAL_DAYS, TrainingResult
 

@@ -6,9 +6,9 @@ from datetime import date
 
 from services.competency.reporting.requirements.requirements import Requirement
 from services.competency.reporting.requirements.staff import Individual
-from services.competency.reporting.requirements.status import NEVER_EXPIRES
 from services.competency.reporting.starters.assessment import Assessment, Need
 from services.competency.reporting.statistics.figures import StarterCounts, StarterGroup
+from services.competency.training.translation.holdings import NEVER_EXPIRES
 from shared.contracts.reporting.starters import (
     BLOCKED_ACCOUNTS,
     AccountStatus,

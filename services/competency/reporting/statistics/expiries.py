@@ -9,8 +9,8 @@ from typing import Final
 
 from services.competency.reporting.requirements.requirements import Requirement
 from services.competency.reporting.requirements.staff import Individual
-from services.competency.reporting.requirements.status import NEVER_EXPIRES
 from services.competency.reporting.requirements.subjects import Parts
+from services.competency.training.translation.holdings import NEVER_EXPIRES
 
 _NOT_HELD: Final = 0
 """Stands in for an ordinal, and is lower than any."""

@@ -8,9 +8,8 @@ from itertools import accumulate
 from typing import NamedTuple
 
 from services.competency.reporting.requirements.requirements import Requirement
-from services.competency.reporting.requirements.status import NEVER_EXPIRES
 from services.competency.reporting.statistics.scope import Member, find_exclusion
-from services.competency.training.translation.holdings import Holding, latest_expiries
+from services.competency.training.translation.holdings import NEVER_EXPIRES, Holding, latest_expiries
 from shared.config.compliance import ComplianceSettings
 
 

@@ -10,7 +10,7 @@ from services.competency.reporting.requirements.organisations import Organisatio
 from services.competency.reporting.requirements.post_gaps import find_post_gaps
 from services.competency.reporting.requirements.requirements import Requirement, Requirements
 from services.competency.reporting.requirements.staff import Individual
-from services.competency.reporting.requirements.status import NEVER_EXPIRES, STATUS_FILTERS, status_on
+from services.competency.reporting.requirements.status import STATUS_FILTERS, status_on
 from services.competency.reporting.statistics.expiries import ExpiryTable
 from services.competency.reporting.statistics.figures import (
     Counts,
@@ -21,6 +21,7 @@ from services.competency.reporting.statistics.figures import (
 from services.competency.reporting.statistics.notes import Basis, describe_report
 from services.competency.reporting.statistics.scope import ComplianceScope, Member, select_members
 from services.competency.reporting.statistics.tables import list_columns
+from services.competency.training.translation.holdings import NEVER_EXPIRES
 from shared.common.json_types import Json
 from shared.contracts.choices import ComplianceStatus
 from shared.contracts.reporting.compliance import (

@@ -6,9 +6,10 @@ from dataclasses import dataclass
 from datetime import date
 
 from services.competency.reporting.requirements.requirements import Requirement, Requirements
-from services.competency.reporting.requirements.status import NEVER_EXPIRES, status_on
+from services.competency.reporting.requirements.status import status_on
 from services.competency.reporting.training_record.trainings import Family, PlacedTraining
 from services.competency.training.translation.catalogue import Catalogue, Definition, version_family
+from services.competency.training.translation.holdings import NEVER_EXPIRES
 from shared.common.json_types import Json
 from shared.contracts.reporting.training_record import SubjectRow, Training
 from shared.formats.cstf import parse_core_skill, shorten_competence_name

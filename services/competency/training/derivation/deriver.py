@@ -13,7 +13,6 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from services.competency.reporting.compliance.store import staff as compliance
 from services.competency.training.derivation.decision_events import (
     line_outcome,
     publish_decision,
@@ -165,7 +164,7 @@ class DecisionDeriver:
         for key, revision in (await store.advance_history_revisions(uow.connection, changes.histories)).items():
             history, cause = changes.histories[key]
             publish_history(uow, key, history, revision, cause)
-        await compliance.replace_holdings(uow.connection, changes.holdings)
+        await store.replace_holdings(uow.connection, changes.holdings)
         return changes.unmapped
 
 

@@ -6,14 +6,13 @@ A name that states no level or topic differs from nothing.
 from collections.abc import Mapping
 from typing import Final
 
-from services.competency.reporting.requirements.targets import parse_levels
 from services.competency.training.mappings.name_matching import (
     find_levels,
     find_subjects,
     find_trailing_level,
     split_words,
 )
-from shared.formats.cstf import shorten_competence_name
+from shared.formats.cstf import parse_levels, shorten_competence_name
 
 _Topics = Mapping[str, set[str]]
 """Topics that exclude each other, with the words that name each."""

@@ -9,11 +9,10 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
-from services.competency.reporting.requirements.targets import parse_levels
 from services.competency.training.renewal.periods import Period, PeriodUnit
 from services.competency.training.translation.catalogue import Definition
 from shared.errors import ConfigurationError
-from shared.formats.cstf import SUBJECT_TITLES, parse_core_skill, shorten_competence_name
+from shared.formats.cstf import SUBJECT_TITLES, parse_core_skill, parse_levels, shorten_competence_name
 
 _SUBJECT_ALIASES: Final[Mapping[str, tuple[str, ...]]] = {
     "conflict_resolution": ("conflict",),

@@ -5,10 +5,10 @@ from dataclasses import asdict
 from datetime import date
 from typing import Any
 
-from services.competency.reporting.requirements.targets import Target
 from services.competency.training.mappings.name_matching import CertificationMatcher, CertificationOption
 from services.competency.training.translation.catalogue import Catalogue, Definition
 from shared.contracts.training.mappings import CertificationChoice, Proposal, ProposedMapping
+from shared.formats.cstf import SUBJECT_TITLES, format_subject
 
 
 def build_proposal(
@@ -87,5 +87,7 @@ def _sort_key(definition: Definition) -> tuple[Any, ...]:
 def _describe_subject(definition: Definition, matcher: CertificationMatcher) -> str:
     """Return a CSTF competence's subject. The level is shown only if the subject has several."""
     skill = definition.skill
-    level = skill.level if skill and len(matcher.levels_of(skill.subject)) > 1 else ""
-    return Target(skill.subject, level, skill.topic).describe() if skill else ""
+    if skill is None:
+        return ""
+    level = skill.level if len(matcher.levels_of(skill.subject)) > 1 else ""
+    return format_subject(SUBJECT_TITLES.get(skill.subject, skill.subject), level, skill.topic)

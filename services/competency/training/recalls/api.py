@@ -7,7 +7,7 @@ from typing import Annotated
 from fastapi import APIRouter, Depends, HTTPException, Path
 
 from services.competency.training.recalls import store
-from services.competency.training.recalls.commands import RecallCommands
+from services.competency.training.recalls.commands import RecallCommands, Recount
 from services.competency.training.recalls.views import RecallViews
 from shared.contracts.base import MAX_BIGINT, Identifier
 from shared.contracts.lms.approvals import DecidedHold, HoldDecision, HoldDetails, HoldQuery, Holds
@@ -20,10 +20,10 @@ from shared.platform.service.routing import Vpd, handle
 Number = Annotated[int, Path(ge=0, le=MAX_BIGINT)]
 
 
-def make_recall_router(context: Context, client: ServiceClient) -> APIRouter:
+def make_recall_router(context: Context, client: ServiceClient, recount: Recount) -> APIRouter:
     """Return the routes."""
     router = APIRouter(dependencies=[Depends(_report_failed_peer)])
-    commands = RecallCommands(context.work, context.config, client)
+    commands = RecallCommands(context.work, context.config, client, recount)
     views = RecallViews(context.reader, context.config, context.clock, client)
 
     @handle(router, contract.LIST_RECALLS)

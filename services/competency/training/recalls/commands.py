@@ -1,13 +1,12 @@
 """Opens, decides and undoes recalls. A decision only changes marks and queues their people to be derived again."""
 
-from collections.abc import Collection, Sequence
+from collections.abc import Awaitable, Callable, Collection, Sequence
 from dataclasses import replace
 from datetime import date
 from typing import Literal
 
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.competency.reporting.month_closing.store.open_months import recount_since
 from services.competency.training.recalls import store
 from services.competency.training.recalls.entries import RecallEntry, choose_entries, compute_checksum
 from services.competency.training.recalls.opening import (
@@ -29,14 +28,18 @@ from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError
 from shared.network.service_client import ServiceClient
 
+Recount = Callable[[AsyncConnection, str, date, date], Awaitable[None]]
+"""Has a trust's reports counted again, from the day of the earliest training that changed until today."""
+
 
 class RecallCommands:
     """Changes a trust's recalls. Each method raises DecisionError if it cannot, and has then changed nothing."""
 
-    def __init__(self, work: UnitOfWorkFactory, config: BridgeConfig, client: ServiceClient) -> None:
+    def __init__(self, work: UnitOfWorkFactory, config: BridgeConfig, client: ServiceClient, recount: Recount) -> None:
         self._work = work
         self._config = config
         self._client = client
+        self._recount = recount
 
     async def open(self, vpd: str, request: RecallRequest) -> Recall:
         """Store the selected training, to wait for approval."""
@@ -89,8 +92,9 @@ class RecallCommands:
 
     async def _queue_effects(self, connection: AsyncConnection, vpd: str, entries: Sequence[RecallEntry]) -> None:
         await queue.enqueue_people(connection, {(vpd, entry.person_id) for entry in entries})
-        if days := [date.fromisoformat(entry.record.day) for entry in entries if entry.record.day]:
-            await recount_since(connection, vpd, min(days), self._work.clock.today())
+        days = [date.fromisoformat(entry.record.day) for entry in entries if entry.record.day]
+        if days:
+            await self._recount(connection, vpd, min(days), self._work.clock.today())
 
     async def _check_mapping_ended(
         self, connection: AsyncConnection, vpd: str, selection: Selection, entries: Sequence[RecallEntry]

@@ -1,4 +1,4 @@
-"""Queries for known people and their decisions."""
+"""Queries for known people, their decisions and the competences that they hold."""
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -13,6 +13,7 @@ from services.competency.schema import DECISIONS, FACTS, METADATA, PEOPLE, SCHEM
 from services.competency.training.store.esr_confirmations import LAST_SENT_FIRST
 from services.competency.training.store.lms_certifications import index_by_idnumber
 from services.competency.training.translation.domain import Catalogue, Decision, Definition, PersonState
+from services.competency.training.translation.holdings import Holding
 from services.competency.training.translation.recall_marks import NO_MARKS, RecallMark, RecallMarks
 from services.competency.training.translation.shared_training import NO_LINKS, PersonLinks
 from shared.config.mappings import MappingSet
@@ -210,6 +211,24 @@ async def mark_removed(connection: AsyncConnection, removed: Sequence[tuple[Pers
         )
 
 
+async def replace_holdings(connection: AsyncConnection, holdings: Mapping[PersonKey, Sequence[Holding]]) -> None:
+    """Replace these people's holdings. The caller must hold their locks."""
+    if not holdings:
+        return
+    people = sorted(holdings)
+    rows = [(key, holding) for key in people for holding in holdings[key]]
+    params: dict[str, Any] = {
+        "vpd": [key[0] for key, _ in rows],
+        "person_id": [key[1] for key, _ in rows],
+        "competence_id": [holding.competence_id for _, holding in rows],
+        "achieved_on": [holding.achieved_on for _, holding in rows],
+        "expires_on": [holding.expires_on for _, holding in rows],
+        "whose_vpd": [key[0] for key in people],
+        "whose_id": [key[1] for key in people],
+    }
+    await connection.execute(_REPLACE_HOLDINGS, params)
+
+
 _KEYS: Final = "unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[])) AS t(vpd, person_id)"
 
 _CREATE: Final = text(
@@ -334,3 +353,24 @@ _REMOVE: Final = text(
     f"decision = jsonb_set(d.decision, '{{verdict}}', '\"removed\"') FROM {_DECISION_KEYS} "
     "WHERE (d.vpd, d.person_id, d.source, d.key) = (t.vpd, t.person_id, t.source, t.key)"
 )
+
+_REPLACE_HOLDINGS: Final = text("""
+WITH said AS (
+    SELECT * FROM unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[]), CAST(:competence_id AS text[]),
+        CAST(:achieved_on AS date[]), CAST(:expires_on AS date[]))
+        AS t(vpd, person_id, competence_id, achieved_on, expires_on)
+), forgotten AS (
+    DELETE FROM competency.holdings WHERE ctid = ANY(ARRAY(
+        SELECT h.ctid FROM unnest(CAST(:whose_vpd AS text[]), CAST(:whose_id AS text[])) AS w(vpd, person_id)
+        CROSS JOIN LATERAL (
+            SELECT h.ctid, h.* FROM competency.holdings h WHERE (h.vpd, h.person_id) = (w.vpd, w.person_id) OFFSET 0
+        ) h WHERE NOT EXISTS (SELECT 1 FROM said s
+            WHERE (s.vpd, s.person_id, s.competence_id, s.achieved_on)
+            = (h.vpd, h.person_id, h.competence_id, h.achieved_on))
+    ))
+)
+INSERT INTO competency.holdings AS held (vpd, person_id, competence_id, achieved_on, expires_on) SELECT * FROM said
+ON CONFLICT (vpd, person_id, competence_id, achieved_on) DO UPDATE SET expires_on = excluded.expires_on
+WHERE held.expires_on IS DISTINCT FROM excluded.expires_on
+""")
+"""Deletes by ``ctid``, which is stable while the person is locked. A join could scan the whole table."""

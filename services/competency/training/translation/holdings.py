@@ -21,10 +21,12 @@ from typing import Final
 
 import msgspec
 
-from services.competency.reporting.requirements.status import NEVER_EXPIRES
 from services.competency.training.translation.catalogue import Catalogue
 from services.competency.training.translation.domain import Decision
 from services.competency.training.translation.recall_marks import NO_MARKS, RECALLED, RecallMarks
+
+NEVER_EXPIRES: Final = date.max
+"""The expiry date of training that does not expire."""
 
 _NOT_COUNTED: Final = ("not_accepted", "taken_back", "no_longer_mapped", RECALLED)
 

@@ -11,11 +11,11 @@ from pydantic import ValidationError
 
 from services.competency.reporting.requirements.requirements import EsrRequirement, Requirements
 from services.competency.reporting.requirements.staff import to_staff
-from services.competency.reporting.requirements.status import NEVER_EXPIRES, STATUS_FILTERS, STATUSES, status_on
+from services.competency.reporting.requirements.status import STATUS_FILTERS, STATUSES, status_on
 from services.competency.reporting.requirements.targets import Target, meets_target
 from services.competency.training.translation.catalogue import Catalogue, Definition
 from services.competency.training.translation.domain import PersonState, decide
-from services.competency.training.translation.holdings import Holding, compute_holdings
+from services.competency.training.translation.holdings import NEVER_EXPIRES, Holding, compute_holdings
 from services.people.domain import derive_person
 from shared.config.compliance import ComplianceRule, ComplianceSettings
 from shared.config.mappings import mappings_from_json

@@ -1,8 +1,8 @@
-"""Queries that maintain the compliance read model: staff details, organisations and holdings."""
+"""Queries that maintain the compliance read model: staff details and organisations."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import date
-from typing import Any, Final
+from typing import Final
 
 import msgspec
 from sqlalchemy import Table, TextClause, select, text
@@ -14,7 +14,6 @@ from services.competency.reporting.requirements.requirements import EsrRequireme
 from services.competency.reporting.requirements.staff import to_staff
 from services.competency.reporting.requirements.unit_names import UnitName, UnitNames
 from services.competency.schema import ORG_UNIT_NAMES, ORGANISATIONS, STAFF
-from services.competency.training.translation.holdings import Holding
 from shared.config.compliance import ComplianceRule
 from shared.db.bulk import build_bulk_insert, execute_bulk
 from shared.events import HierarchyChanged, Person
@@ -75,24 +74,6 @@ async def load_unit_names(
     return UnitNames(map(UnitName._make, rows), list_named_traits(rules), day)
 
 
-async def replace_holdings(connection: AsyncConnection, holdings: Mapping[PersonKey, Sequence[Holding]]) -> None:
-    """Replace these people's holdings. The caller must hold their locks."""
-    if not holdings:
-        return
-    people = sorted(holdings)
-    rows = [(key, holding) for key in people for holding in holdings[key]]
-    params: dict[str, Any] = {
-        "vpd": [key[0] for key, _ in rows],
-        "person_id": [key[1] for key, _ in rows],
-        "competence_id": [holding.competence_id for _, holding in rows],
-        "achieved_on": [holding.achieved_on for _, holding in rows],
-        "expires_on": [holding.expires_on for _, holding in rows],
-        "whose_vpd": [key[0] for key in people],
-        "whose_id": [key[1] for key in people],
-    }
-    await connection.execute(_REPLACE_HOLDINGS, params)
-
-
 async def load_esr_requirements(connection: AsyncConnection, vpd: str) -> Iterable[EsrRequirement]:
     """Return ESR's requirements, excluding deleted ones."""
     rows = await connection.execute(_ESR_REQUIREMENTS, {"vpd": vpd})
@@ -124,26 +105,6 @@ _REMEMBER_NAMES: Final = build_bulk_insert(
     update_if="held.revision < excluded.revision",
 )
 
-_REPLACE_HOLDINGS: Final = text("""
-WITH said AS (
-    SELECT * FROM unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[]), CAST(:competence_id AS text[]),
-        CAST(:achieved_on AS date[]), CAST(:expires_on AS date[]))
-        AS t(vpd, person_id, competence_id, achieved_on, expires_on)
-), forgotten AS (
-    DELETE FROM competency.holdings WHERE ctid = ANY(ARRAY(
-        SELECT h.ctid FROM unnest(CAST(:whose_vpd AS text[]), CAST(:whose_id AS text[])) AS w(vpd, person_id)
-        CROSS JOIN LATERAL (
-            SELECT h.ctid, h.* FROM competency.holdings h WHERE (h.vpd, h.person_id) = (w.vpd, w.person_id) OFFSET 0
-        ) h WHERE NOT EXISTS (SELECT 1 FROM said s
-            WHERE (s.vpd, s.person_id, s.competence_id, s.achieved_on)
-            = (h.vpd, h.person_id, h.competence_id, h.achieved_on))
-    ))
-)
-INSERT INTO competency.holdings AS held (vpd, person_id, competence_id, achieved_on, expires_on) SELECT * FROM said
-ON CONFLICT (vpd, person_id, competence_id, achieved_on) DO UPDATE SET expires_on = excluded.expires_on
-WHERE held.expires_on IS DISTINCT FROM excluded.expires_on
-""")
-"""Deletes by ``ctid``, which is stable while the person is locked. A join could scan the whole table."""
 
 _ESR_REQUIREMENTS: Final = text("""
 SELECT f.data FROM competency.facts f LEFT JOIN competency.deletions d USING (vpd, entity, key)
