@@ -10,7 +10,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from sandbox.catalogue import NATIONAL
 from sandbox.hospital.training import FIRE_SAFETY, REQUIRED
-from services.competency.reporting.compliance.loading import load_individuals
+from services.competency.reporting.compliance.store.individuals import load_individuals
 from services.competency.reporting.lms_assignments import store
 from services.competency.reporting.requirements.staff import Individual
 from services.competency.schema import EXEMPTIONS

@@ -12,7 +12,8 @@ from esrbridge.readiness.full_file import VPD, ListedPerson
 from esrbridge.readiness.lms_copy import LmsCopy
 from esrbridge.readiness.planning import find_expiry
 from esrbridge.readiness.sheets import HOURS
-from services.competency.reporting.compliance.loading import build_requirements, load_holdings, load_individuals
+from services.competency.reporting.compliance.loading import build_requirements
+from services.competency.reporting.compliance.store.individuals import load_holdings, load_individuals
 from services.competency.reporting.starters.assessment import Durations
 from services.competency.training.translation.catalogue import Catalogue
 from services.competency.training.translation.holdings import Holding, latest_expiries

@@ -11,7 +11,7 @@ from services.competency.reporting.lms_assignments.attention import find_unread
 from services.competency.reporting.month_closing.waits import ATTENTION_AFTER
 from services.competency.schema import IS_DOUBTED_LATE
 from services.competency.training.mappings.active import count_settings_faults, load_active
-from services.competency.training.mappings.questions import UNANSWERED
+from services.competency.training.mappings.store import UNANSWERED
 from services.competency.training.recalls.store import FALSE_ORIGINALS
 from services.competency.training.renewal.renewal_warnings import MAX_WRITE_ATTEMPTS, NOT_SHOWN_WARNING
 from services.competency.versioning.store import BRIDGE_YAML

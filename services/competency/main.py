@@ -16,6 +16,7 @@ from services.competency.subject_access import PERSONAL_DATA, erase_people
 from services.competency.training.decisions.republish import build_publishers
 from services.competency.training.full_file_check import store as comparisons
 from services.competency.training.mappings import publisher
+from services.competency.training.mappings.store import HAS_NEWLY_MAPPED
 from services.competency.training.uploads import store as uploads
 from shared.messaging.consumer import Consumer
 from shared.platform.bundles import unchanged_filter
@@ -116,7 +117,7 @@ def build(context: Context) -> Component:
         ),
         jobs=(
             BackgroundTask("tick", competency.tick, when=competency.get_tick_condition),
-            BackgroundTask("mapped", publish_mapped, seldom=True, when=publisher.HAS_CHANGES),
+            BackgroundTask("mapped", publish_mapped, seldom=True, when=HAS_NEWLY_MAPPED),
             BackgroundTask("gates", competency.comparer.open_barriers, when=competency.comparer.barrier.has_closed),
             BackgroundTask("compare", competency.comparer.run, when=comparisons.HAS_PENDING),
             BackgroundTask("uploads", competency.uploads.run, when=uploads.HAS_DUE),

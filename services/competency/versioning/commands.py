@@ -9,12 +9,11 @@ from __future__ import annotations
 import hashlib
 from abc import ABC, abstractmethod
 from datetime import date
-from typing import TYPE_CHECKING, Any, ClassVar, Final, Generic, TypeVar
+from typing import TYPE_CHECKING, ClassVar, Final, Generic, TypeVar
 
 import msgspec
-from sqlalchemy import Row
 
-from services.competency.versioning.store import SCHEDULED_FOR, ActiveVersion, VersionStore
+from services.competency.versioning.store import SCHEDULED_FOR, ActiveVersion, VersionRow, VersionStore
 from shared.common.json_types import Json
 from shared.errors import DecisionError
 
@@ -224,7 +223,7 @@ class VersionCommands(ABC, Generic[Content]):
         row = await self.versions.get_draft(uow.connection, vpd) or await self.versions.get_active(uow.connection, vpd)
         return await self._load(uow, vpd, row.version), row.version
 
-    async def _require_draft(self, uow: UnitOfWork, vpd: str) -> Row[Any]:
+    async def _require_draft(self, uow: UnitOfWork, vpd: str) -> VersionRow:
         draft = await self.versions.get_draft(uow.connection, vpd)
         if draft is None:
             raise DecisionError(f"there are no draft {self.noun}")
@@ -239,13 +238,13 @@ class VersionCommands(ABC, Generic[Content]):
         await self.versions.record_action(uow.connection, vpd, action, number, who, why, self._work.clock.now())
 
 
-def _compute_checksum(status: ActiveVersion, active: Json, draft: Row[Any] | None) -> str:
+def _compute_checksum(status: ActiveVersion, active: Json, draft: VersionRow | None) -> str:
     # The active content is included because version 0 is bridge.yaml, which changes without a new number.
     state = (status, active, (draft.version, draft.content) if draft else None)
     return hashlib.sha256(msgspec.json.encode(state, order="sorted")).hexdigest()[:16]
 
 
-def _describe_draft(row: Row[Any]) -> Draft:
+def _describe_draft(row: VersionRow) -> Draft:
     from shared.contracts.training.mappings import Draft  # noqa: PLC0415
 
     return Draft(version=row.version, who=row.who, why=row.why, at=row.at.replace(microsecond=0), content=row.content)

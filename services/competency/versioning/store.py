@@ -18,6 +18,8 @@ from shared.db.bulk import build_bulk_insert
 if TYPE_CHECKING:
     from shared.contracts.training.mappings import MappingAction
 
+VersionRow = Row[Any]
+
 BRIDGE_YAML: Final = 0
 """The version of a trust that has never applied one: what is in ``bridge.yaml``."""
 
@@ -94,12 +96,12 @@ class VersionStore:
         columns = self._state.c
         return list(await connection.scalars(select(columns.vpd).where(columns.next_on <= day).order_by(columns.vpd)))
 
-    async def get_version(self, connection: AsyncConnection, vpd: str, number: int) -> Row[Any] | None:
+    async def get_version(self, connection: AsyncConnection, vpd: str, number: int) -> VersionRow | None:
         """Return the row for a version, or None if it does not exist."""
         table = self._versions
         return (await connection.execute(select(table).where(table.c.vpd == vpd, table.c.version == number))).first()
 
-    async def get_draft(self, connection: AsyncConnection, vpd: str) -> Row[Any] | None:
+    async def get_draft(self, connection: AsyncConnection, vpd: str) -> VersionRow | None:
         """Return the trust's single draft, or None if it has no draft."""
         table = self._versions
         return (await connection.execute(select(table).where(table.c.vpd == vpd, table.c.state == "draft"))).first()

@@ -5,7 +5,7 @@ from datetime import date
 
 from alembic import command
 
-from services.competency.reporting.compliance.loading import load_holdings, load_individuals
+from services.competency.reporting.compliance.store.individuals import load_holdings, load_individuals
 from shared.config.mappings import mappings_from_json
 from shared.db.engine import make_engine
 from shared.db.migrate import build_alembic_config, migrate

@@ -5,6 +5,7 @@ from datetime import date
 import pytest
 
 from services.competency.reporting.board import imports
+from services.competency.reporting.board.store import list_imports, load_months
 from services.competency.reporting.compliance.loading import build_requirements
 from shared.contracts.reporting.board import ImportRequest
 from shared.errors import DecisionError
@@ -31,7 +32,7 @@ async def import_text(rig, content, **options):
 async def list_percents(rig):
     """Return each import's figures, newest first."""
     async with rig.reader.trust(VPD) as connection:
-        return [[month.percents for month in item.months] for item in await imports.list_imports(connection, VPD)]
+        return [[month.percents for month in item.months] for item in await list_imports(connection, VPD)]
 
 
 async def test_columns_are_named_as_people_write_them(rig):
@@ -75,7 +76,7 @@ async def test_an_import_adds_and_only_a_replacement_changes_and_nothing_is_lost
     assert await import_text(rig, "Month,Overall\nJan 26,80\n") == (0, 0, 0)
     assert await import_text(rig, "Month,Fire safety\nJan 26,70\nDec 25,60\n") == (1, 1, 0)
     async with rig.reader.trust(VPD) as connection:
-        assert [(month.day, month.source) for month in await imports.load_months(connection, VPD)] == [
+        assert [(month.day, month.source) for month in await load_months(connection, VPD)] == [
             (date(2025, 12, 31), "the trust's earlier reports"),
             (date(2026, 1, 31), "papers; the trust's earlier reports"),
         ]

@@ -7,7 +7,7 @@ from fastapi import APIRouter
 from fastapi.responses import Response
 from msgspec.structs import replace
 
-from services.competency.reporting.board import imports
+from services.competency.reporting.board import imports, store
 from services.competency.reporting.board.history import load_history
 from services.competency.reporting.board.pack import build_pack
 from services.competency.reporting.board.series import build_series
@@ -66,7 +66,7 @@ def add_board_routes(router: APIRouter, context: Context) -> None:
     async def list_imports(vpd: Vpd) -> contract.FigureImports:
         """List the imports of earlier monthly figures, newest first. Each has all months; the newest is in use."""
         async with reader.trust(vpd) as connection:
-            found = await imports.list_imports(connection, vpd)
+            found = await store.list_imports(connection, vpd)
             requirements = await load_requirements(connection, vpd, config, clock.today())
         keys = {key for item in found for month in item.months for key in month.percents}
         columns = [Heading(key=key, name=name) for key, name in imports.name_columns(keys, requirements).items()]

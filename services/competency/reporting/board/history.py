@@ -7,10 +7,10 @@ from typing import Final
 
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.competency.reporting.board import imports
 from services.competency.reporting.board.month_notes import MonthFacts, describe_change, describe_months
 from services.competency.reporting.board.months import StoredMonth, summarise_months
 from services.competency.reporting.board.series import Month, MonthFigure
+from services.competency.reporting.board.store import load_months
 from services.competency.reporting.compliance.store.month_ends import MonthEnd, load_month_ends
 from services.competency.reporting.month_closing.views import load_notes
 from services.competency.reporting.requirement_changes.store import list_doubts
@@ -50,7 +50,7 @@ async def load_history(connection: AsyncConnection, vpd: str, scope: ComplianceS
     months = {month.day: month for month, _ in summaries}
     imported = [
         month
-        for month in await imports.load_months(connection, vpd)
+        for month in await load_months(connection, vpd)
         if first <= month.day <= scope.day and month.day not in months
     ]
     by_month = await load_notes(connection, vpd, first, today, has_figures=scope.is_whole_trust)

@@ -1,4 +1,4 @@
-"""Figures that a trust reported before it had the bridge. Each import is a new row with all months, so none is lost."""
+"""Checks and imports the figures that a trust reported before it had the bridge."""
 
 import re
 from collections import defaultdict
@@ -6,21 +6,19 @@ from collections.abc import Collection, Mapping, Sequence
 from datetime import date, datetime
 from typing import Final
 
-from sqlalchemy import func, insert, select
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.competency.reporting.board.store import load_last_number, load_months, save_import
 from services.competency.reporting.compliance.store.month_ends import list_stored_days
 from services.competency.reporting.requirements.requirements import Requirements
 from services.competency.reporting.requirements.targets import Target, make_level_key
 from services.competency.reporting.statistics.figures import list_subject_titles
-from services.competency.schema import FIGURE_IMPORTS
 from services.competency.versioning.store import REQUIREMENTS
 from shared.common.clock import LONDON, find_month_end
 from shared.contracts.reporting.board import (
     MAX_SOURCE_CHARACTERS,
     OVERALL,
     OVERALL_HEADINGS,
-    FigureImport,
     ImportedMonth,
     ImportProblems,
     ImportRequest,
@@ -31,22 +29,7 @@ from shared.contracts.reporting.board import (
 from shared.formats.cstf import PREFIX, format_competence_name, parse_core_skill, shorten_competence_name
 from shared.formats.parsing.headings import fold_heading
 
-MAX_LISTED: Final = 20
 _LEVEL_HEADING: Final = re.compile(r"(.+?)\W*(?:level|l|:)\s*(\d+(?:-\d+)?)\W*", re.IGNORECASE)
-
-
-async def list_imports(connection: AsyncConnection, vpd: str, limit: int = MAX_LISTED) -> list[FigureImport]:
-    """Return a trust's imports, newest first. Only the newest is in use."""
-    query = select(FIGURE_IMPORTS).where(FIGURE_IMPORTS.c.vpd == vpd).order_by(FIGURE_IMPORTS.c.number.desc())
-    return [
-        FigureImport(number=row.number, at=row.at, who=row.who, why=row.why, months=row.months)
-        for row in await connection.execute(query.limit(limit))
-    ]
-
-
-async def load_months(connection: AsyncConnection, vpd: str) -> list[ImportedMonth]:
-    """Return the imported months that are in use, oldest first."""
-    return [month for newest in await list_imports(connection, vpd, 1) for month in newest.months]
 
 
 async def add_import(
@@ -88,12 +71,10 @@ async def add_import(
         months[day] = ImportedMonth(day=day, source=source, requirements_changed=is_changed, percents=percents)
     if errors:
         raise refuse_import(errors)
-    content = [month.to_json() for _, month in sorted(months.items())]
-    number = await connection.scalar(select(func.max(FIGURE_IMPORTS.c.number)).where(FIGURE_IMPORTS.c.vpd == vpd)) or 0
+    number = await load_last_number(connection, vpd)
     if months != earlier:
         number += 1
-        values = {"vpd": vpd, "number": number, "at": now, "who": request.who, "why": request.why, "months": content}
-        await connection.execute(insert(FIGURE_IMPORTS).values(values))
+        await save_import(connection, vpd, number, [months[day] for day in sorted(months)], request, now)
     return ImportResult(
         number=number,
         added=len(months.keys() - earlier.keys()),

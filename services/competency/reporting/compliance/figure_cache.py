@@ -4,10 +4,10 @@ from collections import OrderedDict
 from collections.abc import Awaitable, Callable
 from typing import Final
 
-from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.reporting.compliance.loading import build_requirements
+from services.competency.reporting.compliance.store.individuals import load_row_versions
 from services.competency.reporting.statistics.figures import Figures
 from services.competency.reporting.statistics.scope import ComplianceScope
 from shared.config.compliance import ComplianceSettings
@@ -36,14 +36,8 @@ class FigureCache:
             return await count()
         # Read before counting: if the data changes meanwhile, this version never matches again.
         requirements = await build_requirements(connection, vpd, settings, scope.day, person_ids=())
-        rows = (await connection.execute(_ROW_VERSIONS, {"vpd": vpd})).all()
-        version = (
-            settings,
-            requirements.from_esr,
-            requirements.definitions,
-            requirements.lms,
-            sorted(map(tuple, rows)),
-        )
+        row_versions = await load_row_versions(connection, vpd)
+        version = (settings, requirements.from_esr, requirements.definitions, requirements.lms, row_versions)
         if key in self._entries and self._entries[key][0] == version:
             self._entries.move_to_end(key)
             return self._entries[key][1]
@@ -54,21 +48,3 @@ class FigureCache:
             while len(self._entries) > MAX_ENTRIES:
                 self._entries.popitem(last=False)
         return figures
-
-
-_ROW_VERSIONS: Final = text(
-    " UNION ALL ".join(
-        f"SELECT '{table}', count(*), sum(hashtextextended(CAST(xmin AS text), hashtid(ctid))) "  # noqa: S608 - constants
-        f"FROM competency.{table} WHERE vpd = :vpd"
-        for table in (
-            "staff",
-            "holdings",
-            "organisations",
-            "org_unit_names",
-            "exemptions",
-            "lms_assignments",
-            "lms_assignment_reads",
-        )
-    )
-)
-"""A checksum of each row's transaction and position. Any write changes it, whichever process or release made it."""

@@ -11,13 +11,9 @@ from functools import partial
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.reporting.compliance.figure_cache import FigureCache
-from services.competency.reporting.compliance.loading import (
-    build_requirements,
-    count_figures,
-    load_expiries,
-    load_started,
-)
+from services.competency.reporting.compliance.loading import build_requirements, count_figures, load_started
 from services.competency.reporting.compliance.store import month_ends
+from services.competency.reporting.compliance.store.individuals import load_expiries
 from services.competency.reporting.statistics.expiries import ExpiryTable
 from services.competency.reporting.statistics.notes import choose_basis
 from services.competency.reporting.statistics.people import PeopleTables

@@ -11,9 +11,9 @@ from typing import Final
 
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.competency.reporting.compliance.loading import (
+from services.competency.reporting.compliance.loading import build_requirements
+from services.competency.reporting.compliance.store.individuals import (
     MAX_PEOPLE_LOADED_BY_ID,
-    build_requirements,
     load_holdings,
     load_individuals,
 )

@@ -1,21 +1,23 @@
 """Adds, lists and ends exemptions. Errors repeat no text from the request, which may be a misplaced reason."""
 
-from collections.abc import Sequence
-from datetime import date, timedelta
-from typing import Any
+from datetime import date
 
-from sqlalchemy import Row, case, func, insert, select, update
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.competency.reporting.compliance.loading import load_individuals, load_requirements
+from services.competency.reporting.compliance.loading import load_requirements
+from services.competency.reporting.compliance.store.individuals import load_individuals
+from services.competency.reporting.exemptions.store import (
+    ExemptionRow,
+    insert_exemption,
+    load_exemption_rows,
+    shorten_exemption,
+)
 from services.competency.reporting.requirements.staff import Individual
 from services.competency.reporting.statistics.figures import list_subject_titles
-from services.competency.schema import EXEMPTIONS
 from services.competency.training.store import people as store
-from shared.common.clock import Clock, find_day_end
+from shared.common.clock import Clock
 from shared.config import BridgeConfig
 from shared.contracts.reporting.exemptions import Exemption, ExemptionQuery, ExemptionRequest, ExemptionState
-from shared.db.conditions import one_of
 from shared.errors import DecisionError
 
 
@@ -34,7 +36,7 @@ async def add_exemption(
     # The lock keeps an erasure or a second request from coming between the checks and the insert.
     await store.lock_people(connection, [(vpd, request.person_id)])
     person = await _find_person(connection, vpd, request.person_id)
-    for other in await _load_rows(connection, vpd, person, starts_on):
+    for other in await load_exemption_rows(connection, vpd, person, starts_on):
         if other.subject == subject and other.starts_on <= min(request.ends_on, other.ends_on):
             raise DecisionError(f"exemption {other.number} already covers some of these days. End it, or start later")
     values = request.model_dump() | {
@@ -45,7 +47,7 @@ async def add_exemption(
         "starts_on": starts_on,
         "at": clock.now(),
     }
-    row = (await connection.execute(insert(EXEMPTIONS).values(values).returning(EXEMPTIONS))).one()
+    row = await insert_exemption(connection, values)
     return _describe(row, person, today)
 
 
@@ -54,16 +56,7 @@ async def end_exemption(connection: AsyncConnection, vpd: str, number: int, who:
 
     One that was added today is cancelled for all its days, so that a mistyped person or date leaves nothing behind.
     """
-    columns = EXEMPTIONS.c
-    yesterday = today - timedelta(days=1)
-    is_new = (columns.at >= find_day_end(yesterday)) & (columns.ends_on >= columns.starts_on)
-    last_day = case((is_new, func.least(columns.starts_on - timedelta(days=1), yesterday)), else_=yesterday)
-    statement = (
-        update(EXEMPTIONS)
-        .where(columns.vpd == vpd, columns.number == number, is_new | (columns.ends_on >= today))
-        .values(ends_on=last_day, ended_by=who)
-    )
-    row = (await connection.execute(statement.returning(EXEMPTIONS))).first()
+    row = await shorten_exemption(connection, vpd, number, who, today)
     if row is None:
         raise DecisionError(f"exemption {number} does not exist, or has ended already. Check the list")
     return _describe(row, await _find_person(connection, vpd, row.person_id), today)
@@ -72,22 +65,12 @@ async def end_exemption(connection: AsyncConnection, vpd: str, number: int, who:
 async def list_exemptions(connection: AsyncConnection, vpd: str, query: ExemptionQuery, today: date) -> list[Exemption]:
     """Return exemptions in order of their last day. Raises DecisionError for an unknown person."""
     person = None if query.person_id is None else await _find_person(connection, vpd, query.person_id)
-    rows = await _load_rows(connection, vpd, person, date.min if query.ended else today)
+    rows = await load_exemption_rows(connection, vpd, person, date.min if query.ended else today)
     people = await load_individuals(connection, vpd, {row.person_id for row in rows})
     by_record = {key: individual for individual in people for key in individual.person_ids}
     # 0.3.0 does not know this table, so someone whom it erased may still have a row.
     known = [row for row in rows if row.person_id in by_record]
     return [_describe(row, by_record[row.person_id], today, reveal=query.reveal) for row in known]
-
-
-async def _load_rows(
-    connection: AsyncConnection, vpd: str, person: Individual | None, since: date
-) -> Sequence[Row[Any]]:
-    columns = EXEMPTIONS.c
-    query = select(EXEMPTIONS).where(columns.vpd == vpd, columns.ends_on >= since)
-    if person:
-        query = query.where(one_of(columns.person_id, person.person_ids))
-    return (await connection.execute(query.order_by(columns.ends_on, columns.number))).all()
 
 
 async def _find_person(connection: AsyncConnection, vpd: str, person_id: str) -> Individual:
@@ -113,7 +96,7 @@ def _find_state(starts_on: date, ends_on: date, today: date) -> ExemptionState:
     return "scheduled" if today < starts_on else "active"
 
 
-def _describe(row: Row[Any], person: Individual, today: date, *, reveal: bool = False) -> Exemption:
+def _describe(row: ExemptionRow, person: Individual, today: date, *, reveal: bool = False) -> Exemption:
     return Exemption(
         number=row.number,
         person_id=row.person_id,

@@ -2,10 +2,10 @@
 
 from collections.abc import Sequence
 from datetime import date, datetime, timedelta
-from typing import Final
+from typing import Any, Final
 
 import msgspec
-from sqlalchemy import delete, func, select, text
+from sqlalchemy import Row, delete, func, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.reporting.lms_assignments.history import (
@@ -136,6 +136,11 @@ async def _load_versions(
     return versions
 
 
+async def list_unread(connection: AsyncConnection, vpds: Sequence[str], oldest: datetime) -> Sequence[Row[Any]]:
+    """Return the trusts with no read since ``oldest``: ``vpd``, ``read_at`` and their requirements' ``content``."""
+    return (await connection.execute(_UNREAD, {"vpd": vpds, "oldest": oldest})).all()
+
+
 _VERSION_COLUMNS: Final = ("vpd", "user_id", "person_id", "number", "content")
 _READ_COLUMNS: Final = ("vpd", "number", "read_at", "checksum")
 _UPSERT_VERSIONS: Final = build_bulk_insert(LMS_ASSIGNMENTS, _VERSION_COLUMNS, on_conflict="update")
@@ -165,4 +170,13 @@ DELETE FROM competency.lms_assignments old WHERE old.vpd = :vpd AND old.number <
     SELECT FROM competency.lms_assignments a
     WHERE (a.vpd, a.user_id, a.person_id) = (old.vpd, old.user_id, old.person_id)
         AND a.number > old.number AND a.number <= :number)
+""")
+
+_UNREAD: Final = text("""
+SELECT t.vpd, v.content, newest.read_at FROM unnest(CAST(:vpd AS text[])) AS t(vpd)
+LEFT JOIN LATERAL (SELECT r.read_at FROM competency.lms_assignment_reads r
+    WHERE r.vpd = t.vpd AND r.has_arrived ORDER BY r.number DESC LIMIT 1) newest ON true
+LEFT JOIN competency.requirement_state s ON s.vpd = t.vpd
+LEFT JOIN competency.requirement_versions v ON (v.vpd, v.version) = (s.vpd, s.version)
+WHERE newest.read_at IS NULL OR newest.read_at < :oldest
 """)

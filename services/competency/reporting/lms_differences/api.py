@@ -8,8 +8,9 @@ import msgspec
 from fastapi import APIRouter
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.competency.reporting.compliance import loading
 from services.competency.reporting.compliance.api import to_scope
+from services.competency.reporting.compliance.loading import load_requirements
+from services.competency.reporting.compliance.store.individuals import load_holdings, load_individuals
 from services.competency.reporting.lms_assignments.store import load_accounts, load_read_at
 from services.competency.reporting.lms_differences.causes import Difference
 from services.competency.reporting.lms_differences.steps import (
@@ -41,9 +42,9 @@ def add_comparison_route(router: APIRouter, reader: TrustReader, config: BridgeC
 async def _compare(
     connection: AsyncConnection, vpd: str, config: BridgeConfig, scope: ComplianceScope, query: contract.ComparisonQuery
 ) -> contract.LmsComparison:
-    requirements = await loading.load_requirements(connection, vpd, config, scope.day)
-    individuals = await loading.load_individuals(connection, vpd, details=query.limit > 0)  # only rows show them
-    holdings = await loading.load_holdings(connection, vpd)
+    requirements = await load_requirements(connection, vpd, config, scope.day)
+    individuals = await load_individuals(connection, vpd, details=query.limit > 0)  # only rows show them
+    holdings = await load_holdings(connection, vpd)
     workforce = await asyncio.to_thread(Workforce, individuals, holdings, requirements, scope)
     bridge = make_figure(workforce.total.required, workforce.total.valid)
     read_at = await load_read_at(connection, vpd)

@@ -6,13 +6,12 @@ from time import monotonic
 from typing import Final, NamedTuple
 
 import structlog
-from sqlalchemy import text
 
 from services.competency.reporting.month_closing.store import open_months
 from shared.common.clock import find_month_end
 from shared.common.transient_errors import get_error_code, is_transient
 from shared.config import BridgeConfig
-from shared.db.conditions import ALWAYS, has_rows
+from shared.db.conditions import ALWAYS
 from shared.db.engine import autocommit
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.events import CutOffSet
@@ -48,15 +47,15 @@ class MonthCloser:
     def get_condition(self) -> str:
         """Return the SQL condition under which ``run`` has something to do."""
         is_new_day = self._opened_on != self._work.clock.today()
-        return ALWAYS if is_new_day else has_rows("competency.open_months", "day < :today")
+        return ALWAYS if is_new_day else open_months.HAS_ENDED
 
     async def run(self) -> int:
         """Return the number of steps taken."""
         today = self._work.clock.today()
         done = await self._open_current(today) if self._opened_on != today else 0
         async with autocommit(self._work.engine) as connection:
-            params = {"vpds": [trust.vpd for trust in self._config.trusts], "today": today}
-            ended = (await connection.execute(_COPY_MAPPINGS_AND_LIST_ENDED, params)).all()
+            vpds = [trust.vpd for trust in self._config.trusts]
+            ended = await open_months.copy_mappings_and_list_due(connection, vpds, today)
         if self._config.upgrade.find_lacking("0.4.0"):
             return done
         began = monotonic()
@@ -117,14 +116,3 @@ async def publish_cut_off(uow: UnitOfWork, vpd: str) -> None:
     """Tell ``ingest`` the next month end at which to pause, which also ends a pause at an earlier one."""
     if day := await open_months.find_next_cut_off(uow.connection, vpd):
         uow.emit(CutOffSet(vpd=vpd, cause=NO_CAUSE, day=day.isoformat()), day.isoformat())
-
-
-# Months for which files may be waiting come first. A trust's recounts take turns, because each holds all its staff.
-_COPY_MAPPINGS_AND_LIST_ENDED: Final = text(f"""
-WITH copied AS ({open_months.COPY_MAPPINGS})
-SELECT vpd, day FROM (
-    SELECT vpd, day, is_cut_off, "order" IS NULL AS is_automatic,
-        row_number() OVER (PARTITION BY vpd, "order" IS NULL ORDER BY day DESC) AS turn
-    FROM competency.open_months WHERE vpd = ANY(CAST(:vpds AS text[])) AND day < :today
-) months WHERE is_automatic OR turn = 1 ORDER BY is_cut_off, day, vpd
-""")  # noqa: S608 - made of constants

@@ -2,17 +2,17 @@
 
 import asyncio
 from collections import defaultdict
-from collections.abc import AsyncIterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import date
-from typing import Any, Final
+from typing import Final
 
 import msgspec
 from msgspec.structs import replace
-from sqlalchemy import Row, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.reporting.compliance.loading import RecordedInputs, build_requirements, count_people
+from services.competency.reporting.month_closing.store.inputs import add_other_records, iter_people, save_training
 from services.competency.reporting.month_closing.store.open_months import OpenMonth, Snapshot
 from services.competency.reporting.month_closing.terms import MonthTerms
 from services.competency.reporting.month_closing.training import RecordedAchievement, join_training, record_achievements
@@ -20,8 +20,8 @@ from services.competency.reporting.requirements.organisations import Organisatio
 from services.competency.reporting.requirements.requirements import EsrRequirement, Requirements
 from services.competency.reporting.requirements.staff import Individual, combine_records, to_staff
 from services.competency.reporting.starters.assessment import StarterAssessor
-from services.competency.reporting.starters.loading import load_decisions
 from services.competency.reporting.starters.selection import select_starts
+from services.competency.reporting.starters.store import load_decisions
 from services.competency.reporting.starters.views import count_groups
 from services.competency.reporting.statistics.expiries import ExpiryTable
 from services.competency.reporting.statistics.figures import Figures, StarterGroup
@@ -32,8 +32,6 @@ from services.competency.training.translation.holdings import Holding, compute_h
 from services.competency.training.translation.recall_marks import NO_MARKS
 from shared.contracts.reporting.starters import OtherStart
 from shared.events.month_ends import MonthPerson
-
-PAGE_SIZE: Final = 500
 
 _POSTS: Final = msgspec.json.Decoder(MonthPerson)
 _TRAINING: Final = msgspec.json.Decoder(list[RecordedAchievement])
@@ -52,13 +50,11 @@ class _MonthPeople:
 
 async def record_training(connection: AsyncConnection, month: OpenMonth) -> None:
     """Store each listed person's achievements in ESR, so that later files cannot change them."""
-    key = {"vpd": month.vpd, "day": month.day}
-    await connection.execute(_ADD_OTHER_RECORDS, key)
-    async for rows in _iter_pages(connection, month):
+    await add_other_records(connection, month)
+    async for rows in iter_people(connection, month):
         decisions = await load_decisions(connection, month.vpd, [row.person_id for row in rows])
-        training = [msgspec.json.encode(list(record_achievements(own, month.day))) for own in decisions.values()]
-        columns = {"people": list(decisions), "training": [content.decode() for content in training]}
-        await connection.execute(_SAVE_TRAINING, key | columns)
+        training = {person_id: list(record_achievements(own, month.day)) for person_id, own in decisions.items()}
+        await save_training(connection, month, training)
 
 
 async def count_month(connection: AsyncConnection, month: OpenMonth, snapshot: Snapshot, terms: MonthTerms) -> Figures:
@@ -81,7 +77,7 @@ async def _load_people(connection: AsyncConnection, month: OpenMonth, terms: Mon
     catalogue = await store.load_catalogue(connection, month.vpd, terms.mappings)
     first_day = month.day.replace(day=1).isoformat()
     people = _MonthPeople()
-    async for rows in _iter_pages(connection, month):
+    async for rows in iter_people(connection, month):
         current = await load_decisions(connection, month.vpd, [row.person_id for row in rows])
         states = await store.load_people(connection, [(month.vpd, row.person_id) for row in rows])
         for row in rows:
@@ -118,34 +114,3 @@ def _count_starters(
         holdings = [item for key in start.person.person_ids for item in people.holdings.get(key, ())]
         assessments.append(assessor.assess(start, decisions, holdings))
     return count_groups(assessments)
-
-
-async def _iter_pages(connection: AsyncConnection, month: OpenMonth) -> AsyncIterator[Sequence[Row[Any]]]:
-    params = {"vpd": month.vpd, "day": month.day, "after": "", "limit": PAGE_SIZE}
-    while rows := (await connection.execute(_PAGE, params)).all():
-        yield rows
-        params["after"] = rows[-1].person_id
-
-
-_PAGE: Final = text("""
-SELECT person_id, CAST(posts AS text) AS posts, CAST(training AS text) AS training FROM competency.month_people
-WHERE vpd = :vpd AND day = :day AND person_id > :after ORDER BY person_id LIMIT :limit
-""")
-
-# A merged person's training may be on a record that has ended.
-_ADD_OTHER_RECORDS: Final = text("""
-INSERT INTO competency.month_people (vpd, day, person_id, posts)
-SELECT vpd, :day, person_id, jsonb_build_object('person_id', person_id, 'working',
-    jsonb_build_object('person_id', person_id, 'state', 'leaver', 'same_as', human))
-FROM competency.staff WHERE vpd = :vpd
-    AND human = ANY(ARRAY(SELECT human FROM competency.staff WHERE vpd = :vpd AND human <> person_id))
-ON CONFLICT DO NOTHING
-""")
-
-# The rows exist. An upsert finds each by its key, whereas a join on a table without statistics can be quadratic.
-_SAVE_TRAINING: Final = text("""
-INSERT INTO competency.month_people (vpd, day, person_id, posts, training)
-SELECT :vpd, :day, person_id, jsonb_build_object('person_id', person_id), CAST(training AS jsonb)
-FROM unnest(CAST(:people AS text[]), CAST(:training AS text[])) AS t(person_id, training)
-ON CONFLICT (vpd, day, person_id) DO UPDATE SET training = excluded.training
-""")

@@ -7,21 +7,19 @@ from uuid import uuid4
 
 import msgspec
 from msgspec.structs import replace
-from sqlalchemy import func, select, text
 
 from services.competency.reporting.compliance.store import month_ends
 from services.competency.reporting.compliance.store.month_ends import MonthEnd
 from services.competency.reporting.compliance.store.staff import load_esr_requirements
 from services.competency.reporting.lms_assignments.store import load_read_at
 from services.competency.reporting.month_closing import counting, waits
-from services.competency.reporting.month_closing.store import ledger, open_months, reports
+from services.competency.reporting.month_closing.store import inputs, ledger, open_months, reports
 from services.competency.reporting.month_closing.store.ledger import Posting
 from services.competency.reporting.month_closing.store.open_months import OpenMonth, Order, Snapshot
 from services.competency.reporting.month_closing.terms import MonthTerms, load_terms, was_planning, was_unmapped
 from services.competency.reporting.month_closing.waits import Gap
 from services.competency.reporting.requirement_changes import store as watch
 from services.competency.reporting.statistics.figures import add_counts
-from services.competency.schema import MONTH_PEOPLE
 from shared.common.clock import find_day_end
 from shared.config import BridgeConfig
 from shared.db.unit_of_work import UnitOfWork
@@ -76,8 +74,7 @@ class MonthStep:
         snapshot = month.snapshot
         if snapshot is None or snapshot.feed_file_no != applied.feed_file_no:
             return await self._request_staff(applied)
-        listed = select(func.count()).select_from(MONTH_PEOPLE).filter_by(vpd=month.vpd, day=month.day)
-        if await self._connection.scalar(listed) != snapshot.total:
+        if await inputs.count_listed(self._connection, month) != snapshot.total:
             is_lost = self._now >= snapshot.requested_at + REQUEST_TIMEOUT
             return await (self._request_staff(applied) if is_lost else self._wait([waits.LISTING_STAFF]))
         await counting.record_training(self._connection, month)
@@ -173,7 +170,7 @@ class MonthStep:
     async def _list_gaps(self, applied: SourcesApplied, sources: Sequence[Source]) -> list[Gap]:
         staff = 0
         if any(mark.failed_records for mark in applied.marks):
-            staff = await self._connection.scalar(_STAFF, {"vpd": self._month.vpd})
+            staff = await inputs.count_current_staff(self._connection, self._month.vpd)
         return waits.list_gaps(applied, sources, self._month.day, staff)
 
     async def _list_rule_doubts(self) -> list[Gap]:
@@ -195,29 +192,16 @@ class MonthStep:
             gaps += await self._list_rule_doubts()
         if terms.has_corrected_rules:
             gaps.append(Gap("note", "Its requirements were in doubt, so it follows the rules as corrected afterwards."))
-        if await self._connection.scalar(_HAS_WAITING_RECALL, {"vpd": month.vpd, "day": month.day.isoformat()}):
+        if await inputs.has_waiting_recall(self._connection, month):
             gaps.append(Gap("doubt", "A recall of training had not been decided."))
         return gaps
 
     async def _is_loading(self, applied: SourcesApplied) -> bool:
         """The mark may have overtaken the events of the file that it reports."""
-        params = {"vpd": self._month.vpd, "file_no": applied.feed_file_no}
-        if await self._connection.scalar(_IS_BEHIND, params):
+        if await inputs.is_behind(self._connection, self._month.vpd, applied.feed_file_no):
             return True
         return await month_ends.is_loading(self._connection, self._month.vpd)
 
 
 def _count_valid(month: MonthEnd) -> int:
     return add_counts(group.total for group in month.decode().groups).valid
-
-
-_STAFF: Final = text("SELECT count(*) FROM competency.staff WHERE vpd = :vpd AND traits <> '{}'")
-
-_HAS_WAITING_RECALL: Final = text("""
-SELECT EXISTS (SELECT FROM competency.recalled_records WHERE vpd = :vpd AND state = 'waiting'
-    AND record ->> 'day' <= :day)
-""")
-
-_IS_BEHIND: Final = text(
-    "SELECT COALESCE(max(upto), 0) < :file_no FROM competency.gates WHERE vpd = :vpd AND stream = 'feed'"
-)

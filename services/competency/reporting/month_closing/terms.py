@@ -1,12 +1,12 @@
 """Loads the requirements and mappings by which a month is counted."""
 
 from datetime import date
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
-from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.reporting.compliance.requirement_versions import load_settings, load_version
+from services.competency.reporting.month_closing.store.inputs import has_lms_training
 from services.competency.reporting.month_closing.store.ledger import load_last_in_force
 from services.competency.reporting.month_closing.store.open_months import OpenMonth
 from services.competency.training.store.mapping_versions import load_active_mappings, load_mappings
@@ -56,7 +56,7 @@ async def was_unmapped(connection: AsyncConnection, month: OpenMonth, terms: Mon
     """Return whether the LMS had training when the month ended, and none of it could count."""
     if terms.mappings.mappings:
         return False
-    return bool(await connection.scalar(_HAS_LMS_TRAINING, {"vpd": month.vpd, "day": month.day.isoformat()}))
+    return await has_lms_training(connection, month)
 
 
 async def _load_past_settings(
@@ -76,9 +76,3 @@ async def _load_past_mappings(connection: AsyncConnection, config: BridgeConfig,
         return mappings_from_json(month.mappings, stored=True)
     trust = config.last_said_of(month.vpd)
     return await load_mappings(connection, month.vpd, number, lambda: mappings_from_config(trust))
-
-
-_HAS_LMS_TRAINING: Final = text("""
-SELECT EXISTS (SELECT FROM competency.decisions WHERE vpd = :vpd AND source = 'lms' AND verdict <> 'removed'
-    AND decision -> 'provenance' ->> 'day' <= :day)
-""")

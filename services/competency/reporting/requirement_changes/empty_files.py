@@ -1,11 +1,10 @@
 """Finds full files from ESR that have no requirements, although an earlier one had some that are still in force."""
 
 from datetime import date
-from typing import Final
 
-from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.competency.reporting.requirement_changes.store import list_requirement_files
 from shared.config import TrustConfig
 from shared.config.trust_profiles import load_trust_profile
 from shared.errors import FileRefusedError
@@ -14,7 +13,7 @@ from shared.esr.profile import Profile
 
 async def find_empty_files(connection: AsyncConnection, trust: TrustConfig, day: date) -> dict[str, str]:
     """Return the name of each kind's latest full file if it has none, by the name of the last that had."""
-    rows = await connection.execute(_FILES, {"vpd": trust.vpd, "day": day.isoformat()})
+    rows = await list_requirement_files(connection, trust.vpd, day)
     profile = load_trust_profile(trust.profile, trust.vpd)
     latest, last_with_requirements = {}, {}
     for row in rows:
@@ -35,15 +34,3 @@ def _find_kind(profile: Profile, file: str) -> str:
     except FileRefusedError:  # it was loaded under another profile
         return ""
     return kind.seed or kind.code
-
-
-_FILES: Final = text("""
-SELECT file_no, file, NULL AS is_in_force FROM competency.full_files WHERE vpd = :vpd
-UNION ALL
-SELECT f.file_no, f.file, bool_or(coalesce(f.data ->> 'date_to' >= :day, true)
-    AND (d.vpd IS NULL OR (d.file_no, d.line) < (f.file_no, f.line)))
-FROM competency.facts f LEFT JOIN competency.deletions d USING (vpd, entity, key)
-WHERE f.vpd = :vpd AND f.entity = 'competency_element' AND f.data ->> 'competency_type' = 'REQUIREMENT'
-GROUP BY f.file_no, f.file ORDER BY file_no
-""")
-"""The full files, and the files with requirements. A fact has the last file that had it, even unchanged."""

@@ -1,12 +1,12 @@
 """Queries for the last census of each trust, and for its open findings."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict
 from datetime import date, datetime
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 import msgspec
-from sqlalchemy import delete, insert, select, text, update
+from sqlalchemy import Row, delete, insert, select, text, update
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.reporting.compliance.store.month_ends import IS_LOADING
@@ -106,6 +106,31 @@ async def accept_findings(connection: AsyncConnection, vpd: str, kind: IssueKind
     return (await connection.execute(statement)).rowcount
 
 
+async def list_requirement_files(connection: AsyncConnection, vpd: str, day: date) -> Sequence[Row[Any]]:
+    """Return each ``file`` in order, and whether a requirement of it ``is_in_force``: None if it has none."""
+    return (await connection.execute(_FILES, {"vpd": vpd, "day": day.isoformat()})).all()
+
+
+def build_due_condition(checksums: Mapping[str, str]) -> str:
+    """Return the SQL condition that ``list_due`` finds a trust."""
+    return f"EXISTS ({_build_due_query(checksums)})"
+
+
+async def list_due(connection: AsyncConnection, checksums: Mapping[str, str], today: date) -> list[str]:
+    """Return the trusts whose last census is out of date, given the checksum of each one's settings."""
+    return list(await connection.scalars(text(_build_due_query(checksums)), {"today": today}))
+
+
+def _build_due_query(checksums: Mapping[str, str]) -> str:
+    # VPDs and checksums are validated, so they are safe as literals.
+    vpds, values = ",".join(checksums), ",".join(checksums.values())
+    return f"""
+SELECT w.vpd FROM competency.requirement_watch w
+JOIN unnest(CAST('{{{vpds}}}' AS text[]), CAST('{{{values}}}' AS text[])) AS t(vpd, checksum) USING (vpd)
+WHERE w.inputs IS DISTINCT FROM concat({DATA_VERSION}, t.checksum, to_char(CAST(:today AS date), '/YYYY-MM-DD'))
+"""
+
+
 _RECORD_FULL_FILES: Final = build_bulk_insert(FULL_FILES, ("vpd", "file_no", "file"), on_conflict="ignore")
 _RECORD_DAYS: Final = build_bulk_insert(
     REQUIREMENT_WATCH, ("vpd", "feed_day"), on_conflict="update", update_if="held.feed_day < excluded.feed_day"
@@ -116,3 +141,14 @@ SELECT w.*, {DATA_VERSION} AS data_version, ({IS_LOADING}) AS is_loading,
     {has_trust_rows(REQUIREMENT_FINDINGS.fullname)} AS has_findings
 FROM competency.requirement_watch w WHERE w.vpd = :vpd
 """)
+
+_FILES: Final = text("""
+SELECT file_no, file, NULL AS is_in_force FROM competency.full_files WHERE vpd = :vpd
+UNION ALL
+SELECT f.file_no, f.file, bool_or(coalesce(f.data ->> 'date_to' >= :day, true)
+    AND (d.vpd IS NULL OR (d.file_no, d.line) < (f.file_no, f.line)))
+FROM competency.facts f LEFT JOIN competency.deletions d USING (vpd, entity, key)
+WHERE f.vpd = :vpd AND f.entity = 'competency_element' AND f.data ->> 'competency_type' = 'REQUIREMENT'
+GROUP BY f.file_no, f.file ORDER BY file_no
+""")
+"""The full files, and the files with requirements. A fact has the last file that had it, even unchanged."""

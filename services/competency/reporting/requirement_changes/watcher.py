@@ -4,7 +4,6 @@ import asyncio
 from datetime import date
 
 import msgspec
-from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.reporting.compliance.loading import build_requirements, load_started
@@ -30,25 +29,17 @@ class RequirementWatcher:
 
     def get_condition(self) -> str:
         """Return the SQL condition under which ``run`` has something to do."""
-        return f"EXISTS ({self._build_due_query()})"
+        return store.build_due_condition(self._checksums)
 
     async def run(self) -> int:
         """Check the first trust that is due and not loading a file. Return 1 if there was one."""
         today = self._work.clock.today()
         async with self._work.reading() as connection:
-            due = list(await connection.scalars(text(self._build_due_query()), {"today": today}))
+            due = await store.list_due(connection, self._checksums, today)
         for vpd in due:
             if await self._check(self._trusts[vpd], today):
                 return 1
         return 0
-
-    def _build_due_query(self) -> str:
-        vpds, checksums = ",".join(self._checksums), ",".join(self._checksums.values())
-        return f"""
-SELECT w.vpd FROM competency.requirement_watch w
-JOIN unnest(CAST('{{{vpds}}}' AS text[]), CAST('{{{checksums}}}' AS text[])) AS t(vpd, checksum) USING (vpd)
-WHERE w.inputs IS DISTINCT FROM concat({store.DATA_VERSION}, t.checksum, to_char(CAST(:today AS date), '/YYYY-MM-DD'))
-"""  # noqa: S608 - validated VPDs and checksums
 
     async def _check(self, trust: TrustConfig, today: date) -> bool:
         vpd = trust.vpd

@@ -3,8 +3,9 @@
 import asyncio
 from datetime import date, datetime
 
-from services.competency.reporting.compliance.loading import build_requirements, load_holdings, load_individuals
+from services.competency.reporting.compliance.loading import build_requirements
 from services.competency.reporting.compliance.requirement_versions import load_version
+from services.competency.reporting.compliance.store.individuals import load_holdings, load_individuals
 from services.competency.reporting.requirement_changes import store as watch
 from services.competency.reporting.requirement_editing.checks import (
     count_esr_requirements,

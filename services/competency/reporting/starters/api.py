@@ -5,7 +5,8 @@ from datetime import date
 from fastapi import APIRouter
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.competency.reporting.compliance import loading
+from services.competency.reporting.compliance.loading import load_requirements
+from services.competency.reporting.compliance.store.individuals import load_individuals
 from services.competency.reporting.requirements.post_gaps import find_post_gaps
 from services.competency.reporting.starters import views
 from services.competency.reporting.starters.loading import assess_starts, load_starts
@@ -32,7 +33,7 @@ async def _build_report(
 ) -> contract.StartersReport:
     starts, undated = await load_starts(connection, vpd, request.other_starts, request.first, request.last, today)
     person_ids = [key for start in (*starts, *undated) for key in start.person.person_ids]
-    requirements = await loading.load_requirements(connection, vpd, config, today, person_ids)
+    requirements = await load_requirements(connection, vpd, config, today, person_ids)
     if request.within:
         tree, roots = requirements.organisations, set(request.within)
         starts = [start for start in starts if tree.is_within(start.person.organisation_ids, roots)]
@@ -43,7 +44,7 @@ async def _build_report(
     counted, apart = assessments[: len(starts)], assessments[len(starts) :]
     ordered = views.sort_by_attention(counted, request.accounts) if request.attention_first else counted
     listed = ordered[request.offset : request.offset + request.limit]
-    everyone = await loading.load_individuals(connection, vpd, details=request.reveal)
+    everyone = await load_individuals(connection, vpd, details=request.reveal)
     managers = None
     if request.reveal:
         managers = {key: person for person in everyone for key in person.person_ids}

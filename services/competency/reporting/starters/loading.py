@@ -2,18 +2,16 @@
 
 from collections.abc import Sequence
 from datetime import date
-from typing import Final
 
-import msgspec
-from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.competency.reporting.compliance import loading
+from services.competency.reporting.compliance.store.individuals import load_holdings, load_individuals
 from services.competency.reporting.requirements.requirements import Requirements
 from services.competency.reporting.requirements.staff import Individual
 from services.competency.reporting.starters import views
 from services.competency.reporting.starters.assessment import Assessment, StarterAssessor
 from services.competency.reporting.starters.selection import Start, select_starts
+from services.competency.reporting.starters.store import list_candidates, load_decisions
 from services.competency.reporting.statistics.figures import StarterGroup
 from services.competency.training.store import mapping_versions as versions
 from services.competency.training.store import people as store
@@ -23,25 +21,14 @@ from shared.config import BridgeConfig
 from shared.contracts.reporting import starters as contract
 from shared.db.facts import FactStore
 
-_CANDIDATES: Final = text("""
-SELECT person_id FROM competency.staff WHERE vpd = :vpd AND (state = 'applicant' OR starts_on BETWEEN :first AND :last)
-""")
-
-# One value for each person, because a year's starters have tens of thousands of decisions.
-_DECISIONS: Final = text("""
-SELECT person_id, '[' || string_agg(CAST(decision AS text), ',') || ']' FROM competency.decisions
-WHERE vpd = :vpd AND person_id = ANY(CAST(:people AS text[])) AND verdict <> 'removed' GROUP BY person_id
-""")
-_DECODER: Final = msgspec.json.Decoder(list[Decision])
-
 
 async def load_starts(
     connection: AsyncConnection, vpd: str, others: Sequence[contract.OtherStart], first: date, last: date, today: date
 ) -> tuple[list[Start], list[Start]]:
     """Return a period's starts, and the applicants without a usable start date."""
-    keys = set(await connection.scalars(_CANDIDATES, {"vpd": vpd, "first": first, "last": last}))
+    keys = await list_candidates(connection, vpd, first, last)
     keys.update(key for other in others for key in (other.person_id, other.same_as))
-    return select_starts(await loading.load_individuals(connection, vpd, keys), others, first, last, today)
+    return select_starts(await load_individuals(connection, vpd, keys), others, first, last, today)
 
 
 async def count_starters(
@@ -68,7 +55,7 @@ async def assess_starts(
 ) -> list[Assessment]:
     """Load the starters' training, and compare it with what they need."""
     assessor = StarterAssessor(requirements, today)
-    holdings = await loading.load_holdings(connection, vpd, {start.person.human for start in starts})
+    holdings = await load_holdings(connection, vpd, {start.person.human for start in starts})
     keys = sorted({key for start in starts for key in start.person.person_ids})
     decisions = await load_decisions(connection, vpd, keys)
     parked = [
@@ -87,12 +74,6 @@ async def assess_starts(
         )
         for start in starts
     ]
-
-
-async def load_decisions(connection: AsyncConnection, vpd: str, person_ids: Sequence[str]) -> dict[str, list[Decision]]:
-    """Return the decisions of those of these people who have any, without removed ones."""
-    rows = await connection.execute(_DECISIONS, {"vpd": vpd, "people": person_ids})
-    return {person_id: _DECODER.decode(encoded) for person_id, encoded in rows.all()}
 
 
 async def _forecast(

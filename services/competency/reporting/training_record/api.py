@@ -7,7 +7,8 @@ import msgspec
 from fastapi import APIRouter
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.competency.reporting.compliance.loading import load_holdings, load_individuals, load_requirements
+from services.competency.reporting.compliance.loading import load_requirements
+from services.competency.reporting.compliance.store.individuals import load_holdings, load_individuals
 from services.competency.reporting.requirements.staff import Individual
 from services.competency.reporting.statistics.notes import describe_source
 from services.competency.reporting.training_record.rows import RecordInputs, build_rows

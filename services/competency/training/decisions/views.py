@@ -2,10 +2,9 @@
 
 from typing import Any
 
-from sqlalchemy import func, select
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.competency.schema import DECISIONS
+from services.competency.training.decisions.store import count_warnings, load_warnings, load_with_answers
 from services.competency.training.store import people as store
 from shared.contracts.training.competency import TrainingDecision
 from shared.contracts.training.mappings import CompetenceDefinition, RenewalWarning, RenewalWarnings
@@ -31,10 +30,7 @@ async def list_definitions(connection: AsyncConnection, vpd: str) -> list[Compet
 
 async def list_decisions(connection: AsyncConnection, vpd: str, person_id: str) -> list[TrainingDecision]:
     """Return the decisions on a person's training with their reasons, newest first."""
-    query = select(DECISIONS.c.decision, DECISIONS.c.answer).where(
-        DECISIONS.c.vpd == vpd, DECISIONS.c.person_id == person_id, DECISIONS.c.verdict != "requirement"
-    )
-    rows = await connection.execute(query.order_by(DECISIONS.c.decision["achieved_on"].astext.desc(), DECISIONS.c.key))
+    rows = await load_with_answers(connection, vpd, person_id)
     return [
         TrainingDecision(**_summarise(row.decision), **({"esr_said": row.answer} if row.answer else {})) for row in rows
     ]
@@ -42,19 +38,10 @@ async def list_decisions(connection: AsyncConnection, vpd: str, person_id: str) 
 
 async def list_warnings(connection: AsyncConnection, vpd: str, limit: int) -> RenewalWarnings:
     """Return counts and examples of dates that differ between ESR and the LMS, and of unwanted LMS behaviour."""
-    warned = DECISIONS.c.decision["warnings"]
-    condition = (DECISIONS.c.vpd == vpd) & (DECISIONS.c.verdict != "removed")
-    query = select(func.jsonb_array_elements_text(warned).label("said"), DECISIONS.c.person_id, DECISIONS.c.decision)
-    subquery = query.where(condition).subquery()
-    code = func.split_part(subquery.c.said, " ", 1)
-    counts = await connection.execute(select(code.label("code"), func.count().label("number")).group_by(code))
-    rows = await connection.execute(select(subquery).order_by(subquery.c.said, subquery.c.person_id).limit(limit))
-    return RenewalWarnings(
-        codes={row.code: row.number for row in sorted(counts, key=lambda row: row.code)},
-        warnings=[
-            RenewalWarning(person_id=row.person_id, **_summarise(row.decision), warning=row.said) for row in rows
-        ],
-    )
+    codes = await count_warnings(connection, vpd)
+    rows = await load_warnings(connection, vpd, limit)
+    warnings = [RenewalWarning(person_id=row.person_id, **_summarise(row.decision), warning=row.said) for row in rows]
+    return RenewalWarnings(codes=codes, warnings=warnings)
 
 
 def _summarise(decision: dict[str, Any]) -> dict[str, Any]:

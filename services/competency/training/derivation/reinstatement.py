@@ -5,15 +5,13 @@ The LMS cannot be relied on to report it again: it may take no writes, or have b
 
 from collections.abc import Sequence
 from datetime import date
-from typing import Final
 
-from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.training.store import people as store
 from services.competency.training.store.people import PersonKey
 from services.competency.training.translation.decision import Decision
-from services.competency.training.translation.lms_records import REJECTED, find_removal_facts
+from services.competency.training.translation.lms_records import find_removal_facts
 from shared.db.facts import FactStore
 from shared.events import WithdrawalRejected
 from shared.facts import Version
@@ -40,9 +38,7 @@ async def reject_removals(
     for source, decision in rejected:
         day = (decision.certification, date.fromisoformat(decision.achieved_on))
         marked |= {fact.identity: fact.version for fact in find_removal_facts(facts[source], day)}
-    for (vpd, entity, key, fact_slice), version in sorted(marked.items()):
-        params = {"vpd": vpd, "entity": entity, "key": key, "slice": fact_slice}
-        await connection.execute(_MARK, params | {"file_no": version.file_no, "line": version.line})
+    await store.reject_facts(connection, marked)
     return people
 
 
@@ -50,9 +46,3 @@ def _find_source(person: PersonKey, decision: Decision) -> PersonKey:
     """Return the record whose account had the completion. Another trust's record is for its own operators to decide."""
     vpd, _, person_id = decision.provenance.shared_from.partition("-")
     return (vpd, person_id) if vpd == person[0] else person
-
-
-_MARK: Final = text(
-    f"UPDATE competency.facts SET data = data || jsonb_build_object('{REJECTED}', 'yes') "  # noqa: S608 - a constant
-    "WHERE (vpd, entity, key, slice, file_no, line) = (:vpd, :entity, :key, :slice, :file_no, :line)"
-)

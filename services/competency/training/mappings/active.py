@@ -2,12 +2,11 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Final
 
 import msgspec
-from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.competency.training.mappings.store import load_active_rows
 from services.competency.training.mappings.validation import (
     MappingFinding,
     check_names,
@@ -18,9 +17,6 @@ from services.competency.training.translation.catalogue import Catalogue, Defini
 from services.competency.versioning.store import BRIDGE_YAML
 from shared.config.mappings import MappingCode, MappingRow, MappingSet, mappings_from_json
 from shared.events import ListedCertification
-
-CONFIRM_ACTION: Final = "confirm"
-"""The entry in the history for a version whose differing subjects, levels or topics someone has confirmed."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,7 +40,7 @@ class ActiveMappings:
 async def load_active(connection: AsyncConnection, vpds: Sequence[str]) -> list[ActiveMappings]:
     """Load these trusts' active mappings with one query."""
     loaded = []
-    for row in await connection.execute(_ACTIVE, {"vpd": vpds}):
+    for row in await load_active_rows(connection, vpds):
         definitions = msgspec.convert(row.definitions or {}, dict[str, Definition])
         certifications = msgspec.convert(row.certifications or [], list[ListedCertification])
         listed = {certification.idnumber: certification for certification in certifications}
@@ -64,22 +60,3 @@ async def count_settings_faults(connection: AsyncConnection, active: ActiveMappi
 
     edited = await store.load_catalogue(connection, active.vpd, configured)
     return len(find_obstacles(edited, active.catalogue.mapping_set))
-
-
-_ACTIVE: Final = text(f"""
-SELECT s.vpd, s.version, active.content, confirmed.mappings AS confirmed, l.certifications,
-    (SELECT jsonb_object_agg(f.key, f.data) FROM competency.facts f
-        WHERE (f.vpd, f.owner, f.entity) = (s.vpd, '', 'competence')
-        AND (f.key = ANY(mapped.names) OR f.data ->> 'competence_name' = ANY(mapped.names))) AS definitions
-FROM competency.mapping_state s
-LEFT JOIN competency.mapping_versions v ON (v.vpd, v.version) = (s.vpd, s.version)
-LEFT JOIN competency.listings l ON l.vpd = s.vpd
-CROSS JOIN LATERAL (SELECT COALESCE(v.content, s.configured) AS content) active
-CROSS JOIN LATERAL (SELECT COALESCE(jsonb_agg(DISTINCT m), '[]') AS mappings
-    FROM competency.mapping_actions a JOIN competency.mapping_versions c USING (vpd, version),
-        jsonb_array_elements(c.content -> 'mappings') m
-    WHERE a.vpd = s.vpd AND a.action = '{CONFIRM_ACTION}') confirmed
-CROSS JOIN LATERAL (SELECT array_agg(COALESCE(m ->> 'competence_id', m ->> 'competence')) AS names
-    FROM jsonb_array_elements(active.content -> 'mappings' || confirmed.mappings) m) mapped
-WHERE s.vpd = ANY(CAST(:vpd AS text[])) AND active.content IS NOT NULL
-""")  # noqa: S608 - made of constants

@@ -6,12 +6,10 @@ from collections.abc import Collection
 from typing import TYPE_CHECKING, Final
 
 import msgspec
-from sqlalchemy import select
 
-from services.competency.schema import MAPPING_VERSIONS
 from services.competency.training.derivation.deriver import DecisionDeriver
 from services.competency.training.mappings import questions
-from services.competency.training.mappings.active import CONFIRM_ACTION
+from services.competency.training.mappings.store import CONFIRM_ACTION, load_questions, was_discarded
 from services.competency.training.mappings.successors import propose_successors
 from services.competency.training.mappings.validation import check_names, find_obstacles, validate_mappings
 from services.competency.training.store import mapping_versions as versions
@@ -136,7 +134,7 @@ class MappingCommands(VersionCommands[MappingSet]):
 
         async with self._work.unit() as uow:
             await self.versions.lock_exclusive(uow.connection, vpd)
-            asked = {question.number: question for question in await questions.load_questions(uow.connection, vpd)}
+            asked = {question.number: question for question in await load_questions(uow.connection, vpd)}
             if number not in asked:
                 raise DecisionError(f"question {number} is not open. Look at the mappings again for those that are")
             recall = None
@@ -181,7 +179,7 @@ class MappingCommands(VersionCommands[MappingSet]):
             if not why:
                 return 0
             status = await self.versions.lock_exclusive(uow.connection, vpd)
-            if await self.versions.get_draft(uow.connection, vpd) or await _was_discarded(uow, vpd, mappings):
+            if await self.versions.get_draft(uow.connection, vpd) or await was_discarded(uow.connection, vpd, mappings):
                 return 0
             return await self._write_draft(uow, vpd, status, mappings, SYSTEM_ACTOR, why)
 
@@ -193,7 +191,7 @@ class MappingCommands(VersionCommands[MappingSet]):
         return await self._deriver.load_catalogue(uow, vpd, await self._load(uow, vpd, status.version))
 
     async def _list_questions(self, uow: UnitOfWork, vpd: str) -> list[MappingQuestion]:
-        asked = await questions.load_questions(uow.connection, vpd)
+        asked = await load_questions(uow.connection, vpd)
         if not asked:
             return []
         active = await self._load_active_catalogue(uow, vpd)
@@ -252,9 +250,3 @@ class MappingCommands(VersionCommands[MappingSet]):
             await questions.update_questions(uow.connection, vpd, before, catalogue, self._work.clock.now())
         names = competence_names(rows, catalogue)
         return await queue.enqueue(uow.connection, vpd, names, sorted({row.certification for row in rows}))
-
-
-async def _was_discarded(uow: UnitOfWork, vpd: str, mappings: MappingSet) -> bool:
-    condition = (MAPPING_VERSIONS.c.vpd == vpd) & (MAPPING_VERSIONS.c.state == "discarded")
-    contents = await uow.connection.scalars(select(MAPPING_VERSIONS.c.content).where(condition))
-    return mappings_to_json(mappings) in list(contents)

@@ -6,47 +6,24 @@ each answer was about. Whoever changes a question holds the exclusive lock on th
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
+from collections.abc import Sequence
 from datetime import date, datetime
 from typing import TYPE_CHECKING, Final
 
-from sqlalchemy import select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.competency.schema import MAPPING_VERSIONS
-from services.competency.training.mappings.replaced import CopiedTraining, ReplacedMapping, list_replaced
+from services.competency.training.mappings.replaced import ReplacedMapping, list_replaced
+from services.competency.training.mappings.store import UNANSWERED, Question, load_copied, load_questions
 from services.competency.training.recalls.selection import Criteria
 from services.competency.training.translation.catalogue import Catalogue
 from services.competency.versioning.commands import SYSTEM_ACTOR
 from services.competency.versioning.store import MAPPINGS
-from shared.config.mappings import MappingSet, mappings_from_json, mappings_to_json
+from shared.config.mappings import MappingSet, mappings_to_json
 
 if TYPE_CHECKING:
     from shared.contracts.training.mappings import MappingQuestion
 
-UNANSWERED: Final = "replaced"
-"""The state of an open question. It becomes the answer, or ``_LAPSED``."""
 _LAPSED: Final = "lapsed"
-
-
-@dataclass(frozen=True, slots=True)
-class Question:
-    """An open question."""
-
-    number: int
-    mapping: ReplacedMapping
-    at: datetime
-
-
-async def load_questions(connection: AsyncConnection, vpd: str) -> list[Question]:
-    """Return the open questions, oldest first."""
-    columns = MAPPING_VERSIONS.c
-    query = select(MAPPING_VERSIONS).where(columns.vpd == vpd, columns.state == UNANSWERED).order_by(columns.version)
-    return [
-        Question(row.version, ReplacedMapping(mappings_from_json(row.content, stored=True).mappings), row.at)
-        for row in await connection.execute(query)
-    ]
 
 
 async def update_questions(
@@ -55,7 +32,7 @@ async def update_questions(
     """Ask about the training that a change has left behind, and drop the questions whose mapping is back."""
     replaced = list_replaced(Catalogue(active.definitions, before), active)
     questions = await load_questions(connection, vpd)
-    copied = await _load_copied(connection, vpd, [*replaced, *(question.mapping for question in questions)])
+    copied = await load_copied(connection, vpd, [*replaced, *(question.mapping for question in questions)])
     to_ask = {mapping.key: mapping for mapping in replaced if mapping.list_left_behind(copied, active)}
     for question in questions:
         key = question.mapping.key
@@ -76,7 +53,7 @@ async def describe_questions(
     """Return the questions with the numbers of records that they concern."""
     from shared.contracts.training.mappings import MappingQuestion  # noqa: PLC0415
 
-    copied = await _load_copied(connection, vpd, [question.mapping for question in questions])
+    copied = await load_copied(connection, vpd, [question.mapping for question in questions])
     described = []
     for question in questions:
         row = question.mapping.rows[0]
@@ -113,28 +90,3 @@ async def open_recall(
         return None
     selection = Selection(competence=competence_id, certification=certification)
     return await save_recall(connection, vpd, selection, entries, who=who, why=why, at=at)
-
-
-async def _load_copied(
-    connection: AsyncConnection, vpd: str, mappings: Iterable[ReplacedMapping]
-) -> list[CopiedTraining]:
-    certifications = sorted({mapping.key.certification for mapping in mappings})
-    if not certifications:
-        return []
-    rows = await connection.execute(_COPIED, {"vpd": vpd, "certifications": certifications})
-    return [CopiedTraining(**row) for row in rows.mappings()]
-
-
-# A decision that was stored without provenance shows its copy only by its verdict.
-_COPIED: Final = text("""
-SELECT d.source, c.competence_id, c.certification, CAST(c.day AS date), count(*) AS records
-FROM competency.decisions d CROSS JOIN LATERAL (
-    SELECT d.decision ->> 'certification', d.decision ->> 'achieved_on', d.decision ->> 'competence_id'
-    WHERE d.verdict IN ('to_esr', 'certification')
-    UNION
-    SELECT copy ->> 0, copy ->> 1, copy ->> 2 FROM jsonb_array_elements(d.decision #> '{provenance,copies}') copy
-    WHERE NOT COALESCE(d.decision #> '{provenance,retired}', '[]')
-        @> jsonb_build_array(jsonb_build_object('certification', copy -> 0, 'completed_on', copy -> 1))
-) c(certification, day, competence_id)
-WHERE d.vpd = :vpd AND c.certification = ANY(CAST(:certifications AS text[])) GROUP BY 1, 2, 3, 4
-""")

@@ -14,12 +14,14 @@ from services.competency.training.store.esr_confirmations import LAST_SENT_FIRST
 from services.competency.training.store.lms_certifications import index_by_idnumber
 from services.competency.training.translation.domain import Catalogue, Decision, Definition, PersonState
 from services.competency.training.translation.holdings import Holding
+from services.competency.training.translation.lms_records import REJECTED
 from services.competency.training.translation.recall_marks import NO_MARKS, RecallMark, RecallMarks
 from services.competency.training.translation.shared_training import NO_LINKS, PersonLinks
 from shared.config.mappings import MappingSet
 from shared.contracts.completions.confirmation_codes.remedies import get_remedy
 from shared.db.bulk import build_bulk_insert, build_unnest, execute_bulk
 from shared.events import Person, PersonEvent
+from shared.facts import Version
 from shared.records import Batch
 
 __all__ = ["DECISIONS", "FACTS", "METADATA", "PEOPLE", "SCHEMA", "PersonKey", "StoredDecision"]
@@ -229,6 +231,13 @@ async def replace_holdings(connection: AsyncConnection, holdings: Mapping[Person
     await connection.execute(_REPLACE_HOLDINGS, params)
 
 
+async def reject_facts(connection: AsyncConnection, versions: Mapping[tuple[str, str, str, str], Version]) -> None:
+    """Note that an operator has rejected these facts, given by identity, unless a newer version has replaced them."""
+    for (vpd, entity, key, fact_slice), version in sorted(versions.items()):
+        params = {"vpd": vpd, "entity": entity, "key": key, "slice": fact_slice}
+        await connection.execute(_REJECT_FACT, params | {"file_no": version.file_no, "line": version.line})
+
+
 _KEYS: Final = "unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[])) AS t(vpd, person_id)"
 
 _CREATE: Final = text(
@@ -374,3 +383,8 @@ ON CONFLICT (vpd, person_id, competence_id, achieved_on) DO UPDATE SET expires_o
 WHERE held.expires_on IS DISTINCT FROM excluded.expires_on
 """)
 """Deletes by ``ctid``, which is stable while the person is locked. A join could scan the whole table."""
+
+_REJECT_FACT: Final = text(
+    f"UPDATE competency.facts SET data = data || jsonb_build_object('{REJECTED}', 'yes') "
+    "WHERE (vpd, entity, key, slice, file_no, line) = (:vpd, :entity, :key, :slice, :file_no, :line)"
+)

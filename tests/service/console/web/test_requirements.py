@@ -7,7 +7,8 @@ from datetime import date, datetime
 
 import pytest
 
-from services.competency.reporting.compliance.loading import load_individuals, load_requirements
+from services.competency.reporting.compliance.loading import load_requirements
+from services.competency.reporting.compliance.store.individuals import load_individuals
 from shared.config import BridgeConfig
 from shared.errors import DecisionError
 from tests.service.competency.compliance_rig import DAY, FIRE, LIFTING, NAMES, VPD

@@ -2,10 +2,10 @@
 
 from collections.abc import Sequence
 from datetime import date, datetime, timedelta
-from typing import Final, Literal
+from typing import Any, Final, Literal
 
 import msgspec
-from sqlalchemy import delete, func, select, update
+from sqlalchemy import Row, delete, func, select, text, update
 from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
@@ -13,6 +13,7 @@ from services.competency.schema import MONTH_ENDS, MONTH_ENTRIES, MONTH_PEOPLE, 
 from shared.common.clock import find_month_end
 from shared.common.json_types import Json
 from shared.config import TrustConfig
+from shared.db.conditions import has_rows
 from shared.events.month_ends import MonthOrganisation
 
 _MONTH: Final = OPEN_MONTHS.c
@@ -162,8 +163,28 @@ async def recount_since(connection: AsyncConnection, vpd: str, first: date, toda
         await save_order(connection, vpd, day, Order("compare", today))
 
 
-COPY_MAPPINGS: Final = """
+async def copy_mappings_and_list_due(
+    connection: AsyncConnection, vpds: Sequence[str], today: date
+) -> Sequence[Row[Any]]:
+    """Update the current months' mappings, and return the ``vpd`` and ``day`` of the ended months to work on."""
+    return (await connection.execute(_COPY_MAPPINGS_AND_LIST_ENDED, {"vpds": vpds, "today": today})).all()
+
+
+HAS_ENDED: Final = has_rows("competency.open_months", "day < :today")
+
+
+_COPY_MAPPINGS: Final = """
 UPDATE competency.open_months m SET mappings = s.configured FROM competency.mapping_state s
 WHERE m.vpd = s.vpd AND m.day >= :today AND m.mappings IS DISTINCT FROM s.configured
 """
 """Gives the current months the accepted mappings of ``bridge.yaml``, which has no history of its own."""
+
+# Months for which files may be waiting come first. A trust's recounts take turns, because each holds all its staff.
+_COPY_MAPPINGS_AND_LIST_ENDED: Final = text(f"""
+WITH copied AS ({_COPY_MAPPINGS})
+SELECT vpd, day FROM (
+    SELECT vpd, day, is_cut_off, "order" IS NULL AS is_automatic,
+        row_number() OVER (PARTITION BY vpd, "order" IS NULL ORDER BY day DESC) AS turn
+    FROM competency.open_months WHERE vpd = ANY(CAST(:vpds AS text[])) AND day < :today
+) months WHERE is_automatic OR turn = 1 ORDER BY is_cut_off, day, vpd
+""")

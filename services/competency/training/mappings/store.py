@@ -1,0 +1,129 @@
+"""Queries for the active mappings, the questions about replaced ones, and the list of mapped certifications."""
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any, Final, NamedTuple
+
+from sqlalchemy import Row, select, text
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.competency.schema import MAPPING_STATE, MAPPING_VERSIONS
+from services.competency.training.mappings.replaced import CopiedTraining, ReplacedMapping
+from shared.config.mappings import MappingSet, mappings_from_json, mappings_to_json
+from shared.db.conditions import has_rows
+
+CONFIRM_ACTION: Final = "confirm"
+"""The entry in the history for a version whose differing subjects, levels or topics someone has confirmed."""
+
+UNANSWERED: Final = "replaced"
+"""The state of an open question. It becomes the answer, or lapses."""
+
+
+@dataclass(frozen=True, slots=True)
+class Question:
+    """An open question."""
+
+    number: int
+    mapping: ReplacedMapping
+    at: datetime
+
+
+async def load_questions(connection: AsyncConnection, vpd: str) -> list[Question]:
+    """Return the open questions, oldest first."""
+    columns = MAPPING_VERSIONS.c
+    query = select(MAPPING_VERSIONS).where(columns.vpd == vpd, columns.state == UNANSWERED).order_by(columns.version)
+    return [
+        Question(row.version, ReplacedMapping(mappings_from_json(row.content, stored=True).mappings), row.at)
+        for row in await connection.execute(query)
+    ]
+
+
+async def load_copied(
+    connection: AsyncConnection, vpd: str, mappings: Iterable[ReplacedMapping]
+) -> list[CopiedTraining]:
+    """Return the training that was copied to or from these mappings' certifications."""
+    certifications = sorted({mapping.key.certification for mapping in mappings})
+    if not certifications:
+        return []
+    rows = await connection.execute(_COPIED, {"vpd": vpd, "certifications": certifications})
+    return [CopiedTraining(**row) for row in rows.mappings()]
+
+
+async def load_active_rows(connection: AsyncConnection, vpds: Sequence[str]) -> Sequence[Row[Any]]:
+    """Return each trust's active and confirmed mappings, with their definitions and the LMS's certifications."""
+    return (await connection.execute(_ACTIVE, {"vpd": vpds})).all()
+
+
+async def was_discarded(connection: AsyncConnection, vpd: str, mappings: MappingSet) -> bool:
+    """Return whether someone has discarded a draft with exactly these mappings."""
+    condition = (MAPPING_VERSIONS.c.vpd == vpd) & (MAPPING_VERSIONS.c.state == "discarded")
+    contents = await connection.scalars(select(MAPPING_VERSIONS.c.content).where(condition))
+    return mappings_to_json(mappings) in list(contents)
+
+
+class MappedList(NamedTuple):
+    """A numbered list of a trust's mapped certifications."""
+
+    vpd: str
+    certifications: Sequence[str]
+    number: int
+
+
+async def update_mapped_lists(connection: AsyncConnection) -> list[MappedList]:
+    """Store and return the lists that the active mappings have changed."""
+    return [MappedList(*row) for row in await connection.execute(_SAVE_CHANGES)]
+
+
+async def load_mapped_list(connection: AsyncConnection, vpd: str) -> MappedList | None:
+    """Return a trust's last list, if it has had one."""
+    query = select(MAPPING_STATE).where(MAPPING_STATE.c.vpd == vpd, MAPPING_STATE.c.mapped_number > 0)
+    row = (await connection.execute(query)).first()
+    return MappedList(vpd, row.mapped, row.mapped_number) if row else None
+
+
+# A decision that was stored without provenance shows its copy only by its verdict.
+_COPIED: Final = text("""
+SELECT d.source, c.competence_id, c.certification, CAST(c.day AS date), count(*) AS records
+FROM competency.decisions d CROSS JOIN LATERAL (
+    SELECT d.decision ->> 'certification', d.decision ->> 'achieved_on', d.decision ->> 'competence_id'
+    WHERE d.verdict IN ('to_esr', 'certification')
+    UNION
+    SELECT copy ->> 0, copy ->> 1, copy ->> 2 FROM jsonb_array_elements(d.decision #> '{provenance,copies}') copy
+    WHERE NOT COALESCE(d.decision #> '{provenance,retired}', '[]')
+        @> jsonb_build_array(jsonb_build_object('certification', copy -> 0, 'completed_on', copy -> 1))
+) c(certification, day, competence_id)
+WHERE d.vpd = :vpd AND c.certification = ANY(CAST(:certifications AS text[])) GROUP BY 1, 2, 3, 4
+""")
+
+_ACTIVE: Final = text(f"""
+SELECT s.vpd, s.version, active.content, confirmed.mappings AS confirmed, l.certifications,
+    (SELECT jsonb_object_agg(f.key, f.data) FROM competency.facts f
+        WHERE (f.vpd, f.owner, f.entity) = (s.vpd, '', 'competence')
+        AND (f.key = ANY(mapped.names) OR f.data ->> 'competence_name' = ANY(mapped.names))) AS definitions
+FROM competency.mapping_state s
+LEFT JOIN competency.mapping_versions v ON (v.vpd, v.version) = (s.vpd, s.version)
+LEFT JOIN competency.listings l ON l.vpd = s.vpd
+CROSS JOIN LATERAL (SELECT COALESCE(v.content, s.configured) AS content) active
+CROSS JOIN LATERAL (SELECT COALESCE(jsonb_agg(DISTINCT m), '[]') AS mappings
+    FROM competency.mapping_actions a JOIN competency.mapping_versions c USING (vpd, version),
+        jsonb_array_elements(c.content -> 'mappings') m
+    WHERE a.vpd = s.vpd AND a.action = '{CONFIRM_ACTION}') confirmed
+CROSS JOIN LATERAL (SELECT array_agg(COALESCE(m ->> 'competence_id', m ->> 'competence')) AS names
+    FROM jsonb_array_elements(active.content -> 'mappings' || confirmed.mappings) m) mapped
+WHERE s.vpd = ANY(CAST(:vpd AS text[])) AND active.content IS NOT NULL
+""")
+
+_MAPPED: Final = """jsonb_path_query_array(COALESCE(
+    (SELECT v.content FROM competency.mapping_versions v WHERE (v.vpd, v.version) = (s.vpd, s.version)), s.configured
+), '$.mappings[*].certification')"""
+
+HAS_NEWLY_MAPPED: Final = has_rows("competency.mapping_state s", f"s.mapped <> {_MAPPED}")
+
+# A trust whose mappings are in use is left for the next run.
+_SAVE_CHANGES: Final = text(f"""
+UPDATE competency.mapping_state s SET mapped = {_MAPPED}, mapped_number = mapped_number + 1
+WHERE s.mapped <> {_MAPPED}
+AND vpd IN (SELECT vpd FROM competency.mapping_state s WHERE s.mapped <> {_MAPPED} FOR UPDATE SKIP LOCKED)
+RETURNING vpd, mapped, mapped_number
+""")
