@@ -10,7 +10,6 @@ import msgspec
 
 from shared.errors import LmsUnavailableError
 from shared.lms.assignment_port import OwnAssignment, RemovalEffect
-from shared.lms.products.totara.graphql.index import read_user
 from shared.lms.products.totara.plugin_client import (
     ASSIGNMENTS_PROTOCOL_VERSION,
     CORRECTIONS_PROTOCOL_VERSION,
@@ -22,6 +21,7 @@ from shared.lms.products.totara.plugin_client import (
     fetch_protocol_version,
     require_protocol,
 )
+from shared.lms.products.totara.users import read_user
 from shared.lms.writer_port import Candidate, LostBooking, ObservedTraining
 
 _RECORDS_DECODER: Final = msgspec.json.Decoder(

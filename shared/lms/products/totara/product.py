@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Final
 
 from shared.common.config_types.connections import Connection
 from shared.lms.product import Capability, Driver, Feed, FeedContent, Product, ReadLock
-from shared.lms.products.totara.settings import TotaraSiteSettings
+from shared.lms.products.totara.settings import GRAPHQL_DRIVER, TotaraSiteSettings
 from shared.lms.settings import Routing
 
 if TYPE_CHECKING:
@@ -21,7 +21,7 @@ _PEOPLE: Final = Capability.ACCOUNTS | Capability.JOBS | Capability.VALIDATES_AC
 class GraphqlDriver(Driver[TotaraSiteSettings]):
     """Writes accounts and job assignments through the external API."""
 
-    name = "totara-graphql"
+    name = GRAPHQL_DRIVER
     capabilities = _PEOPLE | _HTTPS | Capability.KEEPS_AUTH
 
     async def create_writer(self, context: "WriterContext[TotaraSiteSettings]") -> "Channel":

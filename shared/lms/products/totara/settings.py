@@ -1,12 +1,14 @@
 """Totara's settings under ``lms`` in ``bridge.yaml``."""
 
 from pathlib import Path
-from typing import Literal
+from typing import Final, Literal
 
 from pydantic import Field
 
 from shared.common.config_types.connections import Connection
 from shared.lms.settings import Section, SiteSettings
+
+GRAPHQL_DRIVER: Final = "totara-graphql"
 
 
 class GraphqlSettings(Section):

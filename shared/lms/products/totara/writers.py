@@ -7,8 +7,7 @@ from shared.lms.products.totara.graphql.writer import TotaraGraphql, TotaraWitho
 from shared.lms.products.totara.health import ACCOUNT_CAPABILITIES, JOB_CAPABILITIES
 from shared.lms.products.totara.plugin_client import NAME, PluginClient, create_plugin_client
 from shared.lms.products.totara.plugin_writer import TotaraPlugin
-from shared.lms.products.totara.product import GraphqlDriver
-from shared.lms.products.totara.settings import TotaraSiteSettings
+from shared.lms.products.totara.settings import GRAPHQL_DRIVER, TotaraSiteSettings
 
 Context = WriterContext[TotaraSiteSettings]
 
@@ -26,8 +25,8 @@ def create_graphql_writer(context: Context, *, has_plugin: bool) -> TotaraGraphq
 
 def create_plugin_writer(context: Context) -> TotaraPlugin:
     """Create the plugin writer."""
-    capabilities: tuple[str, ...] = ACCOUNT_CAPABILITIES if context.routing.accounts == GraphqlDriver.name else ()
-    if context.syncs_jobs and context.routing.jobs == GraphqlDriver.name:
+    capabilities: tuple[str, ...] = ACCOUNT_CAPABILITIES if context.routing.accounts == GRAPHQL_DRIVER else ()
+    if context.syncs_jobs and context.routing.jobs == GRAPHQL_DRIVER:
         capabilities += JOB_CAPABILITIES
     client, settings = get_writer_client(context), context.settings
     return TotaraPlugin(

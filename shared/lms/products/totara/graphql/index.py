@@ -7,7 +7,6 @@ ids increase, new users are on the last page and known users stay on their page.
 import time
 from bisect import bisect_right
 from collections.abc import AsyncIterator, Callable, Collection, Mapping, Sequence
-from datetime import UTC, datetime
 from typing import Any, Final
 from zoneinfo import ZoneInfo
 
@@ -16,6 +15,7 @@ from shared.lms.products.totara.client import TotaraClient
 from shared.lms.products.totara.graphql.match import match_accounts
 from shared.lms.products.totara.health import VIEW_HIDDEN_FIELDS, VIEW_NAMES
 from shared.lms.products.totara.responses import TOO_COMPLEX, format_selection, has_missing_fields
+from shared.lms.products.totara.users import read_user
 from shared.lms.writer_port import AccountSearchCriteria, Candidate, ListingUnsupportedError
 
 PAGE_SIZE: Final = 100
@@ -176,22 +176,6 @@ class AccountCache:
             return extract_user_page(reply.data, reply.code)
 
 
-def read_user(user: Mapping[str, Any], custom: Sequence[Mapping[str, Any]] | None, zone: ZoneInfo) -> Candidate:
-    """Convert a user in an API response to a ``Candidate``."""
-    return Candidate(
-        lms_id=str(user["id"]),
-        idnumber=user["idnumber"] or "",
-        username=user["username"] or "",
-        first_name=user["firstname"] or "",
-        last_name=user["lastname"] or "",
-        email=user["email"] or "",
-        suspended=bool(user["suspended"]),
-        fields={item["shortname"]: parse_field_value(item["data"], item["data_type"], zone) for item in custom or ()},
-        auth=user.get("auth") or "",
-        middle_names=user["middlename"] or "",
-    )
-
-
 def list_missing_capabilities(user: Mapping[str, Any]) -> Sequence[str]:
     """Return the capabilities for lack of which Totara gave null for fields that every account has."""
     needed = (("firstname", VIEW_NAMES), ("suspended", VIEW_HIDDEN_FIELDS))
@@ -211,15 +195,3 @@ def extract_user_page(data: Mapping[str, Any] | None, code: str) -> Mapping[str,
             "Totara left out some user fields. Check that the site runs Totara 17 or later", "fields-missing"
         )
     return page
-
-
-def parse_field_value(data: str, kind: str, zone: ZoneInfo) -> str:
-    """Convert a stored profile field value to the form in which the bridge writes it.
-
-    Totara stores dates as Unix timestamps: noon UTC for a date, or local time for a datetime. The API returns ``kind``
-    in upper case.
-    """
-    kind = kind.lower()
-    if kind not in ("date", "datetime") or not data.lstrip("-").isdigit() or not int(data):
-        return data
-    return datetime.fromtimestamp(int(data), UTC if kind == "date" else zone).date().isoformat()

@@ -9,7 +9,6 @@ from zoneinfo import ZoneInfo
 from shared.errors import LmsMisconfiguredError
 from shared.lms.account_settings import LinkSettings
 from shared.lms.products.totara import plugin_listing
-from shared.lms.products.totara.graphql.index import read_user
 from shared.lms.products.totara.graphql.match import match_accounts
 from shared.lms.products.totara.plugin_client import (
     LINKS_PROTOCOL_VERSION,
@@ -17,6 +16,7 @@ from shared.lms.products.totara.plugin_client import (
     PluginClient,
     fetch_protocol_version,
 )
+from shared.lms.products.totara.users import read_user
 from shared.lms.writer_port import AccountSearchCriteria, Candidate
 
 MAX_PEOPLE_PER_CALL: Final = 100

@@ -10,7 +10,6 @@ from hypothesis import strategies as st
 
 from shared.errors import LmsUnavailableError
 from shared.lms.products.totara.graphql.accounts import failure_result
-from shared.lms.products.totara.graphql.index import parse_field_value
 from shared.lms.products.totara.responses import format_selection, has_missing_fields, read_reply
 from shared.lms.products.totara.rules import (
     is_iso_date,
@@ -23,6 +22,7 @@ from shared.lms.products.totara.rules import (
     validate_job,
     validate_text,
 )
+from shared.lms.products.totara.users import parse_field_value
 from shared.lms.writer_port import Account, HierarchyItem, JobAssignment, OperationResult, ProfileField
 
 ZOE = Account("999-1", "zoe", "Zoë", "O'Placeholder", "zoe@trust.example", "PERM")
