@@ -25,8 +25,8 @@ class OwnAssignment:
 
 
 @runtime_checkable
-class SupportsAssignmentRemoval(Protocol):
-    """A learning driver that can remove the bridge's own assignments, and keep their completions."""
+class ReadsOwnAssignments(Protocol):
+    """The part of ``SupportsAssignmentRemoval`` that changes nothing."""
 
     @property
     def keeps_assigning(self) -> bool:
@@ -36,6 +36,11 @@ class SupportsAssignmentRemoval(Protocol):
     async def list_own_assignments(self, prefix: str) -> list[OwnAssignment]:
         """Return those of the accounts whose idnumber starts with ``prefix``. A plugin that is too old lists none."""
         ...
+
+
+@runtime_checkable
+class SupportsAssignmentRemoval(ReadsOwnAssignments, Protocol):
+    """A learning driver that can remove the bridge's own assignments, and keep their completions."""
 
     async def remove_assignments(self, assignments: Sequence[OwnAssignment]) -> list[OperationResult]:
         """Remove assignments. One that is in use, or whose removal now has another effect, is rejected."""

@@ -83,12 +83,17 @@ class SupportsSiteListing(Protocol):
 
 
 @runtime_checkable
-class SupportsLinks(Protocol):
-    """An accounts driver whose site stores links beside its accounts. Linking changes no account or training."""
+class ReadsLinks(Protocol):
+    """The part of ``SupportsLinks`` that changes nothing."""
 
     async def can_link(self) -> bool:
         """Whether this site stores links. Never raises ListingUnsupportedError."""
         ...
+
+
+@runtime_checkable
+class SupportsLinks(ReadsLinks, Protocol):
+    """An accounts driver whose site stores links beside its accounts. Linking changes no account or training."""
 
     async def link_accounts(self, links: Sequence[AccountLink]) -> list[OperationResult]:
         """Store links, each replacing the key's earlier link. The feed then reports the account's training."""
@@ -104,8 +109,8 @@ class SupportsLinks(Protocol):
 
 
 @runtime_checkable
-class SupportsJobAdoption(Protocol):
-    """A jobs driver that can take over job assignments that the bridge did not create."""
+class ReadsJobs(Protocol):
+    """The part of ``SupportsJobAdoption`` that changes nothing."""
 
     async def list_jobs(self, idnumbers: Sequence[str]) -> list[ExistingJob]:
         """Return all job assignments of these accounts, each person's first job first.
@@ -114,6 +119,11 @@ class SupportsJobAdoption(Protocol):
         and a date before 2 January 1970 may be empty.
         """
         ...
+
+
+@runtime_checkable
+class SupportsJobAdoption(ReadsJobs, Protocol):
+    """A jobs driver that can take over job assignments that the bridge did not create."""
 
     async def adopt_jobs(self, idnumber_by_lms_id: Sequence[tuple[str, str]]) -> list[OperationResult]:
         """Give job assignments the bridge's idnumbers, so that ``put_job_assignment`` updates them."""

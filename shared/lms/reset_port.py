@@ -18,24 +18,29 @@ class DueReset:
 
 
 @runtime_checkable
-class SupportsResets(Protocol):
-    """A learning driver that controls its plugin's resets. With a plugin that is too old, nothing is done."""
+class ReadsResets(Protocol):
+    """The part of ``SupportsResets`` that changes nothing."""
 
     async def preview_resets(self, idnumbers: Sequence[str]) -> list[DueReset]:
         """Return the resets that the next night would do in these accounts if they were managed."""
-        ...
-
-    async def set_managed_accounts(self, prefix: str, idnumbers: frozenset[str], *, is_planned: bool) -> None:
-        """Make these the only managed accounts among those whose idnumber starts with ``prefix``.
-
-        With ``is_planned``, the resets that are due in newly managed accounts need no further approval.
-        """
         ...
 
     async def list_waiting_resets(self, prefix: str) -> list[DueReset]:
         """Return the resets that wait for approval in accounts whose idnumber starts with ``prefix``.
 
         No call is made if this driver's last ``check`` or ``describe_plugin`` found none waiting on the site.
+        """
+        ...
+
+
+@runtime_checkable
+class SupportsResets(ReadsResets, Protocol):
+    """A learning driver that controls its plugin's resets. With a plugin that is too old, nothing is done."""
+
+    async def set_managed_accounts(self, prefix: str, idnumbers: frozenset[str], *, is_planned: bool) -> None:
+        """Make these the only managed accounts among those whose idnumber starts with ``prefix``.
+
+        With ``is_planned``, the resets that are due in newly managed accounts need no further approval.
         """
         ...
 

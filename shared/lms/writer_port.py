@@ -339,11 +339,23 @@ class PluginDescriber(Protocol):
         ...
 
 
-class Accounts(Channel, Protocol):
-    """Account operations."""
+class ReadsAccounts(Channel, Protocol):
+    """The account operations that change nothing."""
 
     commit_delay_seconds: float
     """How long to wait before checking an unknown outcome, because a timed-out call may still commit."""
+
+    async def find_account(self, idnumber: str) -> Candidate | None:
+        """Return the LMS account with this idnumber, or None."""
+        ...
+
+    async def find_candidates(self, sought: Sequence[AccountSearchCriteria]) -> list[list[Candidate]]:
+        """Return, for each person, the accounts that match any of their search criteria."""
+        ...
+
+
+class Accounts(ReadsAccounts, Protocol):
+    """Account operations."""
 
     async def ensure_account(self, accounts: Sequence[Account]) -> list[OperationResult]:
         """Create accounts, or update them if they already exist."""
@@ -359,14 +371,6 @@ class Accounts(Channel, Protocol):
 
     async def reactivate(self, idnumbers: Sequence[str]) -> list[OperationResult]:
         """Reactivate suspended accounts."""
-        ...
-
-    async def find_account(self, idnumber: str) -> Candidate | None:
-        """Return the LMS account with this idnumber, or None."""
-        ...
-
-    async def find_candidates(self, sought: Sequence[AccountSearchCriteria]) -> list[list[Candidate]]:
-        """Return, for each person, the accounts that match any of their search criteria."""
         ...
 
     async def adopt(self, lms_id: str, idnumber: str, *, instead_of: str = "") -> OperationResult:

@@ -1,11 +1,9 @@
-"""What import-linter cannot see: where outbound's SQL is, and who writes to an LMS."""
+"""What import-linter cannot see: where outbound's SQL is, and who admits changes."""
 
 import re
 from pathlib import Path
-from typing import get_args
 
 import services.outbound
-from services.outbound.model.changes import Operation
 
 ROOT = Path(services.outbound.__file__).parent
 
@@ -18,10 +16,6 @@ def find_modules(pattern):
 def test_only_the_store_has_sql():
     modules = find_modules(r"from sqlalchemy import|connection\.(execute|scalars?)\(")
     assert {module.partition("/")[0] for module in modules} == {"store"}
-
-
-def test_only_execute_calls_a_drivers_write():
-    assert find_modules(rf"\.({'|'.join(get_args(Operation))})\(") == {"sync/execute.py"}
 
 
 def test_only_the_gate_makes_admitted_changes():

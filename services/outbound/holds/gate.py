@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Generic, TypeVar
 from services.outbound.model.changes import ChangeT
 from services.outbound.model.completions import EsrChange
 from services.outbound.model.holds import HeldChange, HoldKind
-from services.outbound.rules.dependencies import find_esr_hold, list_dependencies
+from services.outbound.rules.dependencies import find_esr_hold
 
 if TYPE_CHECKING:
     from services.outbound.holds.trust_holds import TrustHolds
@@ -48,15 +48,14 @@ class _Admission(Admitted[ChangeT_co]):
 
 async def admit(holds: TrustHolds, changes: Sequence[ChangeT]) -> Admitted[ChangeT]:
     """Admit the changes to an LMS for which the holds have released everything that they depend on."""
-    dependencies = [list_dependencies(change) for change in changes]
     by_kind: defaultdict[HoldKind, list[HeldChange]] = defaultdict(list)
-    for own in dependencies:
-        for dependency in own:
+    for change in changes:
+        for dependency in change.depends_on:
             by_kind[dependency.kind].append(dependency.change)
     waiting = {kind: await holds.find_waiting(kind, needed) for kind, needed in by_kind.items()}
     admission: _Admission[ChangeT] = _Admission()
-    for change, own in zip(changes, dependencies, strict=True):
-        if any(dependency.change.key in waiting[dependency.kind] for dependency in own):
+    for change in changes:
+        if any(dependency.change.key in waiting[dependency.kind] for dependency in change.depends_on):
             admission.waiting.append(change)
         else:
             admission.changes.append(change)

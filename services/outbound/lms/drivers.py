@@ -4,16 +4,27 @@ from collections.abc import Awaitable, Callable, Collection, Sequence
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import Any, Protocol
 
 from shared.common.clock import Clock
 from shared.config import TrustConfig
 from shared.config.defaults import SITE_IDNUMBERS, TOTARA_RENEWALS
 from shared.config.secret_file import create_secret_reader
 from shared.lms.contexts import WriterContext, WriterRecords
+from shared.lms.linking_port import SupportsLoginMessages
 from shared.lms.registry import get_driver
 from shared.lms.throttle import RateLimitedTransport
-from shared.lms.writer_port import Accounts, Candidate, Channel, Jobs, Learning, PluginDescriber, PluginDescription
+from shared.lms.writer_port import (
+    Accounts,
+    Candidate,
+    Channel,
+    Jobs,
+    Learning,
+    PluginDescriber,
+    PluginDescription,
+    ReadsAccounts,
+    SupportsWithdrawal,
+)
 from shared.network.http_client import create_external_transport
 
 
@@ -35,10 +46,59 @@ class LmsDrivers:
         parts: list[Channel] = [part for part in (self.accounts, self.jobs, self.learning) if part is not None]
         return list({id(part): part for part in parts}.values())
 
+    @property
+    def can_withdraw(self) -> bool:
+        """Whether training can be withdrawn."""
+        return isinstance(self.learning, SupportsWithdrawal)
+
+    @property
+    def can_send_messages(self) -> bool:
+        """Whether the accounts driver has login messages."""
+        return isinstance(self.accounts, SupportsLoginMessages)
+
     async def close(self) -> None:
         """Close the drivers' connections."""
         for channel in self.channels:
             await channel.close()
+
+
+class LmsReaders(Protocol):
+    """``LmsDrivers`` as all code outside ``execute`` sees them, so that the type checker refuses a write."""
+
+    @property
+    def accounts(self) -> ReadsAccounts:
+        """The driver for accounts."""
+
+    @property
+    def jobs(self) -> Channel | None:
+        """The driver for jobs and hierarchies."""
+
+    @property
+    def learning(self) -> Channel | None:
+        """The driver for training."""
+
+    @property
+    def channels(self) -> Sequence[Channel]:
+        """The distinct drivers."""
+
+    @property
+    def transport(self) -> RateLimitedTransport | None:
+        """The transport that they share."""
+
+    @property
+    def fixed_accounts(self) -> Collection[Candidate] | None:
+        """The accounts of a copy of a site."""
+
+    @property
+    def can_withdraw(self) -> bool:
+        """Whether training can be withdrawn."""
+
+    @property
+    def can_send_messages(self) -> bool:
+        """Whether the accounts driver has login messages."""
+
+    async def close(self) -> None:
+        """Close the drivers' connections."""
 
 
 DriverFactory = Callable[[TrustConfig, Path, Clock, WriterRecords], Awaitable[LmsDrivers]]

@@ -9,6 +9,7 @@ import msgspec
 from services.outbound.model.drift import Drift
 from services.outbound.model.holds import Dependency
 from services.outbound.model.keys import make_idnumber
+from services.outbound.model.limits import Limit, NoLimit
 from shared.events import TrainingCopy
 from shared.lms.linking_port import AccountLink, ExistingJob
 from shared.lms.writer_port import Account, JobAssignment, OperationResult
@@ -17,7 +18,7 @@ Operation = Literal[
     "link_accounts", "adopt", "set_idnumbers", "reactivate", "ensure_account", "update_account", "suspend",
     "send_login_messages", "put_hierarchy", "adopt_jobs", "restore_jobs", "put_job_assignment", "remove_job_assignment",
     "withdraw_completion", "withdraw_evidence", "record_completion", "add_evidence", "unlink_accounts", "retract_links",
-    "approve_resets", "remove_assignments",
+    "set_managed_accounts", "approve_resets", "undo_resets", "remove_assignments",
 ]  # fmt: skip
 """The drivers' operations, in the order in which the changes of one batch are executed."""
 ChangeCause = Literal["esr", "link", "drift", "reversal"]
@@ -30,6 +31,8 @@ class Change(msgspec.Struct, Generic[ValueT], frozen=True):
     person_id: str
     operation: Operation
     after: ValueT
+    limit: Limit
+    """It has no default, so that no writer can forget it."""
     before: Any = None
     key: str = ""
     """The job's idnumber, the achievement's key, or the key of ours that an adoption or an idnumber replaces."""
@@ -40,8 +43,17 @@ class Change(msgspec.Struct, Generic[ValueT], frozen=True):
     """What someone else had written, which is kept so that it can be put back."""
     unedited: ValueT | None = None
     """The bridge's own values, if ``after`` keeps edits whose repair is on hold."""
-    depends_on: tuple[Dependency, ...] = ()
-    """The fields that it updates, the leavers that it follows from, or the difference that it repairs."""
+
+    def __post_init__(self) -> None:
+        if not self.limit:
+            raise ValueError("a change must name its limit, or the reason why it has none")
+
+    @property
+    def depends_on(self) -> tuple[Dependency, ...]:
+        """What the holds must release before it is made."""
+        if isinstance(self.limit, NoLimit):
+            return ()
+        return self.limit
 
     @property
     def written(self) -> ValueT:
@@ -76,11 +88,20 @@ class SiteAbilities:
     can_send: bool = False
 
 
+@dataclass(frozen=True, slots=True)
+class ManagedAccounts:
+    """The keys of the accounts in which a plugin may reset courses, among those that start with ``prefix``."""
+
+    prefix: str
+    keys: frozenset[str]
+    is_planned: bool
+
+
 def build_link_change(
     vpd: str, person_id: str, lms_id: str, operation: Operation = "link_accounts"
 ) -> Change[AccountLink]:
     """Return the change that stores or removes the link between a person and an account."""
-    return Change(person_id, operation, AccountLink(make_idnumber(vpd, person_id), lms_id), cause="link")
+    return Change(person_id, operation, AccountLink(make_idnumber(vpd, person_id), lms_id), NoLimit.LINK, cause="link")
 
 
 ReplacedBy = Literal["link", "accounts", "training", "repair"]

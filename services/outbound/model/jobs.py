@@ -64,6 +64,10 @@ class JobsRow:
     """The last day on which a stage's approval or a new link exempts its updates from the limits."""
     is_suspended_on_leaving: bool = True
     """If not, no hold of suspensions stands between a wrong termination and the end of the person's jobs."""
+    reassigned: Collection[str] = ()
+    """The idnumbers of the person's jobs that ESR has given to someone else."""
+    awaited: Collection[str] = ()
+    """The idnumbers of their new jobs that someone else still has in the LMS."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,8 +91,18 @@ class JobHolder:
     """A job that the LMS holds for a person. ``claimed_by`` is the file that still gives it to them, or None."""
 
     person_id: str
-    job: JobAssignment
+    key: str
     claimed_by: int | None
+
+
+@dataclass(frozen=True, slots=True)
+class JobMove:
+    """A job that one person has in the LMS and another claims. It is due unless the holder's claim is as new."""
+
+    key: str
+    holder_id: str
+    claimant_id: str
+    is_due: bool
 
 
 @dataclass(frozen=True, slots=True)

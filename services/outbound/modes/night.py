@@ -13,7 +13,7 @@ import structlog
 from services.outbound.lms.circuit import Circuit
 from services.outbound.lms.credentials import hash_credentials, read_credentials, verify_credentials
 from services.outbound.lms.directory import Directory
-from services.outbound.lms.drivers import LmsDrivers, describe_plugins
+from services.outbound.lms.drivers import LmsReaders, describe_plugins
 from services.outbound.model.mergers import NO_MERGER, MergerPartners
 from services.outbound.store import desired_store
 from services.outbound.store.to_lms import pending, retry_store, site_store
@@ -123,7 +123,7 @@ class TrustSync:
         self,
         work: UnitOfWorkFactory,
         trust: TrustConfig,
-        make_site: Callable[[], Awaitable[LmsDrivers]],
+        make_site: Callable[[], Awaitable[LmsReaders]],
         make_directory: Callable[[], Directory | None] = lambda: None,
         partners: MergerPartners = NO_MERGER,
     ) -> None:

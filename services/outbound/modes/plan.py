@@ -34,7 +34,7 @@ from shared.config.trust_profiles import load_profiles
 from shared.contracts.lms.plan import PlanState
 from shared.db.engine import autocommit
 from shared.db.unit_of_work import UnitOfWorkFactory
-from shared.lms.writer_port import Candidate, SupportsWithdrawal
+from shared.lms.writer_port import Candidate
 
 PAGE_SIZE: Final = 1_000
 _KIND_BY_STATE: Final = {**dict.fromkeys(WITHHELD_STATES, "esr-withheld"), "unsendable": "refused"}
@@ -92,7 +92,7 @@ class Planner(SyncWorker):
         abilities = await self._context.fetch_abilities()
         preview = NightPreview(self._context, self._site_accounts or (), abilities)
         self._site_accounts = None
-        can_withdraw = self._site.learning is None or isinstance(self._site.learning, SupportsWithdrawal)
+        can_withdraw = self._site.learning is None or self._site.can_withdraw
         async with work.engine.begin() as connection:
             plan_gaps = await stage_store.find_gaps(
                 connection, self._vpd, work.clock.now(), can_link=abilities.can_link, can_withdraw=can_withdraw

@@ -14,6 +14,7 @@ from services.outbound.model.accounts import NOT_FOUND_CODES, AccountRow
 from services.outbound.model.changes import Change, EarlierValue, Outcome, ReplacedBy, build_link_change
 from services.outbound.model.copies import record_reversal
 from services.outbound.model.keys import make_idnumber
+from services.outbound.model.limits import NoLimit
 from services.outbound.model.matches import StoredMatch
 from services.outbound.rules.account_values import build_linked_account
 from services.outbound.rules.reversal import (
@@ -36,8 +37,8 @@ from services.outbound.sync.execute import admit_and_execute, execute_known
 from services.outbound.sync.relinks import cancel_impossible_relinks
 from services.outbound.sync.takeover import AccountTakeover
 from shared.events import TrainingCopy
-from shared.lms.linking_port import SupportsJobAdoption
-from shared.lms.reset_port import SupportsResets
+from shared.lms.linking_port import ReadsJobs
+from shared.lms.reset_port import ReadsResets
 from shared.lms.writer_port import Account, JobAssignment, OperationResult
 
 NOT_IMPORTED_YET: Final = "not-imported-yet"
@@ -142,8 +143,9 @@ class Reverter(SyncWorker):
         driver: object = self._site.learning
         if not remaining and stage == "accounts":
             await self._handover.give_back(None)  # also those whose handover was interrupted
-        elif not remaining and isinstance(driver, SupportsResets):
-            await driver.undo_resets(make_idnumber(self._vpd, ""))  # now that no copy completes those courses
+        elif not remaining and isinstance(driver, ReadsResets):
+            undo = Change("", "undo_resets", make_idnumber(self._vpd, ""), NoLimit.REVERSAL, cause="reversal")
+            await self._execute([undo])  # now that no copy completes those courses
         async with self._work.engine.begin() as connection:
             if not remaining:
                 await stage_store.finish_rollback(connection, self._vpd, stage)
@@ -201,7 +203,7 @@ class Reverter(SyncWorker):
             changes += decide_job_reversal(row.person_id, written, list(values.values()))
             kept = {key: job for key, job in row.jobs.items() if key not in written}
             remaining[row.person_id] = kept | {key: value.job for key, value in values.items() if value.job}
-        can_restore = isinstance(self._site.jobs, SupportsJobAdoption)
+        can_restore = isinstance(self._site.jobs, ReadsJobs)
         removals = [change for change in changes if change.operation == "remove_job_assignment"]
         puts = [change for change in changes if change.operation == "put_job_assignment"]
         restorations = [change for change in changes if can_restore and change.operation == "restore_jobs"]
@@ -266,11 +268,12 @@ class Reverter(SyncWorker):
         changes = []
         for row in (row for row in rows if earlier is None or (row.person_id, row.key) in earlier):
             key = (row.person_id, row.key)
+            name = row.content["competence_name"]
             old = known.inherited[row.person_id]
             written = gained[key] = set(row.delivery.written.difference(earlier[key] if earlier else ()))
             inherited = {TrainingCopy(item.certification, item.completed_on) for item in old if item.certification}
             changes += [
-                build_withdrawal(self._vpd, row.person_id, row.key, copy, row.content["competence_name"])
+                build_withdrawal(self._vpd, row.person_id, row.key, copy, NoLimit.REVERSAL, name)
                 for copy in sorted(written - known.own[row.person_id] - inherited)
             ]
         # Newest first, so that each withdrawal brings back the state that its write had replaced.

@@ -12,6 +12,7 @@ from typing import Any, Final
 from services.outbound.model.accounts import AccountRow, Suspension, list_values, set_values
 from services.outbound.model.changes import AccountChange
 from services.outbound.model.keys import TEMPORARY_NAME_PREFIX, is_retired, is_stand_in_address, make_stand_in_address
+from services.outbound.model.limits import Limit
 from services.outbound.rules.desired_state import desired_account
 from services.outbound.rules.idnumbers import awaits_idnumber
 from services.outbound.rules.ownership import Part, keep_lms_values, list_lms_owned
@@ -150,7 +151,7 @@ def _drop_unused(warnings: Sequence[AccountCode], source: Account, desired: Acco
     return [code for code in warnings if is_used.get(code, True)]
 
 
-def build_update(row: AccountRow, account: Account, **details: Any) -> AccountChange:  # noqa: ANN401 - its fields
+def build_update(row: AccountRow, account: Account, limit: Limit, **details: Any) -> AccountChange:  # noqa: ANN401 - its fields
     """Return an update. It sends every value, so it must repeat or overwrite each edit."""
     after = account
     overwrites = None
@@ -159,7 +160,7 @@ def build_update(row: AccountRow, account: Account, **details: Any) -> AccountCh
         kept, overwrites = row.edits.split(held, list_values(row.seen), list_values(account))
         after = set_values(account, kept)
     details |= {"source": (row.stream, row.file_no), "overwrites": overwrites}
-    return AccountChange(row.person_id, "update_account", after, row.seen, unedited=account, **details)
+    return AccountChange(row.person_id, "update_account", after, limit, row.seen, unedited=account, **details)
 
 
 def needs_directory_login(trust: TrustConfig, row: AccountRow) -> bool:

@@ -23,6 +23,7 @@ from services.outbound.model.accounts import (
 from services.outbound.model.changes import AccountChange, Change, SiteAbilities
 from services.outbound.model.holds import HoldKind
 from services.outbound.model.keys import is_stand_in_address, make_stand_in_address
+from services.outbound.model.limits import NoLimit, limit_by
 from services.outbound.model.matches import StoredMatch
 from services.outbound.rules.account_values import (
     build_desired_account,
@@ -31,7 +32,7 @@ from services.outbound.rules.account_values import (
     list_owned_by_lms,
     uses_shared_address,
 )
-from services.outbound.rules.dependencies import depend_on_leaver, depend_on_updates
+from services.outbound.rules.dependencies import depend_on_leaver, depend_on_suspension, depend_on_updates
 from services.outbound.rules.desired_state import needs_directory_lookup
 from services.outbound.rules.idnumbers import apply_idnumber_change, decide_idnumber
 from services.outbound.rules.ownership import (
@@ -146,7 +147,7 @@ def decide_takeover(trust: TrustConfig, person_id: str, account: Account) -> Cha
     """Return the change by which a site without links finds a linked account. None if it must keep its idnumber."""
     if account.own_idnumber is not None and keeps_idnumber(trust, is_imported=account.is_imported):
         return None
-    return Change(person_id, "adopt", AccountLink(account.idnumber, account.lms_id), cause="link")
+    return Change(person_id, "adopt", AccountLink(account.idnumber, account.lms_id), NoLimit.LINK, cause="link")
 
 
 def record_no_change(trust: TrustConfig, decision: AccountDecision, day: date) -> AccountResult:
@@ -235,13 +236,16 @@ def _choose_step(trust: TrustConfig, row: AccountRow, desired: Account, day: dat
     if current is None:
         if desired.suspended or row.matched not in (MatchState.NEW, MatchState.OWN):
             return None
-        return AccountChange(row.person_id, "ensure_account", desired, source=source, emails=_list_emails(row, desired))
+        emails = _list_emails(row, desired)
+        return AccountChange(row.person_id, "ensure_account", desired, NoLimit.STARTER, source=source, emails=emails)
     if desired.suspended:
         return _choose_closing_step(trust, row, current, desired)
     if current.suspended:
         may_reopen = trust.accounts.reactivate_on_rehire and not is_suspended_by_lms(trust, row)
         reopened = replace(current, suspended=False)
-        step = AccountChange(row.person_id, "reactivate", reopened, current, source=source, purpose="reopens")
+        step = AccountChange(
+            row.person_id, "reactivate", reopened, NoLimit.STARTER, current, source=source, purpose="reopens"
+        )
         return step if may_reopen else None
     return _choose_update(row, desired, day)
 
@@ -254,7 +258,8 @@ def _choose_update(row: AccountRow, desired: Account, day: date) -> AccountChang
         return None
     updates = list_account_updates(row, desired).values()
     depends_on = depend_on_updates(HoldKind.ACCOUNT_UPDATES, updates, row.reviewed_until, day)
-    return build_update(row, desired, emails=_list_emails(row, desired), depends_on=depends_on)
+    reason = NoLimit.REVIEWED if updates else NoLimit.ADDITION
+    return build_update(row, desired, limit_by(depends_on, otherwise=reason), emails=_list_emails(row, desired))
 
 
 def _choose_closing_step(
@@ -267,11 +272,12 @@ def _choose_closing_step(
         final = _build_final_values(trust, row, current, desired)
         if final != current:
             purpose = "final" if current.suspended else "precedes-suspension"
-            return build_update(row, final, purpose=purpose, depends_on=(depend_on_leaver(row.person_id),))
+            return build_update(row, final, (depend_on_leaver(row.person_id),), purpose=purpose)
     if current.suspended:
         return None
     suspended = replace(current, suspended=True)
-    return AccountChange(row.person_id, "suspend", suspended, current, source=(row.stream, row.file_no))
+    limit = (depend_on_suspension(row.person_id),)
+    return AccountChange(row.person_id, "suspend", suspended, limit, current, source=(row.stream, row.file_no))
 
 
 def _build_final_values(trust: TrustConfig, row: AccountRow, current: Account, desired: Account) -> Account:

@@ -45,7 +45,7 @@ def decide_removal(vpd: str, removal: HeldChange) -> Change[OwnAssignment]:
     idnumber = make_idnumber(vpd, removal.person_id)
     assignment = OwnAssignment(idnumber, removal.subject, removal.own_key, _get_effect(removal))
     approval = Dependency(HoldKind.ASSIGNMENT_REMOVALS, removal)
-    return Change(removal.person_id, "remove_assignments", assignment, depends_on=(approval,))
+    return Change(removal.person_id, "remove_assignments", assignment, limit=(approval,))
 
 
 def _get_effect(removal: HeldChange) -> RemovalEffect:

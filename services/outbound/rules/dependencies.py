@@ -1,32 +1,21 @@
 """Says which holds must release a change before it is made."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from dataclasses import replace
 from datetime import date
-from typing import Any
 
-from services.outbound.model.changes import Change
 from services.outbound.model.completions import EsrChange, NextStep
 from services.outbound.model.holds import SUSPENDED, Dependency, HeldChange, HoldKind
 
 
-def list_dependencies(change: Change[Any]) -> Sequence[Dependency]:
-    """Return what a change names, and what its operation requires whoever has decided it.
+def depend_on_suspension(person_id: str) -> Dependency:
+    """Return the dependency of a leaver's suspension."""
+    return Dependency(HoldKind.SUSPENSIONS, HeldChange(person_id, person_id, "", after=SUSPENDED))
 
-    A link and a reversal carry out a decision that has been taken already. Raises ValueError.
-    """
-    if change.cause == "drift" and not change.depends_on:
-        raise ValueError("a repair must depend on its difference")
-    if change.cause != "esr":
-        return change.depends_on
-    person_id = change.person_id
-    if change.operation == "suspend":
-        suspension = HeldChange(person_id, person_id, "", after=SUSPENDED)
-        return [*change.depends_on, Dependency(HoldKind.SUSPENSIONS, suspension)]
-    if change.operation in ("withdraw_completion", "withdraw_evidence"):
-        withdrawal = HeldChange(f"{person_id}/{change.key}", person_id, "")
-        return [*change.depends_on, Dependency(HoldKind.LMS_WITHDRAWALS, withdrawal)]
-    return change.depends_on
+
+def depend_on_withdrawal(person_id: str, key: str) -> Dependency:
+    """Return the dependency of withdrawing an achievement's copy from the LMS."""
+    return Dependency(HoldKind.LMS_WITHDRAWALS, HeldChange(f"{person_id}/{key}", person_id, ""))
 
 
 def depend_on_leaver(person_id: str) -> Dependency:
@@ -38,9 +27,14 @@ def depend_on_updates(
     kind: HoldKind, updates: Iterable[HeldChange], reviewed_until: date | None, today: date
 ) -> tuple[Dependency, ...]:
     """Return the dependencies of a change that replaces values, unless a stage or a link has just approved it."""
-    if reviewed_until is not None and today <= reviewed_until:
+    if is_reviewed(reviewed_until, today):
         return ()
     return tuple(Dependency(kind, update) for update in updates)
+
+
+def is_reviewed(reviewed_until: date | None, today: date) -> bool:
+    """Whether the approval of a stage or a link still covers a person's updates."""
+    return reviewed_until is not None and today <= reviewed_until
 
 
 def find_esr_hold(change: EsrChange) -> HoldKind | None:

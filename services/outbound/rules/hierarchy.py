@@ -5,6 +5,7 @@ from dataclasses import replace
 
 from services.outbound.model.changes import Change
 from services.outbound.model.jobs import HierarchyRow
+from services.outbound.model.limits import NoLimit
 from services.outbound.rules.desired_state import desired_hierarchy_item
 from shared.config import TrustConfig
 from shared.lms.writer_port import HierarchyItem
@@ -24,7 +25,7 @@ def decide_hierarchy(
             continue
         sendable = item if f"organisation/{item.parent}" in known else replace(item, parent="")
         if sendable != row.seen:
-            changes.append(Change("", "put_hierarchy", sendable, row.seen, row.event.key))
+            changes.append(Change("", "put_hierarchy", sendable, NoLimit.HIERARCHY, row.seen, row.event.key))
     return _put_parents_first(changes)
 
 

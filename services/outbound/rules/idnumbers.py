@@ -8,6 +8,7 @@ from services.outbound.model.accounts import AccountRow
 from services.outbound.model.changes import Change
 from services.outbound.model.drift import DifferenceCode, Drift, EditedValue
 from services.outbound.model.holds import Dependency, HoldKind
+from services.outbound.model.limits import NoLimit
 from services.outbound.rules.ownership import is_working_address, keeps_idnumber, list_lms_owned
 from services.outbound.rules.updates import describe_renumbering, is_on_hold
 from shared.config import TrustConfig
@@ -26,7 +27,7 @@ def decide_idnumber(trust: TrustConfig, row: AccountRow, day: date) -> Change[Id
         return None
     change = _plan_takeover(trust, row, current)
     if change:
-        return Change(row.person_id, "set_idnumbers", change, current)
+        return Change(row.person_id, "set_idnumbers", change, NoLimit.IDNUMBER_OWNER, current)
     if row.person.state not in _NUMBERED_STATES or row.is_leaver(day) or not current.lms_id:
         return None
     return _follow_convention(trust, row, current)
@@ -124,11 +125,12 @@ def _follow_convention(trust: TrustConfig, row: AccountRow, current: Account) ->
     has_stopped_import = trust.accounts.owners.suspended == "bridge"
     offers = row.person.state == "employee" and not (is_imported or has_stopped_import)
     change = IdnumberChange(current.lms_id, idnumber, is_imported, offers_to_import=offers)
+    for_starter = Change(row.person_id, "set_idnumbers", change, NoLimit.STARTER, current, key=current.idnumber)
     if current.own_idnumber == idnumber:
         is_due = offers and current.account_type == "TEMP" and not row.is_linked and _is_starter(trust, row)
-        return Change(row.person_id, "set_idnumbers", change, current, key=current.idnumber) if is_due else None
+        return for_starter if is_due else None
     if awaits_idnumber(trust, row):
-        return Change(row.person_id, "set_idnumbers", change, current, key=current.idnumber)
+        return for_starter
     # An import cannot reopen a returner's account until it matches it.
     if current.suspended and "suspended" not in list_lms_owned(trust, current, is_linked=row.is_linked):
         return None
@@ -147,10 +149,10 @@ def _propose_correction(row: AccountRow, current: Account, change: IdnumberChang
         row.person_id,
         "set_idnumbers",
         change,
+        (Dependency(HoldKind.ACCOUNT_UPDATES, update),),
         current,
         key=current.idnumber,
         overwrites=_describe_edit(row.person_id, current, change.idnumber),
-        depends_on=(Dependency(HoldKind.ACCOUNT_UPDATES, update),),
     )
 
 

@@ -8,6 +8,7 @@ from typing import Any, Final
 from services.outbound.model.changes import Change
 from services.outbound.model.jobs import JobsRow
 from services.outbound.model.keys import make_idnumber
+from services.outbound.model.limits import NoLimit
 from services.outbound.rules.desired_state import desired_jobs
 from services.outbound.rules.job_questions import describe_adoption
 from services.outbound.rules.updates import is_on_hold
@@ -116,10 +117,13 @@ def decide_carry_over(
     desired = desired_jobs(trust.vpd, person, trust.accounts)
     pairs = pair_existing_jobs(person, desired, old_jobs, (today - RECENTLY_ENDED).isoformat())
     changes: list[Change[Any]] = [
-        Change(person.person_id, "adopt_jobs", (item.lms_id, key), item, key, "link") for key, item in pairs.items()
+        Change(person.person_id, "adopt_jobs", (item.lms_id, key), NoLimit.LINK, item, key, "link")
+        for key, item in pairs.items()
     ]
     for item in (item for item in old_jobs if item not in pairs.values() and not item.job.end):
         ended = replace(item.job, end=max(item.job.start, today.isoformat()), manager="", manager_job="")
         ended = replace(ended, cleared=("manager", "manager_job"))
-        changes.append(Change(person.person_id, "put_job_assignment", ended, item, ended.idnumber, "link"))
+        changes.append(
+            Change(person.person_id, "put_job_assignment", ended, NoLimit.LINK, item, ended.idnumber, "link")
+        )
     return changes

@@ -14,7 +14,8 @@ from msgspec import structs
 from services.outbound.model.changes import Change, Outcome
 from services.outbound.model.drift import EditedValue
 from services.outbound.model.holds import Dependency, HeldChange, HoldKind
-from services.outbound.model.jobs import JobHolder, JobReferences, JobsResult, JobsRow, set_job_values
+from services.outbound.model.jobs import JobReferences, JobsResult, JobsRow, set_job_values
+from services.outbound.model.limits import Limit, NoLimit, limit_by
 from services.outbound.rules.dependencies import depend_on_leaver, depend_on_updates
 from services.outbound.rules.desired_state import desired_jobs, ended_jobs
 from services.outbound.rules.drift import find_job_edits
@@ -40,17 +41,24 @@ def decide_jobs(
     row: JobsRow, desired: Mapping[str, JobAssignment], references: JobReferences, today: date
 ) -> list[JobChange]:
     """Return the changes that give a person their ``desired`` jobs, apart from what is on hold."""
-    if row.is_lms_owned:
-        return []
     suspension = references.held_leavers.get(row.person_id)
     if suspension:
         desired = _keep_jobs_open(row, desired, suspension)
-    changes = [_decide_put(row, job, references, today) for job in desired.values()]
-    awaits_successor = any(_awaits_adoption(row, job) for job in desired.values())
+    changes = []
+    if not row.is_lms_owned:
+        available = [job for key, job in desired.items() if key not in row.awaited]
+        changes += [_decide_put(row, job, references, today) for job in available]
     for key, job in row.jobs.items():
-        if key not in desired and not awaits_successor:
+        if key not in desired and not _awaits_successor(row, key, desired):
             changes.append(_decide_removal(row, job, desired, today))
     return [change for change in changes if change]
+
+
+def _awaits_successor(row: JobsRow, key: str, desired: Mapping[str, JobAssignment]) -> bool:
+    """Whether an old job stays because a new one cannot be written yet. Two people who swap cannot both wait."""
+    if row.awaited and key not in row.reassigned:
+        return True
+    return any(_awaits_adoption(row, job) for job in desired.values())
 
 
 def _awaits_adoption(row: JobsRow, job: JobAssignment) -> bool:
@@ -101,7 +109,7 @@ def _decide_put(row: JobsRow, desired: JobAssignment, references: JobReferences,
     job, on_answers = _ask_before_put(row, _without_missing_references(desired, references), today)
     written = row.jobs.get(job.idnumber)
     if written is None:
-        return _build_put(row, job, on_answers)
+        return _build_put(row, job, limit_by(on_answers, otherwise=NoLimit.ADDITION))
     leavers = []
     if _has_left(row) and row.person_id not in references.held_leavers:
         leavers.append(row.person_id)
@@ -124,7 +132,9 @@ def _decide_put(row: JobsRow, desired: JobAssignment, references: JobReferences,
     on_updates = depend_on_updates(HoldKind.JOB_UPDATES, updates, row.reviewed_until, today)
     if manager is None or written.manager_job not in manager.jobs:
         row = _discount_lost_manager(row, written)
-    return _build_put(row, mark_cleared_job(job, written), (*map(depend_on_leaver, leavers), *on_updates, *on_answers))
+    depends_on = (*map(depend_on_leaver, leavers), *on_updates, *on_answers)
+    reason = NoLimit.REVIEWED if updates else NoLimit.ADDITION
+    return _build_put(row, mark_cleared_job(job, written), limit_by(depends_on, otherwise=reason))
 
 
 def _discount_lost_manager(row: JobsRow, written: JobAssignment) -> JobsRow:
@@ -164,20 +174,29 @@ def _decide_removal(
     loss = describe_loss(row, job.idnumber, desired)
     if loss:
         depends_on = depend_on_questions(row, [loss], today)
-    if _has_left(row):
+    if _goes_with_suspension(row, job):
         depends_on = (depend_on_leaver(row.person_id),)
     elif is_on_hold(loss or removal, row.held_updates):
         return None
     existing = row.existing.get(job.idnumber)
     before = existing.job if existing else job
-    return Change(row.person_id, "remove_job_assignment", job, before, job.idnumber, depends_on=depends_on)
+    limit = limit_by(depends_on, otherwise=NoLimit.REVIEWED)
+    return Change(row.person_id, "remove_job_assignment", job, limit, before, job.idnumber)
 
 
-def _build_put(row: JobsRow, job: JobAssignment, depends_on: tuple[Dependency, ...]) -> JobChange:
+def _goes_with_suspension(row: JobsRow, job: JobAssignment) -> bool:
+    """Whether the limit on suspensions decides a job's removal. It does not see a leaver who is never suspended."""
+    stays_open = not (row.is_suspended_on_leaving or row.closed or row.person.same_as)
+    if stays_open and job.idnumber in row.reassigned:
+        return False
+    return _has_left(row)
+
+
+def _build_put(row: JobsRow, job: JobAssignment, limit: Limit) -> JobChange:
     """It repeats the edits whose repair is on hold, was rejected or was undone."""
     key = job.idnumber
     written = row.jobs.get(key)
-    change = Change(row.person_id, "put_job_assignment", job, written, key, unedited=job, depends_on=depends_on)
+    change = Change(row.person_id, "put_job_assignment", job, limit, written, key, unedited=job)
     existing = row.existing.get(key)
     if existing and not written and row.has_been_grouped:  # a merge could not take it from this account
         edits = find_job_edits(row.person_id, job, existing)
@@ -243,6 +262,11 @@ def record_jobs(
 
 def list_desired_jobs(trust: TrustConfig, row: JobsRow) -> Mapping[str, JobAssignment]:
     """Return the jobs that a person's account should have, by idnumber."""
+    jobs = _list_own_jobs(trust, row)
+    return {key: job for key, job in jobs.items() if key not in row.reassigned}
+
+
+def _list_own_jobs(trust: TrustConfig, row: JobsRow) -> Mapping[str, JobAssignment]:
     if row.is_lms_owned:
         return row.jobs
     works_elsewhere_only = row.has_been_grouped and row.person.termination_date and not row.person.jobs
@@ -252,15 +276,6 @@ def list_desired_jobs(trust: TrustConfig, row: JobsRow) -> Mapping[str, JobAssig
         last_day = row.person.termination_date if row.has_been_grouped else ""
         return ended_jobs({key: job for key, job in row.jobs.items() if not "" < last_day < job.start}, row.person)
     return desired_jobs(trust.vpd, row.person, trust.accounts)
-
-
-def is_released(holder: JobHolder, claims: Mapping[str, JobsRow]) -> bool:
-    """Whether a job is no longer its holder's, or their claim comes from an older file than the claimant's.
-
-    Until both people's events arrive, both may appear to have the job. The newer claim wins, or they would take it from
-    each other forever.
-    """
-    return holder.claimed_by is None or holder.claimed_by < claims[holder.job.idnumber].file_no
 
 
 def _dependencies(jobs: Iterable[JobAssignment]) -> tuple[str, ...]:

@@ -14,6 +14,7 @@ from services.outbound.model.copies import make_copy
 from services.outbound.model.drift import DifferenceCode, Drift
 from services.outbound.model.holds import Dependency, HoldKind
 from services.outbound.model.keys import make_unlinked_idnumber
+from services.outbound.model.limits import Limit, NoLimit
 from services.outbound.rules.reversal import merge_observed
 from services.outbound.rules.training import build_withdrawal
 from services.outbound.rules.unknown_values import forget_unknown_values
@@ -54,32 +55,37 @@ def decide_repair(
 ) -> Change[Any] | None:
     """Return the change that repairs a difference, if it needs one. ``name`` is that of an item of evidence."""
     person_id, code = drift.person_id, drift.code
+    limit = _limit_repair(drift)
     if code in WITHDRAWAL_CODES or (code in COPY_CODES and drift.lms_completed_on and drift.kind != "evidence"):
         vpd = written.idnumber.partition("-")[0]
         copy = make_copy(drift.kind, drift.reference, drift.lms_completed_on or drift.completed_on)
-        return _make_repair(drift, build_withdrawal(vpd, person_id, drift.reference, copy))
+        return _make_repair(drift, build_withdrawal(vpd, person_id, drift.reference, copy, limit))
     if code in WRITE_BACK_CODES:
         completion = Certification(written.idnumber, drift.reference, drift.completed_on, drift.expires_on)
-        return _make_repair(drift, Change(person_id, "record_completion", completion))
+        return _make_repair(drift, Change(person_id, "record_completion", completion, limit))
     if code is DifferenceCode.IDNUMBER_CHANGED and not drift.has_link:
         return decide_idnumber_repair(drift, written, keeps_idnumber=keeps_idnumber)
     if code in EDIT_CODES:
         values = {edit.name: edit.written for edit in drift.values}
         current = forget_unknown_values(merge_observed(written, observed), written)
-        return _make_repair(drift, _build_edit(drift, current, values, name))
+        return _make_repair(drift, _build_edit(drift, current, values, name, limit))
     return None
 
 
 def decide_idnumber_repair(drift: Drift, written: Account, *, keeps_idnumber: bool) -> Change[AccountLink]:
     """Return the change that makes an account known by its key again, when it has no link."""
     operation: Operation = "adopt" if written.own_idnumber is None and not keeps_idnumber else "link_accounts"
-    return _make_repair(drift, Change(drift.person_id, operation, AccountLink(written.idnumber, drift.lms_id)))
+    link = AccountLink(written.idnumber, drift.lms_id)
+    return _make_repair(drift, Change(drift.person_id, operation, link, _limit_repair(drift)))
+
+
+def _limit_repair(drift: Drift) -> Limit:
+    return (Dependency(HoldKind.REPAIRS, drift.describe()),)
 
 
 def _make_repair(drift: Drift, change: Change[Any]) -> Change[Any]:
     overwrites = None if drift.code in WRITE_BACK_CODES else drift
-    depends_on = (Dependency(HoldKind.REPAIRS, drift.describe()),)
-    return msgspec.structs.replace(change, cause="drift", overwrites=overwrites, depends_on=depends_on)
+    return msgspec.structs.replace(change, cause="drift", overwrites=overwrites)
 
 
 def decide_undo(
@@ -97,26 +103,27 @@ def decide_undo(
         return None
     current = current or written
     if drift.job:
-        return drift, Change(drift.person_id, "restore_jobs", drift.job, cause="reversal")
+        return drift, Change(drift.person_id, "restore_jobs", drift.job, NoLimit.REVERSAL, cause="reversal")
     if drift.code is DifferenceCode.IDNUMBER_CHANGED and not drift.has_link:
         link = AccountLink(drift.values[0].in_lms or make_unlinked_idnumber(current), drift.lms_id)
-        return drift, Change(drift.person_id, "adopt", link, key=written.idnumber, cause="reversal")
-    return drift, _build_edit(drift, current, drift.values_in_lms, name)
+        return drift, Change(drift.person_id, "adopt", link, NoLimit.REVERSAL, key=written.idnumber, cause="reversal")
+    return drift, _build_edit(drift, current, drift.values_in_lms, name, NoLimit.REVERSAL)
 
 
-def _build_edit(drift: Drift, current: Account, values: Mapping[str, str], name: str) -> Change[Any]:
+def _build_edit(drift: Drift, current: Account, values: Mapping[str, str], name: str, limit: Limit) -> Change[Any]:
     person_id, day = drift.person_id, drift.completed_on
     if drift.kind == "evidence":
         evidence = Evidence(current.idnumber, drift.reference, name, day, values["expires_on"], (day,))
-        return Change(person_id, "add_evidence", evidence, cause="reversal")
+        return Change(person_id, "add_evidence", evidence, limit, cause="reversal")
     if drift.kind == "certification":
         completion = Certification(current.idnumber, drift.reference, day, values["expires_on"], is_repeat=True)
-        return Change(person_id, "record_completion", completion, cause="reversal")
+        return Change(person_id, "record_completion", completion, limit, cause="reversal")
     if drift.code is DifferenceCode.IDNUMBER_CHANGED:
         # An import removes a flagged account whose idnumber is not in its file, unless that file is the bridge's.
         is_imported = current.is_imported and drift.values[0].written == current.idnumber
         renumbering = IdnumberChange(current.lms_id, values["idnumber"], is_imported)
-        return Change(person_id, "set_idnumbers", renumbering, cause="reversal")
+        return Change(person_id, "set_idnumbers", renumbering, limit, cause="reversal")
     if drift.code is DifferenceCode.ACCOUNT_CHANGED:
-        return Change(person_id, "update_account", set_values(current, values), cause="reversal")
-    return Change(person_id, "suspend" if values["suspended"] == "yes" else "reactivate", current, cause="reversal")
+        return Change(person_id, "update_account", set_values(current, values), limit, cause="reversal")
+    operation: Operation = "suspend" if values["suspended"] == "yes" else "reactivate"
+    return Change(person_id, operation, current, limit, cause="reversal")

@@ -13,6 +13,7 @@ from services.outbound.model.drift import Drift
 from services.outbound.model.holds import make_digest
 from services.outbound.model.jobs import JobsRow
 from services.outbound.model.keys import is_stand_in_address, make_stand_in_address, make_unlinked_idnumber
+from services.outbound.model.limits import NoLimit
 from services.outbound.rules.account_values import list_owned_by_lms
 from services.outbound.rules.ownership import Part
 from services.outbound.rules.unknown_values import mark_cleared_account, mark_cleared_job
@@ -102,7 +103,9 @@ def decide_reversal(trust: TrustConfig, reversal: AccountReversal, current: Acco
         steps.append(("update_account", updated))
     if target.suspended and not current.suspended:
         steps.append(("suspend", target))
-    return [Change(row.person_id, operation, account, cause="reversal") for operation, account in steps]
+    return [
+        Change(row.person_id, operation, account, NoLimit.REVERSAL, cause="reversal") for operation, account in steps
+    ]
 
 
 def decide_idnumber_reversal(
@@ -113,9 +116,9 @@ def decide_idnumber_reversal(
     if change is None:
         return None
     if abilities.can_link:
-        return Change(reversal.row.person_id, "set_idnumbers", change, cause="reversal")
+        return Change(reversal.row.person_id, "set_idnumbers", change, NoLimit.REVERSAL, cause="reversal")
     link = AccountLink(change.idnumber or make_unlinked_idnumber(current), change.lms_id)  # it cannot be empty
-    return Change(reversal.row.person_id, "adopt", link, key=current.idnumber, cause="reversal")
+    return Change(reversal.row.person_id, "adopt", link, NoLimit.REVERSAL, key=current.idnumber, cause="reversal")
 
 
 def decide_job_reversal(
@@ -132,7 +135,7 @@ def decide_job_reversal(
         elif value.job:
             steps.append(("put_job_assignment", mark_cleared_job(value.job, last or value.job)))
     steps += [("remove_job_assignment", job) for key, job in written.items() if key not in existed]
-    return [Change(person_id, operation, job, cause="reversal") for operation, job in steps]
+    return [Change(person_id, operation, job, NoLimit.REVERSAL, cause="reversal") for operation, job in steps]
 
 
 def decide_manager_jobs(
@@ -148,7 +151,7 @@ def decide_manager_jobs(
         for value in earlier[row.person_id]:
             if value.job and value.key in needed and value.key not in row.jobs:
                 job = replace(value.job, manager="", manager_job="")
-                changes.append(Change(row.person_id, "put_job_assignment", job, cause="reversal"))
+                changes.append(Change(row.person_id, "put_job_assignment", job, NoLimit.REVERSAL, cause="reversal"))
     return changes
 
 

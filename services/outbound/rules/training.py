@@ -20,6 +20,8 @@ from services.outbound.model.copies import (
     record_write,
 )
 from services.outbound.model.keys import make_idnumber
+from services.outbound.model.limits import Limit, NoLimit
+from services.outbound.rules.dependencies import depend_on_withdrawal
 from shared.events import TrainingCopy
 from shared.lms.writer_port import Certification, Evidence, OperationResult
 
@@ -41,11 +43,13 @@ def decide_withdrawals(vpd: str, row: DeliveryRow, known: KnownTraining) -> list
     What it never wrote may be the learner's own completion, or another achievement's copy whose withdrawal is on hold.
     """
     others = row.delivery.unconfirmed_withdrawals & known.explained[row.person_id]
-    return [
-        build_withdrawal(vpd, row.person_id, row.key, copy, row.content["competence_name"], source=_get_source(row))
-        for copy in sorted(row.delivery.withdrawals - others)
-        if not is_needed(copy, row.delivery, known.needed[row.person_id])
-    ]
+    limit = (depend_on_withdrawal(row.person_id, row.key),)
+    changes = []
+    for copy in sorted(row.delivery.withdrawals - others):
+        if not is_needed(copy, row.delivery, known.needed[row.person_id]):
+            withdrawal = build_withdrawal(vpd, row.person_id, row.key, copy, limit, row.content["competence_name"])
+            changes.append(replace(withdrawal, source=_get_source(row)))
+    return changes
 
 
 def decide_write(
@@ -67,25 +71,25 @@ def decide_write(
         completion = Certification(
             account, copy.certification, day, expires_on, content.get("due_on", ""), replaces, copy in delivery.written
         )
-        return Change(owner, "record_completion", completion, delivery.written, row.key, source=_get_source(row))
+        return Change(
+            owner, "record_completion", completion, NoLimit.ADDITION, delivery.written, row.key, source=_get_source(row)
+        )
     is_certified = copy.certification and copy in (delivery.written - delivery.retired) | known.own[owner]
     if is_certified or any(old.is_copy_of(content) for old in known.inherited[owner]):
         return None
     evidence = Evidence(account, row.key, content["competence_name"], day, expires_on, list_days(delivery.retired, ""))
-    return Change(owner, "add_evidence", evidence, delivery.written, row.key, source=_get_source(row))
+    return Change(owner, "add_evidence", evidence, NoLimit.EVIDENCE, delivery.written, row.key, source=_get_source(row))
 
 
 def build_withdrawal(
-    vpd: str, person_id: str, key: str, copy: TrainingCopy, name: str = "", source: tuple[str, int] = ("", 0)
+    vpd: str, person_id: str, key: str, copy: TrainingCopy, limit: Limit, name: str = ""
 ) -> TrainingChange:
     """Return the withdrawal of a copy. Evidence is found by its achievement's ``key``."""
     account = make_idnumber(vpd, person_id)
     if copy.certification:
         completion = Certification(account, copy.certification, copy.completed_on, "")
-        return Change(person_id, "withdraw_completion", completion, copy, key, source=source)
-    return Change(
-        person_id, "withdraw_evidence", Evidence(account, key, name, copy.completed_on, ""), copy, key, source=source
-    )
+        return Change(person_id, "withdraw_completion", completion, limit, copy, key)
+    return Change(person_id, "withdraw_evidence", Evidence(account, key, name, copy.completed_on, ""), limit, copy, key)
 
 
 def find_refused_withdrawals(

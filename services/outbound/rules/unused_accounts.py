@@ -9,6 +9,7 @@ from typing import Any
 
 from services.outbound.model.changes import Change
 from services.outbound.model.keys import make_unlinked_idnumber
+from services.outbound.model.limits import NoLimit
 from services.outbound.rules.reversal import build_retired
 from shared.formats.names import normalise_name
 from shared.lms.linking_port import AccountLink, ExistingJob, IdnumberChange
@@ -32,7 +33,10 @@ def is_unused_copy(other: Candidate, desired: Account, idnumber: str) -> bool:
 
 def decide_job_copies(person_id: str, jobs: Sequence[ExistingJob], lms_id: str) -> list[Change[Any]]:
     """Return the changes that give the kept account the other's jobs. An import of changes sends them only once."""
-    return [Change(person_id, "restore_jobs", replace(job, copied_to=lms_id), cause="link") for job in jobs]
+    return [
+        Change(person_id, "restore_jobs", replace(job, copied_to=lms_id), NoLimit.UNUSED_ACCOUNT, cause="link")
+        for job in jobs
+    ]
 
 
 def decide_retirement(person_id: str, other: Candidate, jobs: Sequence[ExistingJob], kept_id: str) -> list[Change[Any]]:
@@ -43,14 +47,16 @@ def decide_retirement(person_id: str, other: Candidate, jobs: Sequence[ExistingJ
     )
     renumbering = IdnumberChange(other.lms_id, name, is_imported=False, successor_id=kept_id)
     removals: list[Change[Any]] = [
-        Change(person_id, "remove_job_assignment", replace(item.job, account=name), cause="link")
+        Change(
+            person_id, "remove_job_assignment", replace(item.job, account=name), NoLimit.UNUSED_ACCOUNT, cause="link"
+        )
         for item in jobs
         if not item.team_size  # removing it would leave the team without a manager
     ]
     return [
-        Change(person_id, "set_idnumbers", renumbering, cause="link"),
-        Change(person_id, "update_account", build_retired(account), cause="link"),
+        Change(person_id, "set_idnumbers", renumbering, NoLimit.UNUSED_ACCOUNT, cause="link"),
+        Change(person_id, "update_account", build_retired(account), NoLimit.UNUSED_ACCOUNT, cause="link"),
         *removals,
         # Writing an account may link it.
-        Change(person_id, "unlink_accounts", AccountLink(name, other.lms_id), cause="link"),
+        Change(person_id, "unlink_accounts", AccountLink(name, other.lms_id), NoLimit.UNUSED_ACCOUNT, cause="link"),
     ]

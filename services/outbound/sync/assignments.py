@@ -16,7 +16,7 @@ from services.outbound.sync.context import SyncWorker
 from services.outbound.sync.execute import execute_known
 from shared.config import TrustConfig
 from shared.db.engine import autocommit
-from shared.lms.assignment_port import SupportsAssignmentRemoval
+from shared.lms.assignment_port import ReadsOwnAssignments
 from shared.lms.registry import get_driver
 
 REMOVALS_PER_PASS: Final = 1_000
@@ -48,7 +48,7 @@ class AssignmentRemover(SyncWorker):
         async with self._work.reading() as connection:
             offer = await assignment_store.load_offer_state(connection, self._vpd, today)
         driver: object = self._site.learning
-        if not isinstance(driver, SupportsAssignmentRemoval) or driver.keeps_assigning:
+        if not isinstance(driver, ReadsOwnAssignments) or driver.keeps_assigning:
             await self._withdraw_offer(offer)
             self._found_none_on = today
             return 0
@@ -69,7 +69,7 @@ class AssignmentRemover(SyncWorker):
         if offer.has_removals:
             await self._context.holds.apply_limits(HoldKind.ASSIGNMENT_REMOVALS, [])
 
-    async def _renew_offer(self, driver: SupportsAssignmentRemoval, offer: OfferState, today: date) -> None:
+    async def _renew_offer(self, driver: ReadsOwnAssignments, offer: OfferState, today: date) -> None:
         assignments = await driver.list_own_assignments(make_idnumber(self._vpd, ""))
         if assignments or offer.has_removals:
             async with self._work.reading() as connection:

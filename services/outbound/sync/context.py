@@ -8,14 +8,14 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from services.outbound.lms.directory import Directory
-from services.outbound.lms.drivers import LmsDrivers
+from services.outbound.lms.drivers import LmsReaders
 from services.outbound.model.accounts import AccountRow
 from services.outbound.model.changes import SiteAbilities
 from services.outbound.model.mergers import NO_MERGER, MergerPartners
 from services.outbound.store.accounts import handover_store
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWorkFactory
-from shared.lms.linking_port import ExistingJob, SupportsJobAdoption, SupportsLinks, SupportsLoginMessages
+from shared.lms.linking_port import ExistingJob, ReadsJobs, ReadsLinks
 from shared.lms.writer_port import AccountSearchCriteria, Candidate, ListingUnsupportedError
 
 if TYPE_CHECKING:
@@ -28,7 +28,7 @@ class SyncContext:
 
     work: UnitOfWorkFactory
     trust: TrustConfig
-    site: LmsDrivers
+    site: LmsReaders
     directory: Directory | None = None
     partners: MergerPartners = NO_MERGER
 
@@ -46,8 +46,8 @@ class SyncContext:
     async def fetch_abilities(self) -> SiteAbilities:
         """Return what the site can do. Messages take the same plugin as links."""
         driver: object = self.site.accounts
-        can_link = isinstance(driver, SupportsLinks) and await driver.can_link()
-        return SiteAbilities(can_link, can_link and isinstance(driver, SupportsLoginMessages))
+        can_link = isinstance(driver, ReadsLinks) and await driver.can_link()
+        return SiteAbilities(can_link, can_link and self.site.can_send_messages)
 
     async def fetch_abilities_for(self, rows: Iterable[AccountRow]) -> SiteAbilities:
         """Save the call if none of these people has an account yet, as only existing accounts depend on it."""
@@ -68,7 +68,7 @@ class SyncContext:
     async def read_jobs(self, keys: Sequence[str]) -> dict[str, list[ExistingJob]] | None:
         """Return the jobs of the accounts with these keys, or None if the site cannot list them."""
         driver: object = self.site.jobs
-        if isinstance(driver, SupportsJobAdoption):
+        if isinstance(driver, ReadsJobs):
             with suppress(ListingUnsupportedError):
                 jobs: dict[str, list[ExistingJob]] = {key: [] for key in keys}
                 for existing in await driver.list_jobs(keys):

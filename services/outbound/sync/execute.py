@@ -4,7 +4,7 @@ import time
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from itertools import starmap
-from typing import Any, Final, get_args
+from typing import Any, Final, assert_never, cast, get_args
 
 from services.outbound.holds.gate import Admitted, admit
 from services.outbound.lms.drivers import LmsDrivers
@@ -15,23 +15,31 @@ from services.outbound.rules.reversal import list_replaced_values
 from services.outbound.store.go_live import earlier_store
 from services.outbound.sync.context import SyncContext
 from shared.errors import LmsBusyError
-from shared.lms.linking_port import AccountLink, IdnumberChange, SupportsLinks
-from shared.lms.writer_port import OperationResult, SupportsWithdrawal
+from shared.lms.assignment_port import SupportsAssignmentRemoval
+from shared.lms.linking_port import (
+    AccountLink,
+    IdnumberChange,
+    SupportsJobAdoption,
+    SupportsLinks,
+    SupportsLoginMessages,
+)
+from shared.lms.reset_port import SupportsResets
+from shared.lms.writer_port import Jobs, Learning, OperationResult, SupportsWithdrawal
 from shared.messaging.tracing.tracer import TRACER
 
+_ACCEPTED: Final = OperationResult("accepted")
 _TRACED_AS: Final = {
     "record_completion": "deliver certification",
     "add_evidence": "deliver evidence",
     "withdraw_completion": "withdraw certification",
     "withdraw_evidence": "withdraw evidence",
 }
-_JOB_OPERATIONS: Final = ("put_hierarchy", "adopt_jobs", "restore_jobs", "put_job_assignment", "remove_job_assignment")
 
 
 async def execute(context: SyncContext, admitted: Admitted[ChangeT]) -> list[Outcome[ChangeT]]:
     """Send changes to the LMS in one batch for each operation, and return their outcomes in the order of execution."""
     await _keep_replaced_values(context, admitted.changes)
-    batches = defaultdict(list)
+    batches: defaultdict[Operation, list[ChangeT]] = defaultdict(list)
     for change in admitted.changes:
         batches[change.operation].append(change)
     outcomes = []
@@ -63,27 +71,75 @@ def require_known(results: Iterable[OperationResult]) -> None:
         raise LmsBusyError("the outcome of an LMS request is unknown and will be checked later")
 
 
-async def _call_driver(context: SyncContext, operation: str, changes: Sequence[Change[Any]]) -> list[OperationResult]:
-    driver = _choose_driver(context.site, operation)
+async def _call_driver(  # noqa: C901, PLR0911, PLR0912 - one case for each operation
+    context: SyncContext, operation: Operation, changes: Sequence[Change[Any]]
+) -> list[OperationResult]:
+    """Make one operation's call. Whoever decides an optional operation has checked that the site has it."""
+    site = cast("LmsDrivers", context.site)
+    links = cast("SupportsLinks", site.accounts)
+    jobs = cast("Jobs", site.jobs)
+    learning = cast("Learning", site.learning)
+    resets = cast("SupportsResets", site.learning)
     values = [change.after for change in changes]
-    options = {}
-    if operation == "adopt":
-        return [await driver.adopt(item.after.lms_id, item.after.key, instead_of=item.key) for item in changes]
-    if operation == "set_idnumbers":
-        return await _set_idnumbers(driver, changes)
-    if operation == "approve_resets":
-        await driver.approve_resets(values)
-        return [OperationResult("accepted")] * len(changes)
-    if operation.startswith("withdraw") and not isinstance(driver, SupportsWithdrawal):
-        return [OperationResult("rejected", CANNOT_WITHDRAW)] * len(changes)
-    if operation == "link_accounts" and not (await context.fetch_abilities()).can_link:
-        return [CANNOT_KEEP_IDNUMBER] * len(changes)
-    if operation in ("suspend", "reactivate"):
-        values = [account.idnumber for account in values]
-    elif operation in ("unlink_accounts", "retract_links"):
-        operation, options = "unlink_accounts", {"retracts_training": operation == "retract_links"}
-    results: list[OperationResult] = await getattr(driver, operation)(values, **options)
-    return results
+    match operation:
+        case "link_accounts":
+            abilities = await context.fetch_abilities()
+            if not abilities.can_link:
+                return [CANNOT_KEEP_IDNUMBER] * len(changes)
+            return await links.link_accounts(values)
+        case "adopt":
+            return [await site.accounts.adopt(it.after.lms_id, it.after.key, instead_of=it.key) for it in changes]
+        case "set_idnumbers":
+            return await _set_idnumbers(links, changes)
+        case "reactivate":
+            return await site.accounts.reactivate([account.idnumber for account in values])
+        case "ensure_account":
+            return await site.accounts.ensure_account(values)
+        case "update_account":
+            return await site.accounts.update_account(values)
+        case "suspend":
+            return await site.accounts.suspend([account.idnumber for account in values])
+        case "send_login_messages":
+            return await cast("SupportsLoginMessages", site.accounts).send_login_messages(values)
+        case "put_hierarchy":
+            return await jobs.put_hierarchy(values)
+        case "adopt_jobs":
+            return await cast("SupportsJobAdoption", jobs).adopt_jobs(values)
+        case "restore_jobs":
+            return await cast("SupportsJobAdoption", jobs).restore_jobs(values)
+        case "put_job_assignment":
+            return await jobs.put_job_assignment(values)
+        case "remove_job_assignment":
+            return await jobs.remove_job_assignment(values)
+        case "withdraw_completion" | "withdraw_evidence" if not site.can_withdraw:
+            return [OperationResult("rejected", CANNOT_WITHDRAW)] * len(changes)
+        case "withdraw_completion":
+            return await cast("SupportsWithdrawal", learning).withdraw_completion(values)
+        case "withdraw_evidence":
+            return await cast("SupportsWithdrawal", learning).withdraw_evidence(values)
+        case "record_completion":
+            return await learning.record_completion(values)
+        case "add_evidence":
+            return await learning.add_evidence(values)
+        case "unlink_accounts":
+            return await links.unlink_accounts(values, retracts_training=False)
+        case "retract_links":
+            return await links.unlink_accounts(values, retracts_training=True)
+        case "set_managed_accounts":
+            (managed,) = values
+            await resets.set_managed_accounts(managed.prefix, managed.keys, is_planned=managed.is_planned)
+            return [_ACCEPTED]
+        case "approve_resets":
+            await resets.approve_resets(values)
+            return [_ACCEPTED] * len(changes)
+        case "undo_resets":
+            (prefix,) = values
+            await resets.undo_resets(prefix)
+            return [_ACCEPTED]
+        case "remove_assignments":
+            return await cast("SupportsAssignmentRemoval", learning).remove_assignments(values)
+        case _:
+            assert_never(operation)
 
 
 async def _set_idnumbers(driver: SupportsLinks, changes: Sequence[Change[IdnumberChange]]) -> list[OperationResult]:
@@ -94,14 +150,6 @@ async def _set_idnumbers(driver: SupportsLinks, changes: Sequence[Change[Idnumbe
     values = [change.after for change in changes if change.after.lms_id not in unlinked]
     results |= zip((value.lms_id for value in values), await driver.set_idnumbers(values), strict=True)
     return [results[change.after.lms_id] for change in changes]
-
-
-def _choose_driver(site: LmsDrivers, operation: str) -> Any:  # noqa: ANN401 - the operation names its method
-    if operation in _TRACED_AS or operation in ("approve_resets", "remove_assignments"):
-        return site.learning
-    if operation in _JOB_OPERATIONS:
-        return site.jobs
-    return site.accounts
 
 
 def _trace(vpd: str, operation: str, changes: Sequence[Change[Any]], started: int) -> None:

@@ -7,11 +7,13 @@ from itertools import chain
 
 from services.outbound.holds.gate import admit
 from services.outbound.model.changes import Change, Outcome
-from services.outbound.model.jobs import HierarchyRow, JobHolder, JobsRow
+from services.outbound.model.jobs import HierarchyRow, JobMove, JobsRow
 from services.outbound.model.keys import make_idnumber
+from services.outbound.model.limits import NoLimit
 from services.outbound.rules.hierarchy import decide_hierarchy
 from services.outbound.rules.job_adoption import find_targets, list_adopted
-from services.outbound.rules.jobs import JobChange, decide_jobs, is_released, list_desired_jobs, record_jobs
+from services.outbound.rules.job_moves import note_moves
+from services.outbound.rules.jobs import JobChange, decide_jobs, list_desired_jobs, record_jobs
 from services.outbound.rules.uncleared import compare_values, keeps_old_values, list_job_values
 from services.outbound.store.accounts import account_store, job_store
 from services.outbound.store.accounts.account_store import Transition
@@ -78,19 +80,32 @@ class JobSync(SyncWorker):
         require_known(outcome.result for outcome in outcomes)
 
     async def _sync_people(self, batch: Sequence[JobsRow]) -> None:
+        async with self._work.reading() as connection:
+            moves = await job_store.load_moves(connection, self._trust, batch)
+        releases = await decide_releases(self._context, moves)
+        if not releases:
+            await self._write_jobs(note_moves(batch, moves))
+        elif await self._release_jobs(releases):
+            # The claimants go next, or a holder whose own news is late could take the job back.
+            await self._sync_people(await self._reload(batch))
+
+    async def _reload(self, batch: Sequence[JobsRow]) -> list[JobsRow]:
+        """Return the batch as it is now, without those who have news. Their file may still be arriving."""
+        revisions = {row.person_id: row.revision for row in batch}
+        async with self._work.reading() as connection:
+            rows = await job_store.load_people(connection, self._trust, list(revisions))
+        return [row for row in rows if row.revision == revisions[row.person_id]]
+
+    async def _write_jobs(self, batch: Sequence[JobsRow]) -> None:
         rows = {row.person_id: row for row in batch}
         decision = await decide_after_reading(self._context, batch)
         puts = [change for change in decision.changes if change.operation == "put_job_assignment"]
         removals = [change for change in decision.changes if change.operation == "remove_job_assignment"]
         claims = _choose_claimants(puts, rows)
-        others = await self._find_other_holders(claims)
-        releasable = [holder for holder in others if is_released(holder, claims)]
-        if releasable:
-            await self._release_jobs(releasable)
-            return
-        held_keys = {holder.job.idnumber for holder in others}
-        contested = held_keys | {put.key for put in puts if claims[put.key].person_id != put.person_id}
-        puts = [put for put in puts if claims[put.key].person_id == put.person_id and put.key not in held_keys]
+        contested = {put.key for put in puts if claims[put.key].person_id != put.person_id}
+        for row in batch:
+            contested.update(row.awaited)
+        puts = [put for put in puts if claims[put.key].person_id == put.person_id]
         admitted = await admit(self._context.holds, puts + removals)
         if admitted.waiting:
             return  # the next pass decides the batch without what is now on hold
@@ -99,27 +114,18 @@ class JobSync(SyncWorker):
         await self._record(rows, decision.desired, outcomes, contested)
         require_known(outcome.result for outcome in outcomes)
 
-    async def _find_other_holders(self, claims: Mapping[str, JobsRow]) -> list[JobHolder]:
-        """Someone else holds a job in the LMS when ESR has corrected the assignment's person."""
-        new = {key: row.person_id for key, row in claims.items() if key not in row.jobs}
-        if not new:
-            return []
-        async with self._work.reading() as connection:
-            return await job_store.find_other_holders(connection, self._vpd, new)
-
     async def _adopt_jobs(self, puts: Sequence[JobChange], decision: JobDecision) -> None:
         """A job that refuses the bridge's idnumber has gone, so the desired one is then added."""
         renames = []
         for put in puts:
             job = decision.adoptable.get((put.person_id, put.key))
             if job:
-                renames.append(Change(put.person_id, "adopt_jobs", (job.lms_id, put.key), job, put.key, "link"))
+                rename = (job.lms_id, put.key)
+                renames.append(Change(put.person_id, "adopt_jobs", rename, NoLimit.LINK, job, put.key, "link"))
         await execute_known(self._context, renames)
 
-    async def _release_jobs(self, holders: Sequence[JobHolder]) -> None:
-        changes = [
-            Change(item.person_id, "remove_job_assignment", item.job, item.job, item.job.idnumber) for item in holders
-        ]
+    async def _release_jobs(self, changes: Sequence[JobChange]) -> bool:
+        """Take jobs from their holders, and return whether the gate admitted any."""
         outcomes = await admit_and_execute(self._context, changes)
         removed = defaultdict(list)
         for outcome in outcomes:
@@ -128,6 +134,7 @@ class JobSync(SyncWorker):
         async with self._work.engine.begin() as connection:
             await account_store.apply(connection, self._vpd, Transition.LOSE_JOBS, removed)
         require_known(outcome.result for outcome in outcomes)
+        return bool(outcomes)
 
     async def _record(
         self,
@@ -168,6 +175,20 @@ class JobSync(SyncWorker):
                 values.append((put.person_id, list_job_values(put.before), after))
         uncleared = compare_values(values, self._work.clock.today())
         await account_store.apply(uow.connection, self._vpd, Transition.NOTE_UNCLEARED, uncleared)
+
+
+async def decide_releases(
+    context: SyncContext, moves: Sequence[JobMove], *, is_forecast: bool = False
+) -> list[JobChange]:
+    """Return the removals that free these jobs for their claimants, apart from those that are on hold."""
+    due = [move for move in moves if move.is_due]
+    if not due:
+        return []
+    async with context.work.reading() as connection:
+        holders = await job_store.load_people(connection, context.trust, [move.holder_id for move in due])
+    decision = await decide_after_reading(context, note_moves(holders, due), is_forecast=is_forecast)
+    keys = {move.key for move in due}
+    return [change for change in decision.changes if change.operation == "remove_job_assignment" and change.key in keys]
 
 
 async def decide_after_reading(

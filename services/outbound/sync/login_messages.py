@@ -6,6 +6,7 @@ import structlog
 
 from services.outbound.model.accounts import AccountRow
 from services.outbound.model.changes import Change
+from services.outbound.model.limits import NoLimit
 from services.outbound.rules.unique_values import list_unique_values
 from services.outbound.store.accounts import account_store, people_store
 from services.outbound.store.accounts.account_store import Transition
@@ -56,5 +57,5 @@ class LoginMessageSender(SyncWorker):
                 continue
             for kind in sorted(set(row.login_messages)):
                 message = LoginMessage(idnumber, kind)  # type: ignore[arg-type]
-                changes.append(Change(row.person_id, "send_login_messages", message))
+                changes.append(Change(row.person_id, "send_login_messages", message, NoLimit.MESSAGE))
         return changes

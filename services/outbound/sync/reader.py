@@ -16,7 +16,7 @@ from services.outbound.rules.ownership import refresh_lms_values
 from services.outbound.rules.unique_values import list_taken
 from services.outbound.store.accounts import account_store, people_store
 from services.outbound.sync.context import SyncWorker
-from shared.lms.writer_port import Account, Accounts, AccountSearchCriteria, Candidate
+from shared.lms.writer_port import Account, AccountSearchCriteria, Candidate, ReadsAccounts
 
 
 class AccountReader(SyncWorker):
@@ -142,7 +142,7 @@ class AccountReader(SyncWorker):
         return replace(row, seen=seen, is_refreshed=True)
 
 
-async def search_lost_accounts(driver: Accounts, lost: Sequence[Account]) -> list[SearchResult]:
+async def search_lost_accounts(driver: ReadsAccounts, lost: Sequence[Account]) -> list[SearchResult]:
     """Search for each account by the values that were last written to it."""
     if not lost:
         return []

@@ -3,13 +3,14 @@
 from collections.abc import Sequence
 
 from services.outbound.holds.gate import admit
-from services.outbound.model.changes import Change
+from services.outbound.model.changes import Change, ManagedAccounts
 from services.outbound.model.holds import Dependency, HeldChange, HoldKind
 from services.outbound.model.keys import make_idnumber
+from services.outbound.model.limits import NoLimit
 from services.outbound.store.to_lms import delivery_store
 from services.outbound.sync.context import SyncContext
-from services.outbound.sync.execute import execute
-from shared.lms.reset_port import DueReset, SupportsResets
+from services.outbound.sync.execute import admit_and_execute, execute
+from shared.lms.reset_port import DueReset, ReadsResets
 
 
 async def manage_resets(context: SyncContext) -> int:
@@ -18,12 +19,13 @@ async def manage_resets(context: SyncContext) -> int:
     Call it when no training is pending, because a valid copy makes a reset unnecessary. Returns their number.
     """
     driver: object = context.site.learning
-    if not isinstance(driver, SupportsResets):
+    if not isinstance(driver, ReadsResets):
         return 0
     prefix = make_idnumber(context.trust.vpd, "")
     async with context.work.reading() as connection:
         keys = await delivery_store.list_managed_accounts(connection, context.trust)
-    await driver.set_managed_accounts(prefix, keys, is_planned=context.trust.is_planning)
+    managed = ManagedAccounts(prefix, keys, is_planned=context.trust.is_planning)
+    await admit_and_execute(context, [Change("", "set_managed_accounts", managed, NoLimit.PLUGIN_LIMIT)])
     changes = [_build_approval(prefix, reset) for reset in await driver.list_waiting_resets(prefix)]
     await _hold(context, changes)
     admitted = await admit(context.holds, changes)
@@ -41,4 +43,4 @@ def _build_approval(prefix: str, reset: DueReset) -> Change[DueReset]:
     person_id = reset.idnumber.removeprefix(prefix)
     day = reset.completed_on
     held = HeldChange(f"{person_id}/{reset.certification}", person_id, day, reset.certification, day, "reset", "held")
-    return Change(person_id, "approve_resets", reset, depends_on=(Dependency(HoldKind.RESETS, held),))
+    return Change(person_id, "approve_resets", reset, limit=(Dependency(HoldKind.RESETS, held),))

@@ -38,7 +38,7 @@ from shared import events
 from shared.db.unit_of_work import UnitOfWork
 from shared.events import TrainingCopy
 from shared.events.terms import NO_CAUSE
-from shared.lms.writer_port import OperationResult, SupportsTrainingListing, SupportsWithdrawal
+from shared.lms.writer_port import OperationResult, SupportsTrainingListing
 
 _NOTHING_TO_WRITE: Final = OperationResult("applied")
 _CANNOT_WITHDRAW: Final = OperationResult("rejected", CANNOT_WITHDRAW)
@@ -101,8 +101,7 @@ class TrainingSync(SyncWorker):
         changes = []
         for row in rows:
             changes += decide_withdrawals(self._vpd, row, known)
-        driver: object = self._site.learning
-        if isinstance(driver, SupportsWithdrawal):
+        if self._site.can_withdraw:
             admitted = await admit(self._context.holds, changes)
             waiting = {(change.person_id, change.key) for change in admitted.waiting}
             rows = [row for row in rows if (row.person_id, row.key) not in waiting]

@@ -1,8 +1,13 @@
 """What an operator sees and decides, on either bench."""
 
+from sqlalchemy import text
+
+from services.outbound.decisions.stages import request_approval
 from services.outbound.holds.trust_holds import TrustHolds
+from services.outbound.store.go_live import plan_store
 from services.outbound.store.reports import report_store
 from shared.contracts.base import Reason
+from shared.contracts.lms.plan import StageApproval
 
 
 async def decide(bench, hold_id, verdict, *only):
@@ -15,3 +20,19 @@ async def count_issues(bench):
     async with bench.work.engine.connect() as connection:
         issues = await report_store.find_issues(connection, [bench.trust], bench.clock.now())
     return {issue.what.value: issue.number for issue in issues}
+
+
+async def make_plan(bench):
+    async with bench.work.engine.begin() as connection:
+        await plan_store.request(connection, bench.trust.vpd, bench.clock.now())
+    await bench.reconcile()
+    async with bench.work.engine.connect() as connection:
+        return (await connection.execute(text("SELECT * FROM outbound.plan_items ORDER BY position"))).all()
+
+
+async def apply_stage(bench, stage):
+    """Plan a stage and write it, and return the plan's items."""
+    items = await make_plan(bench)
+    await request_approval(bench.work, bench.trust, StageApproval(who="a.nother", why="go", stage=stage))
+    await bench.reconcile()
+    return items

@@ -62,10 +62,10 @@ class Withdrawals(HoldSource):
         return {ALL_GROUPS: self.trust.reconciliation.get_daily_limit(records)}
 
     async def release(self, changes: Sequence[HeldChange]) -> None:
-        await withdrawal_store.mark_withdrawals(self.connection, self.vpd, self.kind, "approved", changes)
+        await withdrawal_store.set_state(self.connection, self.vpd, self.kind, "approved", changes)
 
     async def park(self, changes: Sequence[HeldChange]) -> None:
-        await withdrawal_store.mark_withdrawals(self.connection, self.vpd, self.kind, "held", changes)
+        await withdrawal_store.set_state(self.connection, self.vpd, self.kind, "held", changes)
 
 
 class LmsWithdrawals(Withdrawals):
@@ -98,7 +98,7 @@ class EsrWithdrawals(Withdrawals):
         """A rejection keeps the completions in ESR, has them counted again, and writes them back to the LMS."""
         if verdict == "approve":
             return
-        rows = await withdrawal_store.mark_withdrawals(self.connection, self.vpd, self.kind, "rejected", changes)
+        rows = await withdrawal_store.set_state(self.connection, self.vpd, self.kind, "rejected", changes)
         holders = await people_store.find_holders(self.connection, self.vpd, {row.person_id for row in rows})
         restored = []
         for person_id, key, revision, content in rows:

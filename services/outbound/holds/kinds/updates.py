@@ -8,8 +8,11 @@ from typing import Any, Final
 from services.outbound.holds.kinds.base import HoldSource
 from services.outbound.model.changes import Change, SiteAbilities
 from services.outbound.model.holds import ALL_GROUPS, HeldChange, Limits, Verdict
+from services.outbound.model.jobs import JobMove, JobsRow
 from services.outbound.rules.accounts import decide_account
+from services.outbound.rules.dependencies import is_reviewed
 from services.outbound.rules.idnumbers import decide_idnumber
+from services.outbound.rules.job_moves import note_moves
 from services.outbound.rules.job_questions import QUESTION_GROUPS, is_still_asked, list_waiting_removals
 from services.outbound.rules.jobs import decide_jobs, list_desired_jobs
 from services.outbound.rules.updates import compute_update_limit
@@ -25,7 +28,7 @@ class Updates(HoldSource, ABC):
 
     async def propose(self, stored: Mapping[str, HeldChange]) -> Iterable[HeldChange]:
         held_people = {change.person_id for change in stored.values()}
-        people = await update_store.list_people(self.connection, self.trust, self.kind, held_people, self.today)
+        people = await self._list_people(held_people)
         unsettled_people = held_people.difference(people)
         unsettled = [change for change in stored.values() if change.person_id in unsettled_people]
         proposed = [replace(change, state="unsettled", group=change.subject) for change in unsettled]
@@ -38,6 +41,9 @@ class Updates(HoldSource, ABC):
         accounts = await suspension_store.count_active(self.connection, self.vpd)
         groups = wanted.keys() - {ALL_GROUPS}
         return {group: compute_update_limit(self.trust.surges, group, accounts) for group in groups}
+
+    async def _list_people(self, held_people: set[str]) -> list[str]:
+        return await update_store.list_people(self.connection, self.trust, self.kind, held_people, self.today)
 
     @abstractmethod
     async def _decide_without_holds(self, people: Sequence[str]) -> Sequence[Change[Any]]:
@@ -66,12 +72,15 @@ class AccountUpdates(Updates):
 class JobUpdates(Updates):
     """Updates and removals of job assignments."""
 
+    _moves: Sequence[JobMove] = ()
+
     async def propose(self, stored: Mapping[str, HeldChange]) -> Iterable[HeldChange]:
+        self._moves = await job_store.load_all_moves(self.connection, self.trust)
         proposed = list(await super().propose(stored))
         questions = [change for change in stored.values() if change.subject in QUESTION_GROUPS]
         if not (questions and self.trust.syncs_jobs):
             return proposed
-        people = await job_store.load_people(self.connection, self.trust, [item.person_id for item in questions])
+        people = await self._load_people([item.person_id for item in questions])
         rows = {row.person_id: row for row in people}
         asked = []
         for question in questions:
@@ -90,13 +99,39 @@ class JobUpdates(Updates):
 
     async def release(self, changes: Sequence[HeldChange]) -> None:
         await super().release(changes)
-        people = [change.person_id for change in changes]
-        await account_store.apply(self.connection, self.vpd, Transition.REQUEUE_JOBS, people)
+        people = {change.person_id for change in changes}
+        claimants = {move.claimant_id for move in self._moves if move.holder_id in people}
+        await account_store.apply(self.connection, self.vpd, Transition.REQUEUE_JOBS, people | claimants)
+
+    async def forget(self, changes: Sequence[HeldChange]) -> None:
+        """Resume those who have waited for a job, which may have gone with its holder's account."""
+        jobs = {change.own_key.partition("/")[0] for change in changes if change.state != "approved"}
+        await account_store.requeue_dependents(self.connection, self.vpd, sorted(jobs))
+
+    async def _list_people(self, held_people: set[str]) -> list[str]:
+        """Add those who lose a job to someone else. They may have no news of their own."""
+        holders = {move.holder_id for move in self._moves if move.is_due}
+        rows = await self._load_people(sorted(holders))
+        unreviewed = {row.person_id for row in rows if not is_reviewed(row.reviewed_until, self.today)}
+        return sorted(unreviewed.union(await super()._list_people(held_people)))
+
+    async def _load_people(self, people: Sequence[str]) -> list[JobsRow]:
+        if not people:
+            return []
+        rows = await job_store.load_people(self.connection, self.trust, people)
+        return note_moves(rows, self._moves)
 
     async def _decide_without_holds(self, people: Sequence[str]) -> Sequence[Change[Any]]:
         if not self.trust.syncs_jobs:
             return []
-        rows = await job_store.load_people(self.connection, self.trust, people)
+        rows = await self._load_people(people)
+        # Until a claimant takes a job, its holder's own pass goes on updating it.
+        holders = [replace(row, reassigned=()) for row in rows if row.reassigned]
+        return [*await self._decide_jobs(holders), *await self._decide_jobs(rows)]
+
+    async def _decide_jobs(self, rows: Sequence[JobsRow]) -> list[Change[Any]]:
+        if not rows:
+            return []
         desired = {row.person_id: list_desired_jobs(self.trust, row) for row in rows}
         references = await job_store.load_references(self.connection, self.trust, rows, desired, self.today)
         changes: list[Change[Any]] = []

@@ -8,7 +8,7 @@ from services.outbound.holds.gate import admit
 from services.outbound.holds.trust_holds import TrustHolds
 from services.outbound.model.accounts import CANNOT_KEEP_IDNUMBER, AccountRow, MatchState
 from services.outbound.model.changes import AccountChange, SiteAbilities
-from services.outbound.model.jobs import JobsRow
+from services.outbound.model.jobs import JobMove, JobsRow
 from services.outbound.model.keys import make_idnumber
 from services.outbound.model.matches import StoredMatch
 from services.outbound.model.mergers import PendingHandover
@@ -17,6 +17,7 @@ from services.outbound.rules.accounts import AccountDecision, decide_account, de
 from services.outbound.rules.descriptions import Item, describe_account, describe_job
 from services.outbound.rules.idnumbers import build_site_idnumber
 from services.outbound.rules.job_adoption import decide_carry_over
+from services.outbound.rules.job_moves import note_moves
 from services.outbound.rules.unique_values import (
     UniqueValue,
     has_unique_values,
@@ -26,7 +27,7 @@ from services.outbound.rules.unique_values import (
 )
 from services.outbound.store.accounts import handover_store, job_store, match_store, people_store
 from services.outbound.sync.context import SyncContext, SyncWorker
-from services.outbound.sync.jobs import decide_after_reading
+from services.outbound.sync.jobs import decide_after_reading, decide_releases
 from services.outbound.sync.reader import AccountReader
 from shared.lms.linking_port import AccountLink, ExistingJob
 from shared.lms.writer_port import Account, Candidate
@@ -57,6 +58,8 @@ class AccountPreview(SyncWorker):
         self._abilities = abilities
         self._holders: dict[UniqueValue, AccountLink] = {}
         self._idnumbers: set[str] = set()
+        self._moves: list[JobMove] | None = None
+        self._freed_jobs: set[str] = set()
         if has_unique_values(self._trust):
             for account in site_accounts:
                 self._idnumbers.add(account.lms_idnumber)
@@ -184,11 +187,21 @@ class AccountPreview(SyncWorker):
         async with self._work.reading() as connection:
             stored = await job_store.load_people(connection, self._trust, list(decisions))
         rows = []
-        for row in stored:
+        for row in await self._note_moves(stored):
             decision = decisions[row.person_id]
-            if row.closed and not (decision.row.is_pending or decision.steps):
+            if row.closed and not (decision.row.is_pending or decision.steps or row.reassigned):
                 continue  # the night does not return to a leaver's jobs
             is_closed = bool(decision.account and decision.account.suspended)
             is_lms_owned = "jobs" in list_owned_by_lms(self._trust, decision.row)
             rows.append(replace(row, closed=is_closed, is_lms_owned=is_lms_owned))
         return rows
+
+    async def _note_moves(self, rows: Sequence[JobsRow]) -> list[JobsRow]:
+        """Add the jobs that change hands. They are decided once, as the other person may be on any page."""
+        if self._moves is None:
+            async with self._work.reading() as connection:
+                self._moves = await job_store.load_all_moves(connection, self._trust, is_forecast=True)
+            releases = await decide_releases(self._context, self._moves, is_forecast=True)
+            admitted = await admit(self._holds, releases)
+            self._freed_jobs = {change.key for change in admitted.changes}
+        return note_moves(rows, self._moves, self._freed_jobs)

@@ -16,7 +16,7 @@ from services.outbound.rules.training import EXPIRED_CODES, TrainingChange, deci
 from services.outbound.store.to_lms import delivery_store
 from services.outbound.sync.context import SyncWorker
 from shared.lms.linking_port import CompletionPreview, SupportsCompletionPreview
-from shared.lms.reset_port import SupportsResets
+from shared.lms.reset_port import ReadsResets
 from shared.lms.writer_port import Certification, ListingUnsupportedError
 
 _CERTIFIED: Final = CompletionPreview("certified")
@@ -105,7 +105,7 @@ class TrainingPreview(SyncWorker):
     async def _add_resets(self, page: TrainingPage, items: defaultdict[str, list[Item]]) -> None:
         """A course that training from ESR is about to complete is not reset."""
         driver: object = self._site.learning
-        if not isinstance(driver, SupportsResets):
+        if not isinstance(driver, ReadsResets):
             return
         certified = [write.row for write in page.writes if write.preview and write.preview.outcome == "certified"]
         completed = {(row.person_id, row.content["certification"]) for row in certified}

@@ -14,6 +14,7 @@ from services.outbound.model.holds import HoldKind
 from services.outbound.model.jobs import (
     HierarchyRow,
     JobHolder,
+    JobMove,
     JobReferences,
     JobsResult,
     JobsRow,
@@ -21,6 +22,7 @@ from services.outbound.model.jobs import (
     UnverifiedJob,
 )
 from services.outbound.model.keys import make_idnumber
+from services.outbound.rules.job_moves import list_claims, list_moves
 from services.outbound.rules.ownership import list_lms_owned
 from services.outbound.rules.unknown_values import forget_hierarchies
 from services.outbound.store.accounts import account_store
@@ -187,17 +189,30 @@ async def count_teams(connection: AsyncConnection, vpd: str, keys: Sequence[str]
     return {row.manager_job: row.size for row in rows}
 
 
-async def find_other_holders(connection: AsyncConnection, vpd: str, jobs: Mapping[str, str]) -> list[JobHolder]:
-    """Return the jobs (given as person ID by idnumber) that the LMS holds for someone else."""
-    prefix = len(vpd) + 1
-    holders: list[JobHolder] = []
-    for row in await connection.execute(_HOLDERS, {"vpd": vpd, "jobs": sorted(jobs)}):
+async def load_moves(connection: AsyncConnection, trust: TrustConfig, claimants: Sequence[JobsRow]) -> list[JobMove]:
+    """Return the jobs that these people should have, and that the LMS holds for someone else."""
+    claims = list_claims(trust, claimants)
+    if not claims:
+        return []
+    holders = []
+    for row in await connection.execute(_HOLDERS, {"vpd": trust.vpd, "jobs": sorted(claims)}):
         person = msgspec.convert(row.person, Person)
-        claimed = set() if person.same_as else {job.assignment_id for job in person.jobs}
-        for key, job in msgspec.convert(row.jobs, dict[str, JobAssignment]).items():
-            if jobs.get(key, row.person_id) != row.person_id:
-                holders.append(JobHolder(row.person_id, job, row.file_no if key[prefix:] in claimed else None))
-    return holders
+        own_keys = {make_idnumber(trust.vpd, job.assignment_id) for job in person.jobs}
+        for key in sorted(row.jobs.keys() & claims.keys()):
+            is_claimed = key in own_keys and not person.same_as
+            holders.append(JobHolder(row.person_id, key, row.file_no if is_claimed else None))
+    return list_moves(claims, holders)
+
+
+async def load_all_moves(
+    connection: AsyncConnection, trust: TrustConfig, *, is_forecast: bool = False
+) -> list[JobMove]:
+    """Return the moves to everyone whose jobs may be written now or, with ``is_forecast``, at all."""
+    params = {"vpd": trust.vpd, "is_planning": trust.is_planning, "is_forecast": is_forecast}
+    people = list(await connection.scalars(_CLAIMANTS, params))
+    if not people:
+        return []
+    return await load_moves(connection, trust, await load_people(connection, trust, people))
 
 
 async def save_job_results(connection: AsyncConnection, vpd: str, results: Sequence[JobsResult]) -> None:
@@ -269,6 +284,16 @@ _HOLDERS: Final = text(
     "SELECT a.person_id, a.file_no, a.person, a.jobs FROM outbound.accounts a "
     "WHERE a.vpd = :vpd AND a.jobs ?| CAST(:jobs AS text[])"
 )
+
+_CLAIMANTS: Final = text(f"""
+SELECT DISTINCT a.person_id FROM outbound.accounts a
+CROSS JOIN LATERAL (
+    SELECT a.vpd || '-' || (job->>'assignment_id') AS key FROM jsonb_array_elements(a.person->'jobs') job) claim
+WHERE a.vpd = :vpd AND NOT a.jobs ? claim.key
+    AND (claim.key IN (SELECT jsonb_object_keys(jobs) FROM outbound.accounts WHERE vpd = :vpd)) IS TRUE
+    AND (:is_forecast OR a.seen IS NOT NULL AND {build_write_condition("accounts", "a")}
+        AND (a.jobs_dirty AND {ACCOUNT_BARRIER} OR claim.key = ANY(a.refers_to)))
+""")
 
 _KNOWN_ITEMS: Final = text(f"""
 SELECT h.kind || '/' || h.vpd || '-' || h.key FROM outbound.hierarchy h

@@ -1,4 +1,4 @@
-"""Finds the withdrawals that need admission, and marks them for the code that writes to the LMS or to ESR."""
+"""Finds the withdrawals that need admission, and stores their state for the code that writes to the LMS or to ESR."""
 
 from collections.abc import Sequence
 from datetime import date
@@ -15,7 +15,7 @@ from services.outbound.store.to_esr.completion_store import IS_SENDABLE
 from shared.config import TrustConfig
 from shared.db.bulk import build_unnest, execute_bulk
 
-WithdrawalMark = Literal["approved", "held", "rejected"]
+WithdrawalState = Literal["approved", "held", "rejected"]
 
 
 async def load_lms_withdrawals(connection: AsyncConnection, vpd: str) -> list[HeldChange]:
@@ -43,12 +43,12 @@ async def count_records(connection: AsyncConnection, vpd: str, kind: HoldKind) -
     return int(await connection.scalar(_RECORDS[kind], {"vpd": vpd}) or 0)
 
 
-async def mark_withdrawals(
-    connection: AsyncConnection, vpd: str, kind: HoldKind, mark: WithdrawalMark, changes: Sequence[HeldChange]
+async def set_state(
+    connection: AsyncConnection, vpd: str, kind: HoldKind, state: WithdrawalState, changes: Sequence[HeldChange]
 ) -> Sequence[Row[str, str, int, Any]]:
-    """Mark those of these withdrawals that no event has changed since, and return their rows."""
+    """Set the state of those of these withdrawals that no event has changed since, and return their rows."""
     table = "deliveries" if kind is HoldKind.LMS_WITHDRAWALS else "completions"
-    statement = text(_MARK.format(table=table, change=_MARKS[table, mark]))
+    statement = text(_SET_STATE.format(table=table, change=_CHANGES[table, state]))
     rows = [(change.person_id, change.own_key, int(change.fingerprint)) for change in changes]
     return await execute_bulk(connection, statement, ("person_id", "key", "revision"), rows, vpd=vpd)
 
@@ -85,7 +85,7 @@ _RECORDS: Final = {
     ),
 }
 _RECONSIDER: Final = "code = '', waits_for = '', look_on = '0001-01-01'"
-_MARKS: Final = {
+_CHANGES: Final = {
     ("deliveries", "approved"): "state = 'withdrawing', approved_revision = r.revision",
     ("deliveries", "held"): "state = 'held'",
     ("completions", "approved"): f"approved_revision = r.revision, {_RECONSIDER}",
@@ -93,7 +93,7 @@ _MARKS: Final = {
     # The revision stays, so a repeat of the withdrawal event changes nothing, and any newer event applies.
     ("completions", "rejected"): f"withdrawn = false, state = 'confirmed', {_RECONSIDER}",
 }
-_MARK: Final = """
+_SET_STATE: Final = """
 WITH t AS MATERIALIZED (SELECT person_id, key FROM outbound.{table}
     JOIN unnest(CAST(:person_id AS text[]), CAST(:key AS text[]), CAST(:revision AS bigint[]))
         AS t(person_id, key, revision) USING (person_id, key, revision)

@@ -12,7 +12,7 @@ from typing import Final, Literal
 from sqlalchemy import TextClause, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.lms.drivers import LmsDrivers
+from services.outbound.lms.drivers import LmsReaders
 from services.outbound.store.accounts.account_store import RETRY_ACCOUNTS, RETRY_JOBS
 from services.outbound.store.accounts.people_store import HAS_REFUSALS
 from services.outbound.store.conditions import build_retry
@@ -26,7 +26,7 @@ DAILY_SAMPLE_SIZE: Final = 100
 """Refusals retried per code each day. A trust may have thousands that nobody intends to fix."""
 
 
-async def retry_sample(work: UnitOfWorkFactory, vpd: str, site: LmsDrivers) -> None:
+async def retry_sample(work: UnitOfWorkFactory, vpd: str, site: LmsReaders) -> None:
     """Retry a sample of the refusals for each code.
 
     Drivers with deferred results are skipped, because a retry would look successful every day until the import ran.

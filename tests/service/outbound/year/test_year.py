@@ -5,15 +5,12 @@ from datetime import date, datetime, time, timedelta
 import pytest
 from msgspec.structs import replace
 
-from services.outbound.decisions.stages import request_approval
 from services.outbound.model.holds import SURGE_KINDS
-from services.outbound.store.go_live import plan_store
 from services.outbound.to_esr.completions import CompletionFileService
 from shared import events
 from shared.config.trust_profiles import load_profiles
-from shared.contracts.lms.plan import StageApproval
 from tests.service.outbound.bench import VPD
-from tests.service.outbound.decisions import count_issues, decide
+from tests.service.outbound.decisions import apply_stage, count_issues, decide
 from tests.service.outbound.to_esr.bench import LMS
 from tests.service.outbound.year.trust import SPECIALIST_COURSE, YEARS_VALID, InventedTrust
 
@@ -76,13 +73,8 @@ class Nights:
         outbound.published.clear()
 
     async def approve_stages(self):
-        outbound = self.outbound
         for stage in ("accounts", "training", "completions"):
-            async with outbound.work.engine.begin() as connection:
-                await plan_store.request(connection, VPD, outbound.clock.now())
-            await outbound.reconcile()
-            await request_approval(outbound.work, outbound.trust, StageApproval(who="a.nother", why="go", stage=stage))
-            await outbound.reconcile()
+            await apply_stage(self.outbound, stage)
 
     async def approve_holds(self, day):
         for kind, number in (await count_issues(self.outbound)).items():

@@ -11,6 +11,7 @@ from services.outbound.model.accounts import AccountRow, MatchState
 from services.outbound.model.changes import SiteAbilities
 from services.outbound.model.drift import DifferenceCode, Drift, EditedValue
 from services.outbound.model.keys import make_idnumber
+from services.outbound.model.limits import NoLimit
 from services.outbound.model.matches import StoredMatch
 from services.outbound.rules.account_values import build_update
 from services.outbound.rules.accounts import decide_account, decide_with_taken_values
@@ -177,18 +178,18 @@ EDITED = AccountRow(ZOE.person_id, 1, ZOE, ACCOUNT, drift=[HELD], edits=HELD)
 
 def test_update_repeats_held_edits_but_records_the_bridges_values() -> None:
     wanted = replace(ACCOUNT, email="new@trust.example")
-    update = build_update(EDITED, wanted)
+    update = build_update(EDITED, wanted, NoLimit.REVIEWED)
     assert update.after == replace(wanted, first_name="Zo", last_name="Edited")
     assert (update.written, update.overwrites) == (wanted, None)
 
 
 def test_update_repeats_an_edit_that_was_read_from_a_linked_account() -> None:
-    update = build_update(replace(EDITED, seen=replace(ACCOUNT, first_name="Zo")), ACCOUNT)
+    update = build_update(replace(EDITED, seen=replace(ACCOUNT, first_name="Zo")), ACCOUNT, NoLimit.REVIEWED)
     assert (update.after.first_name, update.overwrites) == ("Zo", None)
 
 
 def test_news_from_esr_replaces_a_held_edit_and_keeps_the_old_value() -> None:
-    update = build_update(EDITED, replace(ACCOUNT, last_name="Married"))
+    update = build_update(EDITED, replace(ACCOUNT, last_name="Married"), NoLimit.REVIEWED)
     assert (update.after.first_name, update.after.last_name) == ("Zo", "Married")
     assert update.overwrites == replace(HELD, reference="last_name", values=(("last_name", "Edited", "Married"),))
 

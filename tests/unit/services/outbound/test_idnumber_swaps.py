@@ -3,6 +3,7 @@
 import pytest
 
 from services.outbound.model.changes import Change
+from services.outbound.model.limits import NoLimit
 from services.outbound.rules.idnumber_swaps import decide_releases, list_swaps
 from shared.lms.linking_port import IdnumberChange
 from shared.lms.writer_port import Account
@@ -14,7 +15,7 @@ def build_changes(moves):
     for old, new in moves.split():
         before = Account(f"999-{old}", old, "Fern", "Sampleton", "", "PERM", own_idnumber=old)
         after = IdnumberChange(old, new, is_imported=False)
-        changes.append(Change(old, "set_idnumbers", after, before, key=before.idnumber))
+        changes.append(Change(old, "set_idnumbers", after, NoLimit.STARTER, before, key=before.idnumber))
     return changes
 
 

@@ -3,6 +3,7 @@
 import pytest
 
 from services.outbound.model.changes import Change
+from services.outbound.model.limits import NoLimit
 from services.outbound.rules.descriptions import describe_job
 from services.outbound.rules.job_adoption import pair_existing_jobs
 from shared.events import Job, Person
@@ -38,6 +39,6 @@ def test_jobs_are_paired(existing, expected):
 def test_plan_shows_what_an_adoption_replaces_and_what_it_leaves():
     typed = ExistingJob("1", JobAssignment("a", "999-9000001", "Nurse", position="N"), "", unnamed=("organisation",))
     job = JobAssignment(MAIN, "999-9000001", "Nurse", organisation="999-7")
-    (item,) = describe_job(Change("9000001", "put_job_assignment", job), typed)
+    (item,) = describe_job(Change("9000001", "put_job_assignment", job, NoLimit.ADDITION), typed)
     assert item.before.endswith("organisation (no ID number); position N")
     assert item.after.endswith("organisation 999-7; position N")
