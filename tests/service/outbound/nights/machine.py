@@ -138,8 +138,7 @@ class Nights:
         for person, account in self._list_accounts(people).items():
             domain = "@lms.example" if name == "email" else ""
             self.site.edit_account(account.id, **{name: f"edited-{variant}{person}{domain}"})
-        if name == "idnumber":
-            self.oracle.unverified.update(people)
+        self.oracle.note_lost_or_regained()
 
     def toggle_suspension(self, people):
         for person, account in self._list_accounts(people).items():
@@ -153,6 +152,7 @@ class Nights:
         for account in self._list_accounts(people).values():
             self.remove_jobs(to_person(account.idnumber))
             self.site.delete_account(account.id)
+        self.oracle.note_lost_or_regained()
 
     def edit_jobs(self, people, variant):
         for account in self._list_accounts(people).values():
@@ -160,20 +160,20 @@ class Nights:
                 self.site.edit_job(account.id, job.idnumber, name=f"edited-{variant}")
 
     def remove_jobs(self, people):
-        self.oracle.unverified.update(people)
         for account in self._list_accounts(people).values():
             for job in self.site.jobs(account.id):
                 self.site.remove_job(account.id, job.idnumber)
+        self.oracle.note_lost_or_regained()
 
     def edit_copies(self, people, edit):
         """Remove or redate the certification that came from ESR."""
-        self.oracle.unverified.update(people)
         for account in self._list_accounts(people).values():
             for day in sorted(self.site.completions(account.id, "FIRE")):
                 if edit == "remove":
                     self.site.remove(account.id, "FIRE", day)
                 else:
                     self.site.redate(account.id, "FIRE", day, day.replace(month=2))
+        self.oracle.note_lost_or_regained()
 
     def edit_expiry(self, people):
         users = {account.id for account in self._list_accounts(people).values()}
@@ -188,7 +188,7 @@ class Nights:
         if not self._let_training_be_read():
             return
         self.site.restore(self._backup)
-        self.oracle.unverified.update(self.esr.people)
+        self.oracle.note_lost_or_regained()
         self._has_unread_restore = True
         self.oracle.unblock(Topic(person, "sent") for person in self.truth.mistyped)  # it may undo the mistake
 
@@ -307,9 +307,11 @@ class Nights:
         with self.services.in_plan_mode():
             items = self._make_plan()
         assert self.oracle.facts == before, "a plan made changes"
+        evidence = self.lms.count_evidence()
         self._run()
-        self.oracle.check_plan(before, items, self._read_holds())
+        self.oracle.check_plan(before, evidence, items, self._read_holds())
         self.counts["plans"] += 1
+        self.counts.update(self.oracle.count_checked())
         self._finish_night(before)
 
     def roll_back_a_night(self):
@@ -346,7 +348,7 @@ class Nights:
         self.lms.recover()
         if was_down:
             self.counts["outages"] += 1
-            self.oracle.unverified.update(self.esr.people)
+            self.oracle.note_outage(before)
             written_back = [fact for fact in list_differences(before, self.oracle.facts) if fact.name == OWN]
             self._has_unread_restore |= bool(written_back)  # its retry comes within minutes, before anyone's edit
             self.services.end_backoff()

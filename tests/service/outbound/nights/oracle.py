@@ -3,12 +3,13 @@
 from collections import defaultdict
 from typing import NamedTuple
 
-from tests.service.outbound.nights.screens import CONTENTS, apply_plan, list_held_topics, list_topics
+from tests.service.outbound.nights.screens import CONTENTS, apply_plan, count_withdrawals, list_held_topics, list_topics
 from tests.service.outbound.nights.truth import PARTNERS
 from tests.service.outbound.nights.world import IN_ESR, JOB, OWN, TRAINING, VALUES, Fact, Topic, to_person
 
 LIMIT = 1
 """How many changes of each kind a day need no approval."""
+_IN_LMS = ("account", "idnumber", *CONTENTS)
 
 
 class Block(NamedTuple):
@@ -30,8 +31,8 @@ class Oracle:
         """Copies whose withdrawal was rejected."""
         self.rejected_keys = set()
         self.closed_by_hand, self.once_merged = set(), set()
-        self.unverified = set()
-        """People whose records may have come or gone since they were compared. A plan or rollback does not look."""
+        self._unverified: set[Topic] = set()
+        """Where records have come or gone since they were compared. A plan or rollback does not look for that."""
         self._edited: set[Topic] = set()
         """What has changed in the LMS behind the bridge's back."""
         self._with_news = set()
@@ -52,6 +53,31 @@ class Oracle:
 
     def note_edits(self, before):
         self._edited |= {fact.topic for fact in list_differences(before, self.facts)}
+
+    def note_lost_or_regained(self):
+        """Take in which records the step in hand has made appear or disappear, or has cut off."""
+        facts = self._lms.list_facts()
+        for fact in list_differences(self.facts, facts):
+            has_come_or_gone = (fact in facts) != (fact in self.facts)
+            if fact.name == "idnumber":
+                self._unverified |= list_topics(fact.person, _IN_LMS)
+            elif has_come_or_gone and fact.name not in IN_ESR:
+                self._unverified.add(fact.topic)
+
+    def note_outage(self, before):
+        """Take in the writes of a night that was cut short. The bridge may not have heard that they were made."""
+        changed = {fact.topic for fact in list_differences(before, self.facts)}
+        self._unverified |= {topic for topic in changed if topic.name in _IN_LMS}
+
+    def count_checked(self):
+        """Return how much of the LMS a plan answers for."""
+        people = self._truth.esr.people
+        return {
+            "people in plans": len(people),
+            "people in plans: skipped": sum(list_topics(person, _IN_LMS) <= self._unverified for person in people),
+            "topics in plans": len(people) * len(_IN_LMS),
+            "topics in plans: skipped": len(self._unverified),
+        }
 
     def look(self):
         self.facts = self._lms.list_facts() | self._truth.esr.list_facts(self.once_merged)
@@ -113,8 +139,10 @@ class Oracle:
         changed = list_differences(before, self.facts)
         return {fact: before[fact] for fact in changed if fact in self.facts and "edited" in before.get(fact, "")}
 
-    def check_plan(self, before, items, holds):
+    def check_plan(self, before, evidence, items, holds):
+        """Check a night against its plan. ``evidence`` counts the items behind each fact before the night."""
         predicted = apply_plan(before, items)
+        predicted |= self._check_pooled_evidence(before, evidence, items, predicted)
         surges = set()  # approving the plan would have covered these, but this night was live
         for hold in holds:
             for change in hold.changes if hold.kind.endswith("updates") else ():
@@ -122,7 +150,7 @@ class Oracle:
         surging = {topic.person for topic in surges}
         surges |= {topic for topic in self._edited if topic.person in surging}  # only that write would overwrite them
         for fact in list_differences(predicted, self.facts):
-            if fact.person in self.unverified or fact.name in IN_ESR or fact.topic in surges:
+            if fact.topic in self._unverified or fact.name in IN_ESR or fact.topic in surges:
                 continue
             if is_renamed(fact.person, before) or (
                 fact.name in JOB and self._is_job_unplanned(fact, before, predicted)
@@ -135,10 +163,19 @@ class Oracle:
             lines = [(item.person_id, item.kind, item.subject, item.before, item.after) for item in items]
             raise AssertionError(f"the night did not follow the plan: {fact} is {self.facts.get(fact)!r}. {lines}")
 
+    def _check_pooled_evidence(self, before, evidence, items, predicted):
+        """Return the facts that outlast a withdrawal, because merged records each had evidence of that day."""
+        left = evidence - count_withdrawals(items)
+        pooled = {fact: before[fact] for fact in left if fact not in predicted}
+        actual = self._lms.count_evidence()
+        for fact in pooled:
+            assert actual[fact] == left[fact] or fact.topic in self._unverified, f"a planned withdrawal is left: {fact}"
+        return pooled
+
     def _is_job_unplanned(self, fact, before, predicted):
         manager = fact._replace(name="manager")
         managers = {predicted.get(manager), before.get(manager)}
-        if self.unverified & managers or any(is_renamed(person, before) for person in managers):
+        if any(Topic(person, "title") in self._unverified or is_renamed(person, before) for person in managers):
             return True
         if fact == manager and self._truth.has_left(fact.person, self._clock.today()):
             return True  # a leaver's job does not follow their manager to another job
@@ -149,7 +186,7 @@ class Oracle:
     def check_rollback(self, before):
         for fact in list_differences(before, self.facts):
             account = Fact(fact.person, "account")
-            if fact.person in self.unverified or fact.name == OWN:
+            if fact.topic in self._unverified or fact.name == OWN:
                 continue
             if fact.name == "manager" and self.facts.get(fact) == "" and self._is_job_at_rest(fact.person, before):
                 continue  # a limit that go-live.md states
@@ -218,7 +255,9 @@ class Oracle:
             if Fact(person, "account") not in self.facts or self.expected[Fact(person, "account")] != "open":
                 self.unblock(list_topics(person, CONTENTS))  # a leaver's account needs no repair
             elif self._is_open(person) and not listed & list_topics(person, ("account", *JOB, *TRAINING)):
-                self.unverified.discard(person)
+                self._unverified -= list_topics(person, _IN_LMS)
+            elif self._is_open(person):
+                self._unverified -= list_topics(person, _IN_LMS) - listed - differing
         self.approved &= differing
         self._edited &= differing
         self._with_news &= {topic.person for topic in differing - self._edited}

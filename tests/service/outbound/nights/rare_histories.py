@@ -60,6 +60,12 @@ ACCIDENTS = {
 }
 
 RARE_HISTORIES = {
+    "a plan withdraws one merged record's evidence and leaves the other's of the same day": [
+        ("merge_or_undo", "12"),
+        NIGHT,
+        ("remove_in_esr", "1", "GASES"),
+        ("run_planned_night",),
+    ],
     "leavers need no second approval when their manager changes job": [
         ("correct_details", "2", "manager", "a"),
         ("leave", "12", 1),

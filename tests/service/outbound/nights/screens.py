@@ -1,6 +1,7 @@
 """Reads holds, differences and plans as an operator does: from the text that is shown."""
 
 import re
+from collections import Counter
 from typing import NamedTuple
 
 from tests.service.outbound.nights.world import EVIDENCE, IN_ESR, JOB, OWN, TRAINING, VALUES, Fact, Topic, to_person
@@ -85,6 +86,15 @@ def apply_plan(facts, items):
             if is_addition or not (fact.topic in waiting or waits_with_account):
                 predicted[fact] = value
     return {fact: value for fact, value in predicted.items() if value is not None}
+
+
+def count_withdrawals(items):
+    """Return how many records a plan withdraws, by fact."""
+    counts = Counter()
+    for item in items:
+        if item.kind == "withdrawal" and "waits for approval" not in item.after:
+            counts.update(_predict(item).keys())
+    return counts
 
 
 def _predict(item):

@@ -4,6 +4,7 @@ A person is one digit. Nothing here imports a service.
 """
 
 import re
+from collections import Counter
 from dataclasses import dataclass
 from datetime import date
 from typing import NamedTuple
@@ -195,6 +196,12 @@ class Lms:
             expires_on = row["shortname"].partition("(until ")[2].rstrip(")")
             facts[Fact(owners.get(row["userid"]), EVIDENCE, str(to_day(row["completiondate"])))] = expires_on
         return {fact: value for fact, value in facts.items() if fact.person}
+
+    def count_evidence(self):
+        """Return how many items there are of each fact. An account has one for each of its merged records."""
+        owners = {account.id: person for person, account in self.list_accounts().items()}
+        rows = [row for row in self.site.totara.evidence() if row["userid"] in owners]
+        return Counter(Fact(owners[row["userid"]], EVIDENCE, str(to_day(row["completiondate"]))) for row in rows)
 
     def _call(self, authorization, body):
         documents = body if isinstance(body, list) else [body]
