@@ -1,6 +1,7 @@
 """HTTP API for reconciliation: runs, the differences that need attention, and what repairs have overwritten."""
 
 from datetime import datetime
+from operator import attrgetter
 from typing import Final
 
 from fastapi import APIRouter, HTTPException
@@ -11,7 +12,7 @@ from services.outbound.holds.trust_holds import TrustHolds
 from services.outbound.model.drift import Difference, DifferenceCode, Run
 from services.outbound.model.holds import HoldKind
 from services.outbound.modes.all_trusts import SyncScheduler
-from services.outbound.rules.repairs import UNDOABLE_CODES
+from services.outbound.rules.repairs import UNDOABLE_CODES, select_last_edits
 from services.outbound.store import decision_store
 from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.store.go_live import earlier_store
@@ -147,15 +148,15 @@ def _add_decisions(router: APIRouter, work: UnitOfWorkFactory, reader: TrustRead
         now = work.clock.now()
         async with work.engine.begin() as connection:
             values = await earlier_store.list_overwritten(connection, vpd, query)
-            values.sort(key=lambda value: str(value.overwritten_on))
+            values.sort(key=attrgetter("overwritten_on", "position"))
             drifts = [value.drift for value in values if value.drift and value.drift.code in UNDOABLE_CODES]
             if len(drifts) != body.expected:
                 raise DecisionError(
                     f"the number of such repairs that can be undone is {len(drifts)}, not {body.expected}. "
                     "Check the person ID or key with 'esrbridge reconciliation overwritten', and set --expected"
                 )
-            newest = {drift.id: Difference(drift, "undoing", now) for drift in drifts}
-            await difference_store.save(connection, vpd, list(newest.values()))
+            newest = [Difference(drift, "undoing", now) for drift in select_last_edits(drifts)]
+            await difference_store.save(connection, vpd, newest)
             decision = AuditedDecision(HoldKind.REPAIRS, "undo repair", body.who, body.why, {"repairs": len(drifts)})
             await decision_store.record_decision(connection, vpd, decision, now)
             return contract.UndoneRepairs(undone=len(drifts), run=await run_store.request(connection, vpd, now))

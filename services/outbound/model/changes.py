@@ -124,3 +124,5 @@ class EarlierValue(msgspec.Struct, frozen=True, omit_defaults=True):
     copies: tuple[TrainingCopy, ...] = ()
     drift: Drift | None = None
     overwritten_on: date | None = None
+    position: int = 0
+    """Orders a person's overwritten values. It is 0 in those that an earlier release stored."""

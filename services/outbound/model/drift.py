@@ -340,7 +340,12 @@ class Difference:
     is_rejected: bool = False
     """Whether its held repair has been rejected. The hold stores that."""
     is_accepted: bool = False
-    """Whether it has returned and been accepted, as after an undo. The acceptances store that."""
+    """Whether it has been accepted, as after an undo. The acceptances store that."""
+
+    @property
+    def is_settled(self) -> bool:
+        """Whether an operator has decided that it stays."""
+        return self.is_rejected or self.is_accepted
 
 
 RunState = Literal["requested", "repairing", "done", "failed"]

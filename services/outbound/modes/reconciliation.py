@@ -6,6 +6,7 @@ It runs between sync passes, under the LMS lease, so the bridge writes nothing w
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
+from datetime import date
 from typing import Final
 
 import msgspec
@@ -82,6 +83,12 @@ class _Subject:
         """Whether the listing lacks an account that was written."""
         is_absent = self.observed.has_accounts and self.observed.account is None
         return is_absent and self.row.seen is not None and not self.records.is_disputed
+
+    def is_dormant(self, day: date) -> bool:
+        """Whether the account is there, but its values and jobs are not compared until it is in use again."""
+        if self.row.seen is None or self.is_lost:
+            return False
+        return self.row.seen.suspended or self.row.is_leaver(day) or self.records.is_disputed
 
 
 class Reconciler(SyncWorker):
@@ -240,7 +247,7 @@ class Reconciler(SyncWorker):
             drifts = await self._compare_page(page)
             if drifts or self._has_differences:
                 self._has_differences = True
-                await self._save_differences(people, drifts, read, active_run)
+                await self._save_differences(people, page, drifts, read, active_run)
             accounts += sum(row.seen is not None for row in rows)
             training += sum(_count_training(subject.records, has_own=has_own) for subject in page if subject.row.seen)
         if may_write:
@@ -276,13 +283,15 @@ class Reconciler(SyncWorker):
                 await convention_store.save_convention(connection, self._vpd, convention)
 
     async def _save_differences(
-        self, people: Sequence[str], drifts: list[Drift], read: RunResult, active_run: int
+        self, people: Sequence[str], page: Sequence[_Subject], drifts: list[Drift], read: RunResult, active_run: int
     ) -> None:
+        today = self._work.clock.today()
+        dormant = {subject.row.person_id for subject in page if subject.is_dormant(today)}
         async with self._work.engine.begin() as connection:
             previous = await difference_store.lock_with_rejections(connection, self._vpd, people)
             if read.accounts_reason:
                 drifts += _list_open_renamings(previous.values())
-            current = track(previous, drifts, self._work.clock.now(), active_run)
+            current = track(previous, drifts, self._work.clock.now(), active_run, dormant)
             await difference_store.replace_all(connection, self._vpd, previous, current)
 
     async def _compare_page(self, page: Sequence[_Subject]) -> list[Drift]:

@@ -3,7 +3,8 @@
 A lost account, job or copy needs none: it is recorded as lost, and the ordinary sync passes write it.
 """
 
-from collections.abc import Mapping
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 import msgspec
@@ -86,6 +87,21 @@ def _limit_repair(drift: Drift) -> Limit:
 def _make_repair(drift: Drift, change: Change[Any]) -> Change[Any]:
     overwrites = None if drift.code in WRITE_BACK_CODES else drift
     return msgspec.structs.replace(change, cause="drift", overwrites=overwrites)
+
+
+def select_last_edits(overwritten: Sequence[Drift]) -> list[Drift]:
+    """Return what to put back of these overwrites, which are oldest first: the last edit of each field or record."""
+    selected: dict[str, Drift] = {}
+    later_fields = defaultdict[str, set[str]](set)
+    for drift in reversed(overwritten):
+        if drift.code is not DifferenceCode.ACCOUNT_CHANGED:
+            selected.setdefault(drift.id, drift)
+            continue
+        remaining = drift.narrow([edit for edit in drift.values if edit.name not in later_fields[drift.person_id]])
+        later_fields[drift.person_id].update(drift.values_in_lms)
+        if remaining.values:
+            selected[remaining.id] = remaining
+    return list(selected.values())
 
 
 def decide_undo(

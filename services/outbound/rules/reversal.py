@@ -210,8 +210,6 @@ def find_earlier_account(values: Sequence[EarlierValue]) -> EarlierValue | None:
 
 
 def build_overwritten_value(drift: Drift, today: date) -> EarlierValue:
-    """Return the record of what a repair overwrites."""
-    key = make_digest(drift.id, drift.fingerprint)
-    if drift.job and drift.job.only_fills:
-        key = f"emptied-jobs:{drift.reference}"  # as the migration that lists them has it
+    """Return the record of what a repair overwrites. The same values have one record a day."""
+    key = make_digest(drift.id, drift.fingerprint, today.isoformat())
     return EarlierValue(drift.person_id, "drift", key, drift=drift, overwritten_on=today)

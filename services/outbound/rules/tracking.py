@@ -1,12 +1,20 @@
 """Follows each difference from one check to the next."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
 
-from services.outbound.model.drift import Difference, DifferenceCode, DifferenceState, Drift, Treatment, join_names
+from services.outbound.model.drift import (
+    PURGE_CODES,
+    Difference,
+    DifferenceCode,
+    DifferenceState,
+    Drift,
+    Treatment,
+    join_names,
+)
 
 WATCH_PERIODS: Final[Mapping[Treatment, timedelta]] = {
     "repair-later": timedelta(hours=12),
@@ -15,6 +23,8 @@ WATCH_PERIODS: Final[Mapping[Treatment, timedelta]] = {
 """How long the LMS's feed is given to report what an administrator did, before a difference is acted on."""
 
 _CONTENT_CODES: Final = (DifferenceCode.ACCOUNT_CHANGED, DifferenceCode.JOB_CHANGED, DifferenceCode.JOB_MISSING)
+_DORMANT_CODES: Final = (*_CONTENT_CODES, *PURGE_CODES, DifferenceCode.JOB_LEFT_OVER)
+"""What a check does not look for in a leaver's account."""
 _PENDING_WRITES: Final = (DifferenceCode.ACCOUNT_PENDING, DifferenceCode.COPY_PENDING)
 _FIRST_STATES: Final[Mapping[Treatment, DifferenceState]] = {
     "repair": "found",
@@ -26,12 +36,17 @@ _FIRST_STATES: Final[Mapping[Treatment, DifferenceState]] = {
 
 
 def track(
-    previous: Mapping[str, Difference], changes: Iterable[Drift], now: datetime, active_run: int
+    previous: Mapping[str, Difference],
+    changes: Iterable[Drift],
+    now: datetime,
+    active_run: int,
+    dormant: Container[str] = (),
 ) -> dict[str, Difference]:
     """Return the differences after a check, by ID.
 
     A repaired difference is remembered until the next run. If that finds it again, another system is undoing the
-    repair. If not, it is forgotten, so a later restore is repaired afresh.
+    repair. If not, it is forgotten, so a later restore is repaired afresh. The ``dormant`` people were not fully
+    compared, so what has been settled about them is kept.
     """
     by_person = defaultdict(list)
     for difference in previous.values():
@@ -45,6 +60,9 @@ def track(
     for key, before in previous.items():
         if key in current:
             continue
+        if before.is_settled and before.drift.person_id in dormant and before.drift.code in _DORMANT_CODES:
+            current[key] = before
+            continue
         kept = _keep_unfound(before, findings[before.drift.person_id], active_run)
         if kept:
             current[key] = kept
@@ -57,8 +75,7 @@ def _follow(
     """Rejected or undone edits are a difference apart, so that they outlast other news, and hold no repair back."""
     others = list(own)
     for before in own:
-        is_settled = before.is_rejected or before.is_accepted
-        if not is_settled or (before.drift.code, before.drift.subject) != (change.code, change.subject):
+        if not before.is_settled or (before.drift.code, before.drift.subject) != (change.code, change.subject):
             continue
         if replace(before.drift, is_suspended=change.is_suspended) == change:
             yield before if before.is_accepted else replace(before, drift=change)  # an acceptance names the old facts
@@ -74,7 +91,15 @@ def _follow(
         if change.kind == "job":  # its ID does not name the fields otherwise
             change = replace(change, source_key=join_names(change.values))
     earlier = previous.get(change.id) or _find_other_edits(change, others)
-    yield replace(_advance(earlier, change, now), is_rejected=False)
+    is_accepted = earlier is not None and earlier.is_accepted and not _is_edited_again(earlier.drift, change)
+    yield replace(_advance(earlier, change, now), is_rejected=False, is_accepted=is_accepted)
+
+
+def _is_edited_again(accepted: Drift, change: Drift) -> bool:
+    """Whether the LMS holds a value that the acceptance was not about."""
+    if accepted.values_in_lms == {"idnumber": ""} and not accepted.has_link:
+        return False  # the undo had to write a stand-in
+    return not change.values_in_lms.items() <= accepted.values_in_lms.items()
 
 
 def _find_other_edits(change: Drift, own: Sequence[Difference]) -> Difference | None:
@@ -95,7 +120,8 @@ def _keep_unfound(before: Difference, findings: Sequence[Drift], active_run: int
         return before if before.drift.subject in pending else replace(before, state="repaired")
     if before.state == "undoing" or (before.state == "repaired" and before.run == active_run):
         return before
-    if before.state in ("held", "returned") and any(_hides(change, before.drift) for change in findings):
+    is_remembered = before.is_accepted or before.state in ("held", "returned")
+    if is_remembered and any(_hides(change, before.drift) for change in findings):
         return before
     return None
 
@@ -105,7 +131,7 @@ def _hides(finding: Drift, drift: Drift) -> bool:
     if finding.code is DifferenceCode.IDNUMBER_CHANGED and not finding.has_link:
         return drift.code is not DifferenceCode.ACCOUNT_MISSING
     is_uncompared = finding.code.treatment == "pending" and finding.kind in ("account", drift.kind)
-    return is_uncompared and drift.code in _CONTENT_CODES
+    return is_uncompared and drift.code in (*_CONTENT_CODES, DifferenceCode.JOB_LEFT_OVER)
 
 
 def _advance(before: Difference | None, change: Drift, now: datetime) -> Difference:

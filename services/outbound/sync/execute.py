@@ -49,6 +49,7 @@ async def execute(context: SyncContext, admitted: Admitted[ChangeT]) -> list[Out
         results = await _call_driver(context, operation, batch)
         _trace(context.trust.vpd, operation, batch, started)
         outcomes += list(starmap(Outcome, zip(batch, results, strict=True)))
+    await _forget_refused_retries(context, outcomes)
     return outcomes
 
 
@@ -167,3 +168,12 @@ async def _keep_replaced_values(context: SyncContext, changes: Sequence[Change[A
         async with context.work.engine.begin() as connection:
             for cause, replaced in sorted(values.items()):
                 await earlier_store.record(connection, context.trust.vpd, cause, replaced)
+
+
+async def _forget_refused_retries(context: SyncContext, outcomes: Sequence[Outcome[ChangeT]]) -> None:
+    """Keep a write that the LMS refuses every night from being listed as an overwrite on each."""
+    refused = [outcome.change for outcome in outcomes if outcome.result.status == "rejected"]
+    drifts = [change.overwrites for change in refused if change.overwrites]
+    if drifts:
+        async with context.work.engine.begin() as connection:
+            await earlier_store.delete_retries(connection, context.trust.vpd, drifts, context.work.clock.today())

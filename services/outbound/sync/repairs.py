@@ -152,8 +152,7 @@ class Repairer(SyncWorker):
         drifts = [undo.difference.drift for undo in undos]
         await difference_store.accept(connection, self._vpd, [(it.person_id, it.id, it.facts) for it in drifts])
         whole = [undo.found for undo in undos if undo.found.id == undo.difference.drift.id]
-        values = [build_overwritten_value(drift, self._work.clock.today()) for drift in whole]
-        await earlier_store.delete_overwritten(connection, self._vpd, values)
+        await earlier_store.delete_overwritten(connection, self._vpd, whole)
 
     async def _decide(self, page: Sequence[Difference]) -> list[_Repair]:
         repairs = []

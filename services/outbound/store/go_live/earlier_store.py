@@ -7,6 +7,8 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Collection, Sequence
+from datetime import date
+from itertools import chain
 from typing import TYPE_CHECKING, Final
 
 import msgspec
@@ -14,6 +16,7 @@ from sqlalchemy import select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.changes import EarlierValue, ReplacedBy
+from services.outbound.model.drift import Drift
 from services.outbound.store.schema import EARLIER_VALUES
 from shared.db.bulk import build_bulk_insert, execute_bulk, to_json
 from shared.db.conditions import one_of
@@ -27,6 +30,9 @@ async def record(connection: AsyncConnection, vpd: str, cause: ReplacedBy, value
     ordered = sorted(values, key=lambda value: (value.person_id, value.kind, value.key))
     rows = [(value.person_id, value.kind, value.key, to_json(value)) for value in ordered]
     await execute_bulk(connection, _INSERT, _COLUMNS, rows, vpd=vpd, cause=cause)
+    if cause == "repair":
+        keys = [(value.person_id, value.key) for value in ordered]
+        await execute_bulk(connection, _MOVE_TO_END, ("people", "keys"), keys, vpd=vpd)
 
 
 async def load(
@@ -60,8 +66,36 @@ async def delete(connection: AsyncConnection, vpd: str, causes: Sequence[Replace
     await connection.execute(query)
 
 
-async def delete_overwritten(connection: AsyncConnection, vpd: str, values: Sequence[EarlierValue]) -> None:
-    """Delete the records of overwritten values that have been put back."""
+async def delete_overwritten(connection: AsyncConnection, vpd: str, drifts: Sequence[Drift]) -> None:
+    """Delete the records of values that have been put back, on whichever days they were overwritten."""
+    restored = []
+    for records in await _find_overwrites(connection, vpd, drifts):
+        restored += records
+    await _delete_overwrites(connection, vpd, restored)
+
+
+async def delete_retries(connection: AsyncConnection, vpd: str, refused: Sequence[Drift], today: date) -> None:
+    """Delete today's records of refused writes. A value's only record stays, as an LMS may refuse a write half-way."""
+    retries = []
+    for records in await _find_overwrites(connection, vpd, refused):
+        if any(value.overwritten_on != today for value in records):
+            retries += [value for value in records if value.overwritten_on == today]
+    await _delete_overwrites(connection, vpd, retries)
+
+
+async def _find_overwrites(connection: AsyncConnection, vpd: str, drifts: Sequence[Drift]) -> list[list[EarlierValue]]:
+    """Return the records of each difference's values."""
+    if not drifts:
+        return []
+    stored = await load(connection, vpd, "repair", {drift.person_id for drift in drifts})
+    records = defaultdict(list)
+    for value in chain.from_iterable(stored.values()):
+        if value.drift:
+            records[value.drift.id, value.drift.fingerprint].append(value)
+    return [records[drift.id, drift.fingerprint] for drift in drifts]
+
+
+async def _delete_overwrites(connection: AsyncConnection, vpd: str, values: Sequence[EarlierValue]) -> None:
     if values:
         is_overwritten = (_C.vpd == vpd) & (_C.cause == "repair") & one_of(_C.key, [value.key for value in values])
         await connection.execute(EARLIER_VALUES.delete().where(is_overwritten))
@@ -71,6 +105,12 @@ _C: Final = EARLIER_VALUES.c
 _COLUMNS: Final = ("person_id", "kind", "key", "value")
 _INSERT: Final = build_bulk_insert(EARLIER_VALUES, _COLUMNS, scalars=("vpd", "cause"), on_conflict="ignore")
 
+_MOVE_TO_END: Final = text("""
+UPDATE outbound.earlier_values e SET value = e.value || jsonb_build_object('position', (
+    SELECT COALESCE(max(CAST(o.value->>'position' AS integer)), 0) + 1 FROM outbound.earlier_values o
+    WHERE (o.vpd, o.cause, o.person_id) = (e.vpd, e.cause, e.person_id)))
+WHERE vpd = :vpd AND cause = 'repair' AND person_id = ANY(CAST(:people AS text[])) AND key = ANY(CAST(:keys AS text[]))
+""")
 
 _OVERWRITTEN: Final = text("""
 SELECT value FROM outbound.earlier_values WHERE vpd = :vpd AND cause = 'repair'

@@ -25,7 +25,7 @@ async def lock_for_people(connection: AsyncConnection, vpd: str, people: Sequenc
 
 
 async def lock_with_rejections(connection: AsyncConnection, vpd: str, people: Sequence[str]) -> dict[str, Difference]:
-    """Lock the hold of repairs too, and mark the differences whose repair has been rejected or undone."""
+    """Lock the hold of repairs too, and mark the differences that have been rejected, undone or accepted."""
     repairs = await hold_store.lock_changes(connection, vpd, HoldKind.REPAIRS, people)
     differences = await lock_for_people(connection, vpd, people)
     for key in differences.keys() & repairs.keys():
@@ -33,9 +33,9 @@ async def lock_with_rejections(connection: AsyncConnection, vpd: str, people: Se
         repair = repairs[key]
         if (difference.state, repair.state, repair.fingerprint) == ("held", "rejected", difference.drift.fingerprint):
             differences[key] = replace(difference, is_rejected=True)
-    returned = [key for key, difference in differences.items() if difference.state == "returned"]
-    if returned:
-        for key in await connection.scalars(_ACCEPTED, {"vpd": vpd, "ids": returned}):
+    acceptable = [key for key, difference in differences.items() if difference.state in _ACCEPTABLE_STATES]
+    if acceptable:
+        for key in await connection.scalars(_ACCEPTED, {"vpd": vpd, "ids": acceptable}):
             differences[key] = replace(differences[key], is_accepted=True)
     return differences
 
@@ -48,9 +48,12 @@ async def replace_all(
     await save(connection, vpd, changed)
     rejected = [difference.drift.describe("rejected") for difference in changed if difference.is_rejected]
     await hold_store.save_changes(connection, vpd, HoldKind.REPAIRS, rejected)
-    renamed = [key for key, item in current.items() if key not in previous and item.state == "returned"]
+    renamed = [key for key, item in current.items() if key not in previous and item.state in ("returned", "refused")]
     if renamed:
         await connection.execute(_KEEP_ACCEPTED, {"vpd": vpd, "ids": renamed})
+    lapsed = [key for key in previous.keys() & current if previous[key].is_accepted and not current[key].is_accepted]
+    if lapsed:
+        await connection.execute(text(_UNACCEPT), {"vpd": vpd, "ids": lapsed})
     await delete(connection, vpd, [difference for key, difference in previous.items() if key not in current])
 
 
@@ -154,6 +157,7 @@ def _to_difference(row: Row[*tuple[Any, ...]]) -> Difference:
     return Difference(change, row.state, row.found_at, row.is_approved, row.run, row.refusal)
 
 
+_ACCEPTABLE_STATES: Final = ("conflict", "returned", "refused")
 _SELECT: Final = "SELECT id, change, state, found_at, is_approved, run, refusal FROM outbound.differences d"
 
 _LOCK: Final = text(
@@ -198,8 +202,9 @@ UPDATE outbound.differences SET is_approved = true WHERE vpd = :vpd AND state = 
 """)
 _THESE: Final = "vpd = :vpd AND id = ANY(CAST(:ids AS text[]))"
 _ACCEPTED: Final = text(f"SELECT id FROM outbound.differences d WHERE {_THESE} AND NOT {_IS_UNACCEPTED}")
+_UNACCEPT: Final = f"DELETE FROM outbound.accepted_differences WHERE {_THESE}"
 _ORDER_REPAIRS: Final = text(f"""
-WITH unaccepted AS (DELETE FROM outbound.accepted_differences WHERE {_THESE})
+WITH unaccepted AS ({_UNACCEPT})
 UPDATE outbound.differences SET state = 'found', is_approved = true, refusal = '' WHERE {_THESE}
 """)
 _KEEP_ACCEPTED: Final = text(f"""

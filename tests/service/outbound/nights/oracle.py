@@ -253,7 +253,7 @@ class Oracle:
     def _start_day(self, waiting, listed, differing):
         for person in self._truth.esr.people:
             if Fact(person, "account") not in self.facts or self.expected[Fact(person, "account")] != "open":
-                self.unblock(list_topics(person, CONTENTS))  # a leaver's account needs no repair
+                self.unblock(list_topics(person, CONTENTS) - self._list_lasting(person))  # a leaver needs no repair
             elif self._is_open(person) and not listed & list_topics(person, ("account", *JOB, *TRAINING)):
                 self._unverified -= list_topics(person, _IN_LMS)
             elif self._is_open(person):
@@ -262,6 +262,12 @@ class Oracle:
         self._edited &= differing
         self._with_news &= {topic.person for topic in differing - self._edited}
         self._waiting, self._allowance = waiting, 0
+
+    def _list_lasting(self, person):
+        """Return the kept edits that outlast an absence. A merged record's account gives its values up."""
+        if person in self.once_merged:
+            return set()
+        return list_topics(person, VALUES) & self._list_settled("repairs")
 
     def _block_hold(self, hold):
         waiting = set()

@@ -89,3 +89,12 @@ def test_rejection_outlasts_a_suspension_and_a_changed_idnumber():
     renamed = Drift("1", DifferenceCode.IDNUMBER_CHANGED)
     assert follow_rejected(missing, suspended) == [(suspended, "rejected")]
     assert follow_rejected(missing, renamed) == [(renamed, "found"), (missing, "rejected")]
+
+
+@pytest.mark.parametrize("code", ["account-changed", "job-changed", "job-missing", "job-left-over", "copy-purged"])
+@pytest.mark.parametrize("decision", [{}, {"is_rejected": True}, {"is_accepted": True}])
+def test_only_what_is_settled_is_remembered_while_someone_is_away(code, decision):
+    drift = Drift("1", DifferenceCode(code))
+    previous = {drift.id: Difference(drift, "held", NOW, **decision)}
+    assert track(previous, [], NOW, 2, dormant={"1"}) == (previous if decision else {})
+    assert track(previous, [], NOW, 2, dormant={"2"}) == {}
