@@ -9,10 +9,10 @@ import asyncio
 from collections import Counter, defaultdict
 from collections.abc import AsyncIterator, Callable, Iterable, Mapping, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from sqlalchemy.engine import make_url
 from sqlalchemy.ext.asyncio import AsyncEngine
@@ -25,7 +25,6 @@ from esrbridge.task_runner import (
     LMS_ATTEMPTS,
     LMS_MAX_PAUSE_SECONDS,
     LMS_PAUSE,
-    SINGLE_STEP_JOBS,
     TaskFailure,
     TaskRunner,
 )
@@ -33,21 +32,16 @@ from services.competency import main as competency
 from services.confirmations import main as confirmations
 from services.console import main as console
 from services.ingest import main as ingest
-from services.ingest import store as ingest_store
-from services.ingest.arrival.unread import build_unapplied_condition
-from services.ingest.splitting import leases
+from services.ingest import store as ingest_store  # noqa: F401 - a released name
 from services.outbound import main as outbound
 from services.outbound.lms.drivers import DriverFactory, create_drivers
-from services.outbound.modes.all_trusts import JOB as RECONCILE
-from services.outbound.store.to_lms import delivery_store, site_store
-from services.outbound.store.to_lms.delivery_store import HAS_AWAITING
 from services.people import main as people
 from shared.common.clock import Clock
 from shared.common.transient_errors import get_error_code
 from shared.common.upgrade import RELEASE
 from shared.config import BridgeConfig
 from shared.config.trust_profiles import require_usable_profile
-from shared.db.conditions import any_of
+from shared.db.conditions import NEVER, any_of
 from shared.db.engine import TrustReader, autocommit, make_engine
 from shared.db.outbox import Outbox, delete_published
 from shared.db.releases import SERVICES
@@ -57,8 +51,7 @@ from shared.messaging.memory import Chaos, MemoryBroker
 from shared.messaging.message import Message
 from shared.messaging.topology import EVENTS
 from shared.platform.progress.store import MarkKey, save_marks
-from shared.platform.republish.republisher import StateRepublisher
-from shared.platform.service.component import BackgroundTask, Component, Context
+from shared.platform.service.component import BackgroundTask, Component, Context, Phase
 from shared.platform.service.marks import list_causes
 
 if TYPE_CHECKING:
@@ -77,6 +70,10 @@ __all__ = [
     "as_role",
     "open_bridge",
 ]
+
+RECONCILE: Final = "reconcile"
+SINGLE_STEP_JOBS: Final = ("split", "check-lms", "marks", "compare-services")
+"""Released names, which have no effect. A task declares ``retries_lms`` and ``gives_way`` instead."""
 
 OnProgress = Callable[[list[tuple[str, str, int, int]]], None]
 """Called periodically with (trust, file, records accounted for, records) for each file."""
@@ -97,10 +94,6 @@ class Bridge:
     """The administrator's engine, for reads that span the services."""
     waiting_for: str = ""
     """The code of what was unavailable when the run ended; empty if nothing was."""
-    _last_outstanding: Mapping[str, int] = field(default_factory=dict)
-    """The outstanding count per trust when records were last resent."""
-    _last_awaiting: frozenset[tuple[str, str]] = frozenset()
-    """The accounts that the feeds were last read again for."""
 
     @property
     def clock(self) -> Clock:
@@ -108,8 +101,16 @@ class Bridge:
         return self.components["ingest"].work.clock
 
     @property
-    def _has_unapplied_files(self) -> str:
-        return build_unapplied_condition([trust.vpd for trust in self.config.trusts])
+    def _has_waiting_input(self) -> str:
+        conditions = [condition for part in self.components.values() for condition in part.waiting_input]
+        return any_of(NEVER, *conditions)
+
+    @property
+    def _has_published(self) -> str:
+        return any_of(*(part.work.outbox.has_published for part in self.components.values()))
+
+    def _list_tasks(self, *phases: Phase) -> list[BackgroundTask]:
+        return [task for part in self.components.values() for task in part.tasks if task.phase in phases]
 
     async def until_idle(self, on_progress: OnProgress | None = None, *, at_once: bool = True) -> None:
         """Process files, messages, reconciliation and completion files until no work remains.
@@ -120,124 +121,80 @@ class Bridge:
         consumers = [asyncio.create_task(c.run()) for part in self.components.values() for c in part.consumers]
         watchers = [asyncio.create_task(self._report_progress(on_progress))] if on_progress else []
         try:
-            parts = self.components.values()
-            stages = [[_build_sweep_task(part.work.outbox), *part.jobs] for part in parts]
-            jobs = [job for stage in stages for job in stage]
-            has_published = any_of(*(part.work.outbox.has_published for part in parts))
-            # Named from the start, so that the statement stays the same and is prepared once.
-            due_runs = [part.nights.has_due_runs for part in parts if part.nights]
-            runner = TaskRunner(
-                self.database,
-                self.clock,
-                [*jobs, *self.components["console"].when_idle],
-                [
-                    self._has_unapplied_files,
-                    leases.HAS_STARTED,
-                    site_store.HAS_OPEN_RUN,
-                    HAS_AWAITING,
-                    has_published,
-                    *due_runs,
-                ],
-            )
-            deadlines = [job for job in jobs if job.checks_deadlines]
-            on_demand = self.components["outbound"].on_demand if at_once else ()
-            while (
-                await self._run_pass(runner, stages, consumers)
-                or await self._reread_feeds(runner)
-                or await runner.run(self.components["ingest"].when_idle)
-                or await runner.run(self.components["console"].when_idle)
-                or await runner.run(deadlines)  # whatever is still unread is stuck
-                or await runner.run(self.components["competency"].when_idle)
-                or await runner.run(on_demand)
-                or await self._resend_outstanding(runner)
-                or await runner.run(self.components["outbound"].when_idle)
-                or await runner.has_new_work()
-            ):
-                pass
-            if await runner.holds(has_published):
-                async with autocommit(self.database) as connection:
-                    await delete_published(connection, self.components)
-            tasks = [task for part in parts for task in (*part.jobs, *part.when_idle)]
-            waits = [code for task in tasks for code in task.waiting().values()]
-            self.waiting_for = next(iter(waits), "")
-            await self._save_marks(runner.failures)
-            record_run(self.folder, self.clock)
-            if runner.failures:
-                raise runner.failures[0].error
+            runner = await self._run_phases(consumers, at_once=at_once)
+            await self._finish_run(runner)
         finally:
             for task in (*consumers, *watchers):
                 task.cancel()
             await asyncio.gather(*consumers, *watchers, return_exceptions=True)
 
+    async def _run_phases(self, consumers: list[asyncio.Task[None]], *, at_once: bool) -> TaskRunner:
+        """Run the phases in order, and start again from the first whenever one has done something."""
+        parts = self.components.values()
+        stages = [[_build_sweep_task(part.work.outbox), *part.jobs] for part in parts]
+        jobs = [job for stage in stages for job in stage]
+        # Named from the start, so that the statement stays the same and is prepared once.
+        due_runs = [part.nights.has_due_runs for part in parts if part.nights]
+        runner = TaskRunner(self.database, self.clock, jobs, [self._has_waiting_input, self._has_published, *due_runs])
+        later_phases = [phase for phase in Phase if phase not in (Phase.RECOVER, Phase.MAIN)]
+        if not at_once:
+            later_phases.remove(Phase.SEND_EARLY)
+        while True:
+            if await self._run_pass(runner, stages, consumers):
+                continue
+            if await self._run_first_with_work(runner, later_phases):
+                continue
+            if not await runner.has_new_work():
+                return runner
+
+    async def _run_first_with_work(self, runner: TaskRunner, phases: Sequence[Phase]) -> bool:
+        """Run phases until one has done something, and return whether any did."""
+        checked_together = self._list_tasks(*phases)
+        for phase in phases:
+            if await runner.run(self._list_tasks(phase), checked_together):
+                return True
+        return False
+
+    async def _finish_run(self, runner: TaskRunner) -> None:
+        if await runner.holds(self._has_published):
+            async with autocommit(self.database) as connection:
+                await delete_published(connection, self.components)
+        waits = [code for task in self._list_tasks(*Phase) for code in task.waiting().values()]
+        self.waiting_for = next(iter(waits), "")
+        await self._save_marks(runner.failures)
+        record_run(self.folder, self.clock)
+        if runner.failures:
+            raise runner.failures[0].error
+
     async def _save_marks(self, failures: Sequence[TaskFailure]) -> None:
         causes: dict[MarkKey, set[str]] = {}
         for part in self.components.values():
-            tasks = (*part.jobs, *part.on_demand, *part.when_idle)
-            errors = {task.name: get_error_code(error) for task, error in failures if task in tasks}
+            errors = {task.name: get_error_code(error) for task, error in failures if task in part.tasks}
             causes |= list_causes(part, self.config.trusts, errors)
         async with autocommit(self.database) as connection:
             await save_marks(connection, causes, self.clock.now(), is_final=True)
 
-    async def _reread_feeds(self, runner: TaskRunner) -> bool:
-        """Make the feeds due if training waits for the completions of newly linked accounts. Return whether so."""
-        work, awaiting = self.components["outbound"].work, frozenset[tuple[str, str]]()
-        if await runner.holds(HAS_AWAITING):
-            async with work.reading() as connection:
-                awaiting = await delivery_store.list_awaiting_history(connection, work.clock.now())
-        is_new, self._last_awaiting = not awaiting <= self._last_awaiting, awaiting
-        if is_new:
-            for reset in self.components["ingest"].feed_resets:
-                reset()
-        return is_new
-
-    async def _resend_outstanding(self, runner: TaskRunner) -> bool:
-        """When idle, resend the records of incomplete files. Return whether anything was resent.
-
-        No other process works on this folder, so there is nothing to wait for.
-        """
-        if not await runner.holds(leases.HAS_STARTED):
-            return False
-        outstanding = {trust.vpd: await self._count_outstanding(trust.vpd) for trust in self.config.trusts}
-        if not any(outstanding.values()) or outstanding == self._last_outstanding:
-            return False
-        self._last_outstanding = outstanding
-        await runner.run(self.components["ingest"].on_demand)
-        runner.forget_answers()
-        return True
-
-    async def _count_outstanding(self, vpd: str) -> int:
-        """Return the number of a trust's incomplete files plus their records without an outcome."""
-        async with self.readers["ingest"].trust(vpd) as connection:
-            files = await ingest_store.list_all(connection, vpd)
-        in_progress = [file for file in files if file["status"] in ("ready", "splitting", "split")]
-        accounted = sum(
-            int(number) for file in in_progress for group, number in file["accounted"].items() if group != "pending"
-        )
-        return len(in_progress) + sum(int(file["records"]) for file in in_progress) - accounted
-
     async def recover(self) -> None:
         """Recover a killed run's messages and clear every LMS's backoff. No other process uses this folder."""
-        async with autocommit(self.components["outbound"].work.engine) as connection:
-            await site_store.reset_all(connection)
         tasks = [_build_reopen_task(part.work.outbox) for part in self.components.values()]
-        await TaskRunner(self.database, self.clock).run([*tasks, *self.components["ingest"].on_demand])
+        await TaskRunner(self.database, self.clock).run([*tasks, *self._list_tasks(Phase.RECOVER)])
 
     async def _run_pass(
         self, runner: TaskRunner, stages: Iterable[list[BackgroundTask]], consumers: list[asyncio.Task[None]]
     ) -> int:
         """Run each stage's jobs until idle and drain the broker. Return the number of items processed."""
-        done, deadlines = 0, list[BackgroundTask]()
+        done = 0
         for jobs in stages:
             handled = self._count_handled()
-            done += await runner.run([job for job in jobs if not job.checks_deadlines])
-            deadlines += [job for job in jobs if job.checks_deadlines]
+            done += await runner.run([job for job in jobs if job.phase is Phase.MAIN])
             await self._drain_broker(consumers)
-            if newly_handled := self._count_handled() - handled:
+            newly_handled = self._count_handled() - handled
+            if newly_handled:
                 done += newly_handled
                 runner.forget_answers()
         # Not only when idle, or a backlog of other files would delay the completion file.
-        if done and not await runner.holds(self._has_unapplied_files):
-            done += await runner.run(deadlines)
+        if done and not await runner.holds(self._has_waiting_input):
+            done += await runner.run(self._list_tasks(Phase.DEADLINES))
         return done
 
     async def _drain_broker(self, consumers: list[asyncio.Task[None]]) -> None:
@@ -255,14 +212,9 @@ class Bridge:
     async def _report_progress(self, on_progress: OnProgress) -> None:
         while True:
             rows: list[tuple[str, str, int, int]] = []
-            for trust in self.config.trusts:
-                async with self.readers["ingest"].trust(trust.vpd) as connection:
-                    files = await ingest_store.list_all(connection, trust.vpd)
-                rows += [
-                    (trust.vpd, file["name"], sum(file["accounted"].values()), file["records"])
-                    for file in files
-                    if file["accounted"]
-                ]
+            for part in self.components.values():
+                for read_progress in part.progress:
+                    rows += await read_progress()
             on_progress(rows)
             await asyncio.sleep(0.25)
 
@@ -302,7 +254,7 @@ async def open_bridge(
 
             return connect_in_process(components[name], readers[name], config.trusts)
 
-        republishers: dict[str, StateRepublisher] = {}
+        components: dict[str, Component] = {}
         contexts = {
             name: Context(
                 config=config,
@@ -315,11 +267,11 @@ async def open_bridge(
                 embedded=True,
                 settle_seconds=settle_seconds,
                 peers=connect_peer,
-                republishers=republishers,
+                components=components,
             )
             for name, engine in engines.items()
         }
-        components: dict[str, Component] = {
+        components |= {
             "ingest": ingest.build(contexts["ingest"]),
             "people": people.build(contexts["people"]),
             "competency": competency.build(contexts["competency"]),
@@ -327,10 +279,10 @@ async def open_bridge(
             "confirmations": confirmations.build(contexts["confirmations"]),
             "console": console.build(contexts["console"]),
         }
-        republishers |= {name: part.retelling for name, part in components.items() if part.retelling}
         readers: dict[str, TrustReader] = {name: context.reader for name, context in contexts.items()}
         bridge = Bridge(config, folder, broker, components, readers, events, database)
-        stack.push_async_callback(components["outbound"].leave)
+        for component in components.values():
+            stack.push_async_callback(component.leave)
         await bridge.recover()
         yield bridge
         await compact_after_erasure(database)

@@ -6,7 +6,6 @@ from typing import Final, NamedTuple
 
 from sqlalchemy.ext.asyncio import AsyncEngine
 
-from services.outbound.modes.all_trusts import JOB as RECONCILE
 from shared.common.backoff import compute_backoff
 from shared.common.clock import Clock
 from shared.common.transient_errors import get_error_code
@@ -19,9 +18,6 @@ LMS_PAUSE: Final = 0.3
 """Retries of an unavailable LMS before a one-shot run leaves its work for the next run."""
 
 LMS_MAX_PAUSE_SECONDS: Final = 2.4
-
-SINGLE_STEP_JOBS: Final = ("split", "check-lms", "marks", "compare-services")
-"""Jobs that give way to the others after each step. A plan needs the LMS's feed to be read between its steps."""
 
 
 class TaskFailure(NamedTuple):
@@ -49,19 +45,20 @@ class TaskRunner:
         self.failures: list[TaskFailure] = []
         """Tasks that a disk has stopped. They are not run again, and the others go on."""
 
-    async def run(self, tasks: Sequence[BackgroundTask]) -> int:
-        """Run each task in turn until it is idle, and return the amount of work done."""
+    async def run(self, tasks: Sequence[BackgroundTask], group: Sequence[BackgroundTask] = ()) -> int:
+        """Run each task in turn until it is idle, and return the amount of work done. See ``holds`` for ``group``."""
         total = 0
         for task in tasks:
             attempts = 0
-            while await self.holds(task.get_condition(), tasks):
+            while await self.holds(task.get_condition(), group or tasks):
                 self._has_run_since_check = True
-                if done := await self._try_task(task):
+                done = await self._try_task(task)
+                if done:
                     total += done
                     self.forget_answers()
-                    if task.name in SINGLE_STEP_JOBS:
+                    if task.gives_way:
                         break
-                elif task.name == RECONCILE and attempts < LMS_ATTEMPTS and _is_lms_unavailable(task):
+                elif task.retries_lms and attempts < LMS_ATTEMPTS and _is_lms_unavailable(task):
                     attempts += 1
                     await asyncio.sleep(compute_backoff(attempts, LMS_PAUSE, LMS_MAX_PAUSE_SECONDS))
                 else:
@@ -88,7 +85,7 @@ class TaskRunner:
         if not self._has_run_since_check:
             return False
         before = self._answers
-        await self._check(())
+        await self._check(before)
         return any(holds and not before.get(condition) for condition, holds in self._answers.items())
 
     async def holds(self, condition: str, group: Sequence[BackgroundTask] = ()) -> bool:

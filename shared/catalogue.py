@@ -6,6 +6,7 @@ from importlib import import_module
 from types import ModuleType
 
 from shared import contracts, sheets
+from shared.common.feature_lists import import_feature_contracts
 from shared.contracts.command import Command
 from shared.contracts.operation import AnyOperation, Operation
 
@@ -25,9 +26,9 @@ def list_commands() -> tuple[Command, ...]:
 
 
 def _import_modules(*packages: ModuleType) -> list[ModuleType]:
-    """Import every module of the packages, in the order of their file names, which help and the reference follow."""
+    """Import the packages' modules by file name, which orders help and the reference, and then features' contracts."""
     names: list[str] = []
     for package in packages:
         names += [found.name for found in pkgutil.walk_packages(package.__path__, f"{package.__name__}.")]
     names.sort(key=lambda name: name.rpartition(".")[2])
-    return [import_module(name) for name in names]
+    return [import_module(name) for name in names] + import_feature_contracts()

@@ -17,6 +17,7 @@ from esrbridge.commands.options import (
     run_async,
 )
 from shared.contracts.administration import console as contract
+from shared.contracts.attention.issue_kinds import list_kinds
 from shared.contracts.command import Each
 from shared.errors import DecisionError
 
@@ -51,8 +52,8 @@ def acknowledge(
     from shared.contracts.attention.issues import IssueKind
 
     with exit_on_error():
-        if kind not in list(IssueKind):
-            raise DecisionError(f"unknown kind of issue. Choose one of: {', '.join(IssueKind)}")
+        if kind not in list_kinds():
+            raise DecisionError(f"unknown kind of issue. Choose one of: {', '.join(list_kinds())}")
     destination, operation = (
         create_target(target, trust, now),
         contract.UNACKNOWLEDGE_ISSUE if undo else contract.ACKNOWLEDGE_ISSUE,

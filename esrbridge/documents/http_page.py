@@ -5,10 +5,10 @@ from typing import Final
 
 from esrbridge.documents.markdown import format_codes, render_page, render_table
 from services.console.web.access import rights
-from services.ingest.main import SENDER_ROUTES
 from shared.catalogue import list_operations
 from shared.common.json_types import Json
 from shared.contracts.rights import Right
+from shared.platform.features.declaration import load_service
 
 _CALLERS: Final = (
     ("anyone", "No token is needed."),
@@ -47,7 +47,7 @@ def render_http(documents: Mapping[str, Json]) -> str:
 
 
 def _describe_callers(service: str, method: str, path: str) -> str:
-    if service == "ingest" and (method, path) in SENDER_ROUTES:
+    if (method, path) in load_service(service).sender_routes:
         return "shared token, sender token"
     found = [
         operation

@@ -7,43 +7,40 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from datetime import datetime
 from pathlib import Path
-from typing import Any, Final
+from typing import Any
 
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from esrbridge.last_run import MAX_RUN_INTERVAL, LastRun
-from services.competency import schema as competency
-from services.confirmations import schema as confirmations
-from services.console import schema as console
-from services.ingest import schema as ingest
-from services.outbound.store import schema as outbound
-from services.people import schema as people
 from shared.common.clock import Clock
 from shared.config import TrustConfig
 from shared.contracts.attention.issues import Issue, IssueKind
 from shared.formats.parsing.names import is_ignored_name
+from shared.platform.features.declaration import Service
 from shared.platform.scheduler.store import SchedulerStore, has_due_runs
 
-_METADATA: Final = {
-    str(schema.METADATA.schema): schema.METADATA
-    for schema in (ingest, people, competency, outbound, confirmations, console)
-}
 
-HAS_DUE_RUNS: Final = {service: has_due_runs(metadata) for service, metadata in _METADATA.items()}
+def list_due_conditions(services: Sequence[Service]) -> list[str]:
+    """Return the SQL conditions under which a service may have a late step."""
+    return [has_due_runs(service.metadata) for service in services]
 
 
 async def list_late_steps(
-    connection: AsyncConnection, trust: TrustConfig, clock: Clock, holds: Mapping[str, bool]
+    connection: AsyncConnection,
+    services: Sequence[Service],
+    trust: TrustConfig,
+    clock: Clock,
+    holds: Mapping[str, bool],
 ) -> list[dict[str, Any]]:
-    """Return a trust's late and failed steps. ``holds`` answers the conditions in ``HAS_DUE_RUNS``."""
+    """Return a trust's late and failed steps. ``holds`` answers ``list_due_conditions``."""
     late: list[dict[str, Any]] = []
-    for service, metadata in _METADATA.items():
-        if holds[HAS_DUE_RUNS[service]]:
-            from esrbridge.schedules import STEPS  # noqa: PLC0415 - imports the code of every step
+    for service in services:
+        if holds[has_due_runs(service.metadata)]:
             from shared.platform.scheduler.history import RunHistory  # noqa: PLC0415 - imports the API models
 
-            steps = {(trust.vpd, step.name): step for when in STEPS[service] if (step := when(trust))}
-            history = RunHistory(service, SchedulerStore(metadata), steps, clock)
+            scheduled = [declared.schedule(trust) for declared in service.steps]
+            steps = {(trust.vpd, step.name): step for step in scheduled if step}
+            history = RunHistory(service.name, SchedulerStore(service.metadata), steps, clock)
             late += [step.to_json() for step in await history.list_late(connection, trust.vpd)]
     return late
 

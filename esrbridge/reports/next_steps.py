@@ -4,6 +4,7 @@ import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
+from shared.contracts.attention.issue_kinds import list_kinds
 from shared.contracts.attention.issues import IssueKind
 
 FILE_STATUSES_BY_ISSUE_KIND: Final[Mapping[str, tuple[str, ...]]] = {
@@ -21,7 +22,7 @@ _FILE_ACTIONS: Final = {
 def next_step(what: str, target: str, vpd: str) -> str:
     """Return the command to run next, or an empty string."""
     # A newer console may report a kind that this release does not know.
-    command = IssueKind(what).declaration.command if what in list(IssueKind) else None
+    command = IssueKind(what).declaration.command if what in list_kinds() else None
     if command is None:
         return ""
     return f"esrbridge {command.words} {shlex.quote(target)} --trust {vpd} {command.options}".rstrip()

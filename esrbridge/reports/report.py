@@ -1,7 +1,8 @@
 """Builds the machine-readable report of a one-shot run. It contains no personal data."""
 
-from collections import Counter
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from copy import deepcopy
+from datetime import datetime
 from pathlib import Path
 from typing import Any, Final, Protocol
 
@@ -10,34 +11,23 @@ from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 from esrbridge.exit_codes import ATTENTION, SUCCESS
 from esrbridge.folder import select_trusts
 from esrbridge.last_run import read_last_run
-from esrbridge.reports.issues import CHECKS, WORK, list_issues
 from esrbridge.reports.late_steps import (
-    HAS_DUE_RUNS,
     describe_missed_run,
     find_stuck_steps,
     has_overdue_work,
+    list_due_conditions,
     list_late_steps,
 )
-from services.competency.training.store import summary as competency
-from services.confirmations import stats
-from services.console import store as console
 from services.console.attention import list_paused_issues
 from services.console.issues import acknowledgements
 from services.console.schema import NIGHT_ISSUES
-from services.ingest import store as ingest
-from services.ingest.arrival import calendar_monitor
-from services.ingest.checking import roster
-from services.ingest.lms import finding_store
-from services.ingest.to_esr import full_file_requests
-from services.outbound.store.reports import reconciliation_report as reconciliation
-from services.outbound.store.reports import report_store
-from services.outbound.store.to_lms import site_store
-from services.people import store as people
 from shared.common.clock import LONDON, Clock
 from shared.config import BridgeConfig, TrustConfig
 from shared.contracts.attention.issues import Issue, IssueKind, has_current_issues
 from shared.db.conditions import check_conditions, has_rows
-from shared.platform.progress.model import Direction, WorkState
+from shared.platform.features.declaration import StatusRequest, load_services
+from shared.platform.features.issues import IssueFinder
+from shared.platform.progress.model import Direction, WorkState, find_stopped_work
 
 
 class ReportSource(Protocol):
@@ -62,23 +52,55 @@ OnIssues = Callable[[list[Issue], Mapping[str, bool]], Awaitable[bool]]
 
 HAS_ISSUE_HISTORY: Final = has_rows(NIGHT_ISSUES.fullname)
 
-_CONDITIONS: Final = (
-    *CHECKS.values(),
-    roster.HAS_ABSENT,
-    calendar_monitor.HAS_ALARMS,
-    full_file_requests.HAS_REQUESTS,
-    finding_store.HAS_FINDINGS,
-    competency.HAS_PARKED,
-    report_store.HAS_ACCOUNT_WARNINGS,
-    report_store.HAS_QUESTIONS,
-    stats.HAS_REFUSED,
-    stats.HAS_UNSETTLED,
-    console.HAS_OPEN_LETTERS,
-    acknowledgements.HAS_ACKNOWLEDGEMENTS,
-    HAS_ISSUE_HISTORY,
-    *HAS_DUE_RUNS.values(),
-)
-"""Most parts of a report are empty on most days. One statement checks these conditions, and saves their queries."""
+
+class _StatusReader:
+    """Reads what the features of all services declare, on one connection."""
+
+    def __init__(self, connection: AsyncConnection, source: ReportSource, trusts: Sequence[TrustConfig]) -> None:
+        self._connection = connection
+        self._source = source
+        self._trusts = trusts
+        self._now = source.clock.now()
+        self._services = load_services()
+        self._finder = IssueFinder(*self._services)
+        self._parts = [part for service in self._services for part in service.status]
+        self.holds: dict[str, bool] = {}
+
+    async def check_conditions(self) -> None:
+        """Check all conditions in one statement. Most parts are empty on most days, and this saves their queries."""
+        conditions = [acknowledgements.HAS_ACKNOWLEDGEMENTS, HAS_ISSUE_HISTORY]
+        conditions += self._finder.conditions
+        conditions += [part.when for part in self._parts]
+        conditions += list_due_conditions(self._services)
+        self.holds = await check_conditions(self._connection, conditions, self._now)
+
+    async def list_late_steps(self, trust: TrustConfig) -> list[dict[str, Any]]:
+        return await list_late_steps(self._connection, self._services, trust, self._source.clock, self.holds)
+
+    async def load_work(self) -> WorkState:
+        return await self._finder.work.load(self._connection, self._trusts, self._now)
+
+    async def list_issues(self, work: WorkState) -> list[Issue]:
+        """Return the trusts' issues, acknowledged or not."""
+        issues = await self._finder.find_declared(self._connection, self._trusts, self._now, self.holds)
+        issues += find_stopped_work(work, issues, self._now)
+        vpds = {trust.vpd for trust in self._trusts}
+        return [issue for issue in issues if issue.number and issue.vpd in vpds]
+
+    async def read_parts(self, trust: TrustConfig, issues: Sequence[Issue]) -> dict[str, Any]:
+        """Return the keys that the features add to a trust's report."""
+        report: dict[str, Any] = {}
+        for part in self._parts:
+            if self.holds[part.when]:
+                values = await part.read(StatusRequest(self._connection, trust, issues))
+            else:
+                values = deepcopy(part.otherwise)
+            for key, value in values.items():
+                if key in report:
+                    report[key] += [item for item in value if item not in report[key]]
+                else:
+                    report[key] = value
+        return report
 
 
 async def collect_report(bridge: ReportSource, vpd: str = "", on_issues: OnIssues | None = None) -> dict[str, Any]:
@@ -86,40 +108,36 @@ async def collect_report(bridge: ReportSource, vpd: str = "", on_issues: OnIssue
 
     Raises ConfigurationError.
     """
-    selected, now = select_trusts(bridge.config, vpd), bridge.clock.now()
+    selected = select_trusts(bridge.config, vpd)
     served = [trust for trust in selected if bridge.config.trust(trust.vpd)]
+    now = bridge.clock.now()
     last_run = read_last_run(bridge.folder)
     async with bridge.database.execution_options(isolation_level="AUTOCOMMIT").connect() as connection:
-        holds = await check_conditions(connection, _CONDITIONS, now)
-        late = {trust.vpd: await list_late_steps(connection, trust, bridge.clock, holds) for trust in served}
-        work = await WORK.load(connection, served, now)
+        reader = _StatusReader(connection, bridge, served)
+        await reader.check_conditions()
+        late = {trust.vpd: await reader.list_late_steps(trust) for trust in served}
+        work = await reader.load_work()
         stuck = [issue for vpd, steps in late.items() for issue in find_stuck_steps(vpd, steps, last_run)]
         stuck += list_paused_issues(bridge.config)
-        issues = await list_issues(connection, served, now, holds, work) + stuck
-        if on_issues and await on_issues(issues, holds):
-            issues = await list_issues(connection, served, now, holds, work) + stuck
-        stored = await acknowledgements.load_all(connection) if holds[acknowledgements.HAS_ACKNOWLEDGEMENTS] else {}
+        issues = await reader.list_issues(work) + stuck
+        if on_issues and await on_issues(issues, reader.holds):
+            issues = await reader.list_issues(work) + stuck
+        stored = {}
+        if reader.holds[acknowledgements.HAS_ACKNOWLEDGEMENTS]:
+            stored = await acknowledgements.load_all(connection)
         trusts: dict[str, dict[str, Any]] = {}
         for trust in selected:
             own_issues = [issue for issue in issues if issue.vpd == trust.vpd]
             unacknowledged, acknowledged = acknowledgements.split_acknowledged(own_issues, stored)
-            # Stopped work often causes the other issues, such as a file that seems late.
-            unacknowledged.sort(key=lambda issue: issue.what is not IssueKind.WORK_STOPPED)
             trusts[trust.vpd] = {
                 "name": trust.name,
                 "mode": trust.mode,
                 "complete_up_to": _describe_marks(work, trust.vpd),
                 "late_steps": late.get(trust.vpd, []),
-                "needs_somebody": [
-                    issue.as_json
-                    for issue in unacknowledged
-                    if issue.what is IssueKind.FILE_HELD or not issue.is_transient(now)
-                ],
+                "needs_somebody": _describe_issues(unacknowledged, now),
                 "acknowledged": [item.as_json() for item in acknowledged],
                 "events": dict(bridge.events.get(trust.vpd, {})),
-                **await _read_incoming(connection, trust.vpd, holds),
-                **await _read_lms(connection, trust, own_issues, holds),
-                **await _read_failures(connection, trust.vpd, holds),
+                **await reader.read_parts(trust, own_issues),
             }
     if not (last_run and last_run.is_recent(bridge.clock)):
         for trust in served:
@@ -134,62 +152,11 @@ def _describe_marks(work: WorkState, vpd: str) -> dict[str, str]:
     return {direction: time.astimezone(LONDON).isoformat() if time else "" for direction, time in times.items()}
 
 
-async def _read_incoming(connection: AsyncConnection, vpd: str, holds: Mapping[str, bool]) -> dict[str, Any]:
-    has_requests = holds[full_file_requests.HAS_REQUESTS]
-    parked = await competency.list_parked(connection, vpd) if holds[competency.HAS_PARKED] else []
-    return {
-        "files": await ingest.list_all(connection, vpd),
-        "absent": await roster.list_absent(connection, vpd) if holds[roster.HAS_ABSENT] else [],
-        "alarms": await calendar_monitor.list_alarms(connection, vpd) if holds[calendar_monitor.HAS_ALARMS] else [],
-        "requests": await full_file_requests.list_requests(connection, vpd) if has_requests else [],
-        "people": await people.count_by_state(connection, vpd),
-        "decisions": await competency.count_by_verdict(connection, vpd),
-        "parked": [record.to_json() for record in parked],
-    }
-
-
-async def _read_lms(
-    connection: AsyncConnection, trust: TrustConfig, issues: list[Issue], holds: Mapping[str, bool]
-) -> dict[str, Any]:
-    vpd = trust.vpd
-    counts = await report_store.count_by_state(connection, vpd)
-    findings = list((await site_store.load_states(connection, [vpd]))[vpd].findings)
-    if holds[finding_store.HAS_FINDINGS]:
-        findings += [finding for _, finding in await finding_store.list_findings(connection, [trust])]
-    warnings = (
-        await report_store.count_account_warnings(connection, vpd) if holds[report_store.HAS_ACCOUNT_WARNINGS] else {}
-    )
-    pending = {"matches": 0, "suspensions": 0}
-    if holds[report_store.HAS_QUESTIONS]:
-        pending = await report_store.count_pending_decisions(connection, vpd)
-    differences = sum(issue.number for issue in issues if issue.what is IssueKind.DIFFERENCES)
-    return {
-        "accounts": counts["accounts"],
-        "account_warnings": warnings,
-        "operator": pending,
-        "findings": [{"code": finding.code, "sentence": finding.sentence} for finding in dict.fromkeys(findings)],
-        "certifications": counts["certification"],
-        "evidence": counts["evidence"],
-        "reconciliation": await reconciliation.describe_latest(connection, vpd, differences),
-        "completions": counts["completions"],
-    }
-
-
-async def _read_failures(connection: AsyncConnection, vpd: str, holds: Mapping[str, bool]) -> dict[str, Any]:
-    answers = {"open": 0, "overdue": 0, "unmatched": 0}
-    if holds[stats.HAS_UNSETTLED]:
-        answers = await stats.attention_counts(connection, vpd)
-    letters: list[dict[str, Any]] = []
-    if holds[console.HAS_OPEN_LETTERS]:
-        from services.console.dead_letters.views import to_summary  # noqa: PLC0415 - slow, and rarely needed
-
-        letters = [to_summary(row).to_json() for row in await console.list_letters(connection, vpd)]
-    return {
-        "refused_by_esr": await stats.count_refused(connection, vpd) if holds[stats.HAS_REFUSED] else {},
-        "answers_of_esr": answers,
-        "dead_letters": dict(Counter(letter["code"] for letter in letters)),
-        "dead_letter_list": letters,
-    }
+def _describe_issues(issues: Sequence[Issue], now: datetime) -> list[dict[str, str | int]]:
+    lasting = [issue for issue in issues if issue.what is IssueKind.FILE_HELD or not issue.is_transient(now)]
+    # Stopped work often causes the other issues, such as a file that seems late.
+    lasting.sort(key=lambda issue: issue.what is not IssueKind.WORK_STOPPED)
+    return [issue.as_json for issue in lasting]
 
 
 def needs_attention(trust: dict[str, Any]) -> bool:

@@ -14,7 +14,7 @@ from esrbridge.reports.report import needs_attention
 from shared.accounting import WORDS, Fate
 from shared.codes import AccountCode
 from shared.common.counts import format_count
-from shared.contracts.attention.issues import ADVANCE_KINDS, IssueKind
+from shared.contracts.attention.issues import IssueKind, is_advance_notice
 from shared.esr.faults import is_warning
 
 NAME_WIDTH: Final = 40
@@ -132,7 +132,7 @@ def print_service_report(report: dict[str, Any], screen: Console, target: str) -
 
 def _print_issues(vpd: str, trust: dict[str, Any], screen: Console, target: str) -> None:
     for open_issue in trust["needs_somebody"]:
-        style = "yellow" if open_issue["what"] in ADVANCE_KINDS else "red"
+        style = "yellow" if is_advance_notice(open_issue["what"]) else "red"
         screen.print(f"  {_describe_issue(open_issue)} {open_issue['advice']} [{open_issue['what']}]", style=style)
         for finding in trust.get("findings", ()) if open_issue["what"] == IssueKind.LMS_WAITS else ():
             screen.print(f"    {finding['code']}: {finding['sentence']}", style="red")

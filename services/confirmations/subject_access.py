@@ -1,14 +1,14 @@
 """The personal data that ``confirmations`` stores, for the subject access export and for erasure."""
 
-from typing import Any, Final
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, Final
 
 from sqlalchemy import ColumnElement, Select, Table, select, tuple_, update
 
 from services.confirmations.locks import lock_trusts
 from services.confirmations.schema import ANSWERS, COMPLETIONS, DIFFERENCES, FILE_ANSWERS, FINDINGS, ITEMS
 from shared.db.conditions import one_of
-from shared.db.unit_of_work import UnitOfWork
-from shared.platform.erasure.eraser import DeleteRows
 from shared.platform.subject_access import (
     KEPT_INDEFINITELY,
     KEPT_WHILE_CURRENT,
@@ -16,6 +16,10 @@ from shared.platform.subject_access import (
     PersonalDataTable,
     by_person,
 )
+
+if TYPE_CHECKING:  # slow to import, and the status of a folder does not need them
+    from shared.db.unit_of_work import UnitOfWork
+    from shared.platform.erasure.eraser import DeleteRows
 
 
 def _select_items(who: DataSubject, *columns: str) -> Select[Any]:
@@ -55,14 +59,13 @@ async def erase(uow: UnitOfWork, who: DataSubject, delete_rows: DeleteRows) -> N
     await delete_rows(who)
 
 
-DELETED_DATA: Final = (
+PERSONAL_DATA: Final = (
     PersonalDataTable(COMPLETIONS, "completions to be reported to ESR", KEPT_INDEFINITELY, by_person(COMPLETIONS)),
     PersonalDataTable(ITEMS, "each record sent to ESR, and its outcome", KEPT_INDEFINITELY, by_person(ITEMS)),
     PersonalDataTable(ANSWERS, "ESR's confirmations of these records", KEPT_INDEFINITELY, _matches_confirmations),
     PersonalDataTable(FINDINGS, "ESR confirmations that could not be matched", KEPT_INDEFINITELY, _matches_findings),
     PersonalDataTable(DIFFERENCES, "differences found in ESR's full files", KEPT_WHILE_CURRENT, by_person(DIFFERENCES)),
-)
-PERSONAL_DATA: Final = (
-    *DELETED_DATA,
-    PersonalDataTable(FILE_ANSWERS, "ESR's reasons for rejecting whole files", KEPT_INDEFINITELY, _matches_summaries),
+    PersonalDataTable(
+        FILE_ANSWERS, "ESR's reasons for rejecting whole files", KEPT_INDEFINITELY, _matches_summaries, is_shared=True
+    ),
 )

@@ -24,7 +24,9 @@ from shared.contracts.staff.erasure import GET_RECORDS
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.network.service_client import ServiceClient, ServiceError
-from shared.platform.subject_access import KEPT_INDEFINITELY
+from shared.platform.features.declaration import load_service
+from shared.platform.subject_access import KEPT_INDEFINITELY, DataSubject
+from shared.platform.subject_access_api import export_sections
 
 SERVICES: Final = ("people", "competency", "outbound", "confirmations", "ingest")
 """The services to query, in the order in which they appear in the export."""
@@ -61,9 +63,12 @@ async def build_export(
     parts = dict(zip(SERVICES, results, strict=True))
     async with reader.trust(vpd) as connection:
         letters = await export_dead_letters(connection, vpd, {*person_ids, *list_staff_numbers(parts["people"])})
+        declared = await export_sections(
+            connection, DataSubject(vpd, tuple(person_ids)), load_service("console").personal_data
+        )
     services = [
         PersonalData(service=name, sections=sections)
-        for name, sections in (*parts.items(), ("console", letters))
+        for name, sections in (*parts.items(), ("console", letters + declared))
         if sections
     ]
     return SubjectAccessExport(

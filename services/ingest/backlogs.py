@@ -47,9 +47,7 @@ WHERE CASE WHEN newest.at <= CAST(:now AS timestamptz) - interval '{_SILENT_FOR.
     WHERE vpd = t.vpd AND origin = 'lms' AND received_at > newest.at - interval '14 days') END
 """  # noqa: S608 - made of constants
 
-BACKLOGS: Final = (
-    Backlog("ingest", "being-applied", BOTH, _BEING_APPLIED, kind=IssueKind.FILE_STUCK),
-    Backlog("ingest", "files-not-started", BOTH, _NOT_STARTED, timedelta(hours=3)),
-    Backlog("ingest", "files-not-sent", (Direction.TO_ESR,), _UNSENT),
-    Backlog("ingest", "lms-silent", (Direction.TO_ESR,), _SILENT_LMS, _SILENT_FOR),
-)
+BEING_APPLIED: Final = Backlog("ingest", "being-applied", BOTH, _BEING_APPLIED, kind=IssueKind.FILE_STUCK)
+NOT_STARTED: Final = Backlog("ingest", "files-not-started", BOTH, _NOT_STARTED, timedelta(hours=3))
+UNSENT_FILES: Final = Backlog("ingest", "files-not-sent", (Direction.TO_ESR,), _UNSENT)
+SILENT_LMS: Final = Backlog("ingest", "lms-silent", (Direction.TO_ESR,), _SILENT_LMS, _SILENT_FOR)

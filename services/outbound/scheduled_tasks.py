@@ -1,7 +1,7 @@
 """The nightly tasks of ``outbound``: write each trust's completion file, reconcile its LMS and purge old files."""
 
 import asyncio
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from datetime import timedelta
 from pathlib import Path
 from typing import Final
@@ -13,20 +13,14 @@ from services.outbound.to_esr.completions import CompletionFileService
 from shared.config import TrustConfig
 from shared.db.engine import autocommit
 from shared.db.unit_of_work import UnitOfWorkFactory
-from shared.esr.profile import Profile
-from shared.platform.scheduler.schedule import Step, compute_due_at
+from shared.platform.scheduler.schedule import compute_due_at
 from shared.platform.scheduler.tasks import ScheduledTask, StepRun
 
 POLL_INTERVAL_SECONDS: Final = 1.0
 """Time between retries while another process is writing the trust's file."""
 
 
-def completion_file_step(trust: TrustConfig, profile: Profile) -> Step | None:
-    """Return the schedule of the completion file, or None if the trust's profile has no such file."""
-    return Step("completion-file", trust.completions.cut_off) if profile.completion_kind else None
-
-
-def build_completion_task(completions: CompletionFileService, profiles: Mapping[str, Profile]) -> ScheduledTask:
+def build_completion_task(completions: CompletionFileService) -> ScheduledTask:
     """Return the task that sends pending completions once per cut-off. A manual run also sends newer ones."""
 
     async def run(night: StepRun) -> dict[str, int]:
@@ -43,12 +37,7 @@ def build_completion_task(completions: CompletionFileService, profiles: Mapping[
         await completions.deliver(night.vpd)
         return {"completions": written}
 
-    return ScheduledTask(lambda trust: completion_file_step(trust, profiles[trust.vpd]), run)
-
-
-def reconciliation_step(trust: TrustConfig) -> Step:
-    """Return the schedule of the nightly reconciliation."""
-    return Step("reconciliation", trust.reconciliation.at)
+    return ScheduledTask(run)
 
 
 def build_reconciliation_task(work: UnitOfWorkFactory, trusts: Sequence[TrustConfig]) -> ScheduledTask:
@@ -70,7 +59,7 @@ def build_reconciliation_task(work: UnitOfWorkFactory, trusts: Sequence[TrustCon
             is_requested = await run_store.request_unless_covered(connection, night.vpd, work.clock.now(), due_at)
         return {"requested": int(is_requested)}
 
-    return ScheduledTask(reconciliation_step, run)
+    return ScheduledTask(run)
 
 
 def build_purge_task(work: UnitOfWorkFactory, trusts: Sequence[TrustConfig], files: Path) -> ScheduledTask:
@@ -83,9 +72,4 @@ def build_purge_task(work: UnitOfWorkFactory, trusts: Sequence[TrustConfig], fil
             await purge_expired(connection, trust.vpd, work.clock.now() - timedelta(days=trust.archive_days))
         return {"files": await purge_outgoing(work, files, trust)}
 
-    return ScheduledTask(purge_step, run)
-
-
-def purge_step(_: TrustConfig) -> Step:
-    """Return the schedule of the purge of outgoing files."""
-    return Step("purge-sent", "03:00")
+    return ScheduledTask(run)

@@ -15,20 +15,8 @@ from shared.db.facts import FactStore
 from shared.platform.service.routing import Vpd, handle
 
 
-def make_router(
-    reader: TrustReader, commands: PeopleCommands, projector: PersonProjector, indexes: SearchIndexCache
-) -> APIRouter:
-    """Return the routes."""
-    router = APIRouter(tags=["people"])
-    _add_people(router, reader)
-    _add_search(router, reader, projector, indexes)
-    _add_duplicates(router, reader, commands)
-    _add_links(router, reader)
-    _add_restriction(router, commands)
-    return router
-
-
-def _add_people(router: APIRouter, reader: TrustReader) -> None:
+def add_people_routes(router: APIRouter, reader: TrustReader) -> None:
+    """Add the routes that show people."""
     facts = FactStore(SCHEMA)
 
     @handle(router, contract.COUNT_PEOPLE)
@@ -59,7 +47,11 @@ def _add_people(router: APIRouter, reader: TrustReader) -> None:
         return person
 
 
-def _add_search(router: APIRouter, reader: TrustReader, projector: PersonProjector, indexes: SearchIndexCache) -> None:
+def add_search_routes(
+    router: APIRouter, reader: TrustReader, projector: PersonProjector, indexes: SearchIndexCache
+) -> None:
+    """Add the routes that search for people."""
+
     @handle(router, contract.FIND_PEOPLE)
     async def find_people(vpd: Vpd, body: contract.PersonFinder) -> contract.PersonMatches:
         """Find people by name, e-mail address or number, best match first. The text is not stored."""
@@ -82,7 +74,8 @@ def _add_search(router: APIRouter, reader: TrustReader, projector: PersonProject
         return profile
 
 
-def _add_duplicates(router: APIRouter, reader: TrustReader, commands: PeopleCommands) -> None:
+def add_duplicate_routes(router: APIRouter, reader: TrustReader, commands: PeopleCommands) -> None:
+    """Add the routes for suspected duplicates."""
     facts = FactStore(SCHEMA)
 
     @handle(router, contract.LIST_DUPLICATES)
@@ -129,7 +122,9 @@ def _add_duplicates(router: APIRouter, reader: TrustReader, commands: PeopleComm
         )
 
 
-def _add_links(router: APIRouter, reader: TrustReader) -> None:
+def add_link_routes(router: APIRouter, reader: TrustReader) -> None:
+    """Add the routes for links between trusts."""
+
     @handle(router, contract.LIST_LINKS)
     async def list_links(vpd: Vpd, query: contract.LinkQuery) -> list[contract.TrustLink]:
         """List the links to records of other trusts, and the placements that could not be linked."""
@@ -137,7 +132,9 @@ def _add_links(router: APIRouter, reader: TrustReader) -> None:
             return await views.list_links(connection, vpd, query.state, query.limit, query.after)
 
 
-def _add_restriction(router: APIRouter, commands: PeopleCommands) -> None:
+def add_restriction_routes(router: APIRouter, commands: PeopleCommands) -> None:
+    """Add the routes for the restriction of scope."""
+
     @handle(router, contract.GET_RESTRICTION)
     async def get_restriction(vpd: Vpd, query: contract.LimitQuery) -> contract.Restriction:
         """Show which people are in scope, and preview the effect of any pending change to the restriction."""

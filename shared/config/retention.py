@@ -1,6 +1,10 @@
 """The ``retention`` section of a trust in ``bridge.yaml``: how long personal data is stored."""
 
+from typing import Final
+
 from pydantic import BaseModel, ConfigDict, Field
+
+PERIODS: Final = ("leavers_days", "withdrawn_applicants_days", "dead_letters_days", "audit_days")
 
 
 class RetentionSettings(BaseModel):

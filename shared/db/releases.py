@@ -6,7 +6,9 @@ from typing import Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-SERVICES: Final = ("ingest", "people", "competency", "outbound", "confirmations", "console")
+from shared.common.feature_lists import SERVICE_NAMES
+
+SERVICES: Final = SERVICE_NAMES
 
 SETTINGS: Final = "settings"
 """The schema that all services share."""

@@ -1,6 +1,6 @@
 """Everything that a service stores about one person, for the subject access export and for erasure.
 
-Each service lists its tables with personal data and how to find a person's rows in them. A test compares that list with
+Each feature lists its tables with personal data and how to find a person's rows in them. A test compares the lists with
 the schema, so that a new table cannot be forgotten. Values are not masked: the caller authorises and audits access.
 """
 
@@ -42,6 +42,8 @@ class PersonalDataTable:
     condition: Callable[[DataSubject], ColumnElement[bool]]
     """Selects a person's rows."""
     excluded_columns: tuple[str, ...] = ()
+    is_shared: bool = False
+    """Whether a row is other people's too. An erasure then keeps it, and the feature's action removes their part."""
 
     def matches(self, subject: DataSubject) -> ColumnElement[bool]:
         """Return the condition for the subject's rows, within their trust."""

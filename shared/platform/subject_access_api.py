@@ -28,17 +28,17 @@ def add_export_route(
         """Export everything that this service stores about a person, unmasked. Empty tables are omitted."""
         async with reader.trust(vpd) as connection:
             return common.PersonalData(
-                service=service, sections=await _export_sections(connection, vpd, person_id, tables)
+                service=service, sections=await export_sections(connection, DataSubject(vpd, (person_id,)), tables)
             )
 
     return combined
 
 
-async def _export_sections(
-    connection: AsyncConnection, vpd: str, person_id: str, tables: Sequence[PersonalDataTable]
+async def export_sections(
+    connection: AsyncConnection, subject: DataSubject, tables: Sequence[PersonalDataTable]
 ) -> list[common.PersonalDataSection]:
     """Return a section for each table that has rows about the person."""
-    subject, sections = DataSubject(vpd, (person_id,)), []
+    sections = []
     for source in tables:
         table = source.table
         columns = [column for column in table.c if column.name not in ("vpd", *source.excluded_columns)]

@@ -15,12 +15,12 @@ import pytest
 
 from esrbridge.folder import archive_of
 from esrbridge.local.processes import free_ports
-from esrbridge.schedules import STEPS
 from services.console.peers import SERVICES
 from shared.common.clock import LONDON
 from shared.config import load_config
 from shared.messaging.consumer import Consumer
 from shared.messaging.topology import QUEUES
+from shared.platform.features.declaration import load_services
 from shared.platform.republish.republisher import StateRepublisher
 from shared.platform.scheduler.runner import Scheduler
 from shared.platform.scheduler.store import AttemptResult
@@ -150,9 +150,10 @@ def list_step_faults(busy):
         return patch.object(Scheduler, "_attempt", try_step)
 
     (settings,) = load_config(busy.trust.folder / "bridge.yaml").trusts
-    for service, schedules in STEPS.items():
-        for step in filter(None, (schedule(settings) for schedule in schedules)):
-            yield f"{service} {step.name}", partial(fail, service, step.name)
+    for service in load_services():
+        for step in filter(None, (declared.schedule(settings) for declared in service.steps)):
+            if not step.only_month_ends:  # not due on these nights
+                yield f"{service.name} {step.name}", partial(fail, service.name, step.name)
 
 
 CAUSES = {

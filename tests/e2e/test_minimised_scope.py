@@ -35,7 +35,7 @@ def build_post(key, organisation, **columns):
 )
 def test_only_scope_is_stored_until_a_full_file_follows_a_move(tmp_path, monkeypatch, restriction):
     # Each record is handled before the next arrives, as in a large file.
-    monkeypatch.setattr("services.people.main.Consumer", partial(Consumer, batch=1))
+    monkeypatch.setattr("shared.messaging.consumer.Consumer", partial(Consumer, batch=1))
     write_settings(tmp_path, {VPD: {"people": restriction | {"minimise": True}}})
 
     def run_night(number, records, *, full):

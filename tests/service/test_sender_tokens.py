@@ -8,16 +8,18 @@ import pytest
 import uvicorn
 
 from esrbridge.local.processes import free_ports
-from services.ingest.main import SENDER_ROUTES
 from shared.config import BridgeConfig
 from shared.db.engine import make_engine
 from shared.db.releases import SERVICES
+from shared.platform.features.declaration import load_service
 from shared.platform.service.ports import bind_ports
 from tests.service.harness import TOKEN, bearer, running
 from tests.support.ingest.completions import item
 from tests.support.service_apis import api_routes
 from tests.support.settings_files import write_settings
 from tests.support.waiting import eventually
+
+SENDER_ROUTES = load_service("ingest").sender_routes
 
 OLD, NEW, OTHER = (f"a-sender-token-for-tests-{name}" for name in ("old", "new", "other"))
 
@@ -140,8 +142,11 @@ async def test_the_public_port_takes_a_console_token_for_the_api_alone(start, tm
 async def test_service_without_the_shared_token_is_not_treated_as_embedded(start, monkeypatch):
     waits = []
     monkeypatch.setattr(
-        "services.ingest.main.ConfirmationWriter.__init__", lambda _, *arguments: waits.append(arguments[-1])
+        "services.ingest.to_esr.confirmation_writer.ConfirmationWriter.__init__",
+        lambda _, *arguments: waits.append(arguments[-1]),
     )
-    monkeypatch.setattr("services.ingest.main.ConfirmationWriter.run", lambda _: asyncio.sleep(0, 0))
+    monkeypatch.setattr(
+        "services.ingest.to_esr.confirmation_writer.ConfirmationWriter.run", lambda _: asyncio.sleep(0, 0)
+    )
     async with start("ingest", token=""):
         assert waits == [30.0]

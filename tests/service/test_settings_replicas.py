@@ -10,11 +10,11 @@ from sqlalchemy import text
 
 from esrbridge.local.processes import free_ports
 from services.console.peers import SERVICES as PEERS
-from services.outbound.store.reports import report_store
 from shared.common import upgrade
 from shared.contracts.attention.issues import Issue, IssueKind
 from shared.db.engine import make_engine
 from shared.db.purge_trust import purge_trust
+from shared.platform.features.issues import IssueFinder
 from shared.platform.service import metrics_collector
 from shared.settings import syncing
 from tests.service.harness import RunningService, running
@@ -210,7 +210,7 @@ async def test_earlier_console_is_told_only_of_kinds_that_it_knows(replica, data
     async def wait_for_kinds(*expected: str) -> None:
         await outbound.wait_for_json("/v1/attention", lambda found: tuple(one["what"] for one in found) == expected)
 
-    monkeypatch.setattr(report_store, "find_issues", find_issues)
+    monkeypatch.setattr(IssueFinder, "find_declared", find_issues)
     async with replica("outbound", "only", north=NORTH) as outbound:
         await wait_for_kinds("changes-overdue", "suspensions")
         async with earlier_process(database, "console"):

@@ -9,7 +9,6 @@ import pytest
 from sqlalchemy import insert
 
 from esrbridge.embedded import as_role
-from esrbridge.reports.issues import CHECKS, WORK, list_issues
 from services.competency.reporting.requirement_changes.store import accept_findings
 from services.competency.training.renewal.renewal_warnings import NOT_SHOWN_WARNING
 from services.competency.training.translation.decision import Verdict
@@ -24,6 +23,8 @@ from shared.db.conditions import check_conditions
 from shared.db.engine import TrustReader, make_engine
 from shared.db.releases import SERVICES
 from shared.esr.faults import RecordCode
+from shared.platform.features.declaration import load_services
+from shared.platform.features.issues import IssueFinder
 from shared.settings.schema import ERASED_PEOPLE, ERASURE_TASKS, MARKS
 from tests.service.stop_states import STOP_STATES
 from tests.support.tables import TABLES, sample_row
@@ -341,8 +342,10 @@ class Store:
 
     async def list_issues(self, trust=MAPPED, now=NOW):
         async with self.admin.connect() as connection:
-            holds = await check_conditions(connection, CHECKS.values(), now)
-            issues = await list_issues(connection, [trust], now, holds, await WORK.load(connection, [trust], now))
+            finder = IssueFinder(*load_services())
+            holds = await check_conditions(connection, finder.conditions, now)
+            issues = await finder.find_declared(connection, [trust], now, holds)
+            issues = await finder.work.add_issues(connection, [trust], now, issues)
             return split_acknowledged(issues, await load_all(connection))[0]
 
     async def list_kinds(self, *rows, **options):

@@ -13,7 +13,7 @@ from shared.platform.erasure.eraser import DeleteRows
 from shared.platform.subject_access import DataSubject
 
 
-async def erase_people(clock: Clock, uow: UnitOfWork, subject: DataSubject, _: DeleteRows) -> None:
+async def erase_people(clock: Clock, uow: UnitOfWork, subject: DataSubject, delete_rows: DeleteRows) -> None:
     """Delete people's dead letters, and blank the reasons in audit entries about them, which are free text."""
     connection, vpd = uow.connection, subject.vpd
     letter_ids = await dead_letters.find_erased_letters(connection, subject, clock.today())
@@ -29,3 +29,4 @@ async def erase_people(clock: Clock, uow: UnitOfWork, subject: DataSubject, _: D
         func.string_to_array(AUDIT_EVENTS.c.subject, " ").bool_op("&&")(cast(hashes, ARRAY(Text))),
     )
     await connection.execute(entries.values(why=dead_letters.ERASED_REASON))
+    await delete_rows(subject)

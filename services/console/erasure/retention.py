@@ -10,18 +10,16 @@ from sqlalchemy import ColumnElement, Table, delete, func, select, text
 from services.console.erasure import dead_letters
 from services.console.erasure.requests import ErasureRequests
 from services.console.schema import ACTIONS, AUDIT_EVENTS, LETTERS
-from shared.config.bridge import BridgeConfig, TrustConfig
-from shared.config.retention import RetentionSettings
+from shared.config.bridge import BridgeConfig
+from shared.config.retention import PERIODS, RetentionSettings
 from shared.contracts.staff import erasure as contract
 from shared.contracts.staff.erasure import PersonRecords, RetentionQuery, RetentionReport
 from shared.db.conditions import check_condition, one_of
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.network.service_client import ServiceClient
 from shared.platform.erasure import history, register
-from shared.platform.scheduler.schedule import Step
 from shared.platform.scheduler.tasks import StepRun
 
-PERIODS: Final = ("leavers_days", "withdrawn_applicants_days", "dead_letters_days", "audit_days")
 ROWS_PER_TRANSACTION: Final = 2_000
 PEOPLE_PER_PAGE: Final = 100
 MAX_PERCENT: Final = 2
@@ -30,11 +28,6 @@ ACTOR: Final = "retention"
 
 _COUNT_NAMES: Final = {"leaver": "leavers", "withdrawn applicant": "withdrawn_applicants"}
 _AUDIT_TABLES: Final = (AUDIT_EVENTS, ACTIONS)
-
-
-def retention_step(trust: TrustConfig) -> Step | None:
-    """Return the schedule of the retention step, which exists only while a period is set."""
-    return Step("retention", "02:00") if any(getattr(trust.retention, name) for name in PERIODS) else None
 
 
 def compute_due_day(person: PersonRecords, period_days: int, today: date) -> date:

@@ -17,6 +17,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.schema import ACKNOWLEDGEMENTS, AUDIT_EVENTS
 from shared.config import TrustConfig
+from shared.contracts.attention.issue_kinds import list_kinds
 from shared.contracts.attention.issues import ACCEPTABLE_KINDS, Issue, IssueCause, IssueKind, merge_issues
 from shared.db.conditions import has_rows
 from shared.errors import DecisionError
@@ -55,7 +56,7 @@ HAS_ACKNOWLEDGEMENTS: Final = has_rows(ACKNOWLEDGEMENTS.fullname)
 
 async def load_all(connection: AsyncConnection) -> dict[IssueCause, Acknowledgement]:
     """Load all acknowledgements visible to the connection's role."""
-    rows = await connection.execute(select(ACKNOWLEDGEMENTS).where(ACKNOWLEDGEMENTS.c.what.in_(list(IssueKind))))
+    rows = await connection.execute(select(ACKNOWLEDGEMENTS).where(ACKNOWLEDGEMENTS.c.what.in_(list_kinds())))
     stored = [Acknowledgement(**{**row, "what": IssueKind(row["what"])}) for row in rows.mappings()]
     return {(item.vpd, item.what, item.code): item for item in stored}
 

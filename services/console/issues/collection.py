@@ -13,6 +13,7 @@ from services.console.peers import SERVICES
 from services.console.schema import ISSUES
 from shared.config import TrustConfig
 from shared.contracts.administration import common
+from shared.contracts.attention.issue_kinds import list_kinds
 from shared.contracts.attention.issues import Issue, IssueKind
 from shared.network.service_client import ServiceClient, ServiceError
 
@@ -42,7 +43,7 @@ class AttentionReport:
 
 def rank_issue(issue: Issue) -> tuple[int, int]:
     """Return an issue's sort key, which puts urgent kinds first."""
-    return (not issue.what.is_urgent, list(IssueKind).index(issue.what))
+    return (not issue.what.is_urgent, list_kinds().index(issue.what))
 
 
 async def collect_issues(

@@ -11,6 +11,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.schema import NIGHT_ISSUES
 from shared.common.clock import LONDON
+from shared.contracts.attention.issue_kinds import list_kinds
 from shared.contracts.attention.issues import Issue, IssueKind, merge_issues
 from shared.db.conditions import one_of
 from shared.network.service_client import ServiceClient, ServiceError
@@ -91,7 +92,7 @@ async def list_nights(
     query = select(NIGHT_ISSUES).where(
         one_of(NIGHT_ISSUES.c.vpd, vpds),
         NIGHT_ISSUES.c.day.between(days[-1], days[0]),
-        NIGHT_ISSUES.c.what.in_(list(IssueKind)),  # skip kinds added by a later release
+        NIGHT_ISSUES.c.what.in_(list_kinds()),  # skip kinds added by a later release
     )
     for row in await connection.execute(query):
         grid[row.vpd, row.day].issues.append(Issue(row.vpd, IssueKind(row.what), row.number, row.code))

@@ -11,6 +11,7 @@ from services.console.notifications.messages import NotificationText
 from services.console.notifications.recipients import HOSTING, Channel
 from services.console.notifications.rules import DueNotifications, StoredMonth, TrackedIssue
 from services.console.schema import ISSUES, NOTICES, NOTIFIED
+from shared.contracts.attention.issue_kinds import list_kinds
 from shared.contracts.attention.issues import Issue, IssueCause, IssueKind
 from shared.db import locks
 
@@ -53,7 +54,7 @@ async def list_tracked(connection: AsyncConnection) -> list[TrackedIssue]:
     since = func.min(ISSUES.c.found_at)
     query = (
         select(ISSUES.c.vpd, ISSUES.c.what, ISSUES.c.code, func.sum(ISSUES.c.number), since)
-        .where(ISSUES.c.what.in_(list(IssueKind)))  # during an upgrade a newer replica may store new kinds
+        .where(ISSUES.c.what.in_(list_kinds()))  # during an upgrade a newer replica may store new kinds
         .group_by(ISSUES.c.vpd, ISSUES.c.what, ISSUES.c.code)
         .order_by(since, ISSUES.c.vpd, ISSUES.c.what, ISSUES.c.code)
     )
@@ -66,7 +67,7 @@ async def list_tracked(connection: AsyncConnection) -> list[TrackedIssue]:
 async def list_alerted(connection: AsyncConnection, channel: Channel) -> set[IssueCause]:
     """Return the causes that a channel has already been alerted to."""
     query = select(NOTIFIED.c.vpd, NOTIFIED.c.what, NOTIFIED.c.code).where(
-        NOTIFIED.c.place == channel.key, NOTIFIED.c.what.in_(list(IssueKind))
+        NOTIFIED.c.place == channel.key, NOTIFIED.c.what.in_(list_kinds())
     )
     if channel.vpd != HOSTING:
         query = query.where(NOTIFIED.c.vpd == channel.vpd)

@@ -1,5 +1,6 @@
 """Reports a source of posts that has gone stale, and rows of the last staff list that could not be read."""
 
+from collections.abc import Sequence
 from datetime import datetime, timedelta
 
 from sqlalchemy import func, select
@@ -13,8 +14,17 @@ from shared.config import TrustConfig
 from shared.contracts.attention.issues import Issue, IssueKind
 
 
-async def find_post_issues(connection: AsyncConnection, trust: TrustConfig, now: datetime) -> list[Issue]:
-    """Return the issues of a trust that has a source of posts. Its first file is awaited from the feed's first."""
+async def find_post_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Issue]:
+    """Return the issues of the trusts that have a source of posts."""
+    issues = []
+    for trust in trusts:
+        if trust.posts.source:
+            issues += await _find_trust_issues(connection, trust, now)
+    return issues
+
+
+async def _find_trust_issues(connection: AsyncConnection, trust: TrustConfig, now: datetime) -> list[Issue]:
+    """Return one trust's issues. Its first file is awaited from the feed's first."""
     is_applied = (FILES.c.vpd == trust.vpd) & (FILES.c.status == "complete")
     query = select(FILES).where(is_applied, FILES.c.stream == POSTS_STREAM).order_by(FILES.c.number.desc())
     newest = (await connection.execute(query.limit(1))).first()

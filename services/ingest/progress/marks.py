@@ -9,8 +9,8 @@ from msgspec.structs import replace
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.ingest.attention import IS_REJECTED, IS_REPLACED, LEAVES_GAP, list_unrelated_kinds
 from services.ingest.domain import FEED_STREAM, POSTS_STREAM, FeedKind
+from services.ingest.issue_store import IS_REJECTED, IS_REPLACED, LEAVES_GAP, list_unrelated_kinds
 from services.ingest.progress.feed_position import EXTRACTED_AT, load_position
 from shared.accounting import Fate
 from shared.common.clock import LONDON

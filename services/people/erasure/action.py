@@ -2,7 +2,8 @@
 
 from collections.abc import Iterable
 
-from sqlalchemy import ColumnElement, Text, and_, delete, literal, update
+from sqlalchemy import ColumnElement, Text, and_, delete, distinct, func, literal, select, update
+from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people.deriver import PersonDeriver
 from services.people.erasure import records
@@ -17,6 +18,7 @@ from shared.events.terms import NO_CAUSE
 from shared.messaging.audit import build_person_entry
 from shared.platform.erasure import register
 from shared.platform.erasure.eraser import DeleteRows
+from shared.platform.erasure.findings import Findings
 from shared.platform.erasure.rules import MANAGER_ID, MANAGER_NUMBER
 from shared.platform.subject_access import DataSubject
 
@@ -71,3 +73,21 @@ async def _cancel_for_active(uow: UnitOfWork, subject: DataSubject, clock: Clock
 def _list_linked(subject: DataSubject, erased: Iterable[StoredRecord]) -> set[PersonKey]:
     linked = {(link.vpd, link.person_id) for record in erased for link in record.person.links}
     return linked - {(subject.vpd, person_id) for person_id in subject.person_ids}
+
+
+async def inspect_erasure(connection: AsyncConnection, subject: DataSubject) -> Findings:
+    """Return what an erasure would leave in other people's and other trusts' records."""
+    findings = Findings()
+    count = await connection.scalar(select(func.count(distinct(FACTS.c.owner))).where(is_managed_by(subject)))
+    if count:
+        findings.remains.append(
+            f"The person ID, as the manager in other people's assignments (people: {count}), until ESR changes them."
+        )
+    linked = select(LINKS.c.other_vpd).where(
+        LINKS.c.vpd == subject.vpd, one_of(LINKS.c.person_id, subject.person_ids), LINKS.c.state == "same"
+    )
+    findings.remains += [
+        f"Trust {vpd}'s own record of the person, with the training shared with it. Ask that trust to erase it."
+        for vpd in sorted(set(await connection.scalars(linked)))
+    ]
+    return findings

@@ -100,7 +100,7 @@ async def list_expired(
 
 async def list_restored(connection: AsyncConnection, vpd: str, after: str, today: date) -> RestoredPeople:
     """Return a page of the people whose erasure the database has lost, and whose records have ended again."""
-    rows = (await connection.execute(text(LISTED), {"vpd": [vpd]})).all()
+    rows = (await connection.execute(text(LISTED), {"vpds": [vpd]})).all()
     states, days = {row.person_id: row.state for row in rows}, {row.person_id: row.erased_on for row in rows}
     restored = {person_id for person_id, state in states.items() if state == "restored"}
     page = sorted(person_id for person_id in restored if person_id > after)[:PAGE_SIZE]

@@ -7,7 +7,7 @@ from shared.platform.erasure.history import build_digest
 LISTED: Final = f"""
 SELECT p.vpd, p.person_id, h.state, h.erased_on FROM settings.erasures h
 JOIN people.people p ON (p.vpd, {build_digest("p")}) = (h.vpd, h.digest)
-WHERE h.vpd = ANY(CAST(:vpd AS text[])) AND h.state IN ('restored', 'rejected')
+WHERE h.vpd = ANY(CAST(:vpds AS text[])) AND h.state IN ('restored', 'rejected')
     AND EXISTS (SELECT FROM settings.erasures WHERE state IN ('restored', 'rejected'))
     AND COALESCE(p.person->>'termination_date', '') < to_char(h.erased_on, 'YYYY-MM-DD')
     AND (p.state <> 'employee' OR COALESCE(p.person->>'hire_date', '') < to_char(h.erased_on, 'YYYY-MM-DD'))

@@ -4,7 +4,7 @@ Status lines, notifications and the console read these declarations. ``make docs
 runbook from them.
 """
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import timedelta
 from enum import Enum, StrEnum, auto
 from typing import NamedTuple
@@ -70,6 +70,8 @@ class Declaration:
     topic: Topic
     runbook: str
     """The runbook's entry, in Markdown. Links are relative to ``docs/``."""
+    needs_decision: bool = field(kw_only=True)
+    """Whether the bridge waits for someone to choose, and not for a fault to be fixed. The inbox lists these."""
     severity: Severity = Severity.NORMAL
     notify_after: timedelta = timedelta(minutes=10)
     """How long a notification waits, because many issues resolve themselves."""

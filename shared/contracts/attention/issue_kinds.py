@@ -1,7 +1,12 @@
-"""Lists the kinds of issue that ``topics`` declares, in the order in which they are shown. No I/O here."""
+"""Lists the kinds of issue: those of ``topics`` in the order in which they are shown, and then the features' own."""
 
 from enum import StrEnum
 
+from pydantic import GetJsonSchemaHandler
+from pydantic.json_schema import JsonSchemaValue
+from pydantic_core import CoreSchema
+
+from shared.common.feature_lists import import_feature_contracts
 from shared.contracts.attention.declaration import Declaration, Severity
 from shared.contracts.attention.topics import (
     completions,
@@ -15,8 +20,18 @@ from shared.contracts.attention.topics import (
 )
 
 
+def _create_kind(cls: "type[IssueKind]", declaration: Declaration) -> "IssueKind":
+    kind = str.__new__(cls, declaration.name)
+    kind._name_ = declaration.name.upper().replace("-", "_")
+    kind._value_ = declaration.name
+    kind.declaration = declaration
+    return kind
+
+
 class IssueKind(StrEnum):
     """A kind of issue that needs attention."""
+
+    # Iterating over the class leaves out the kinds that features declare for themselves. Use ``list_kinds``.
 
     declaration: Declaration
 
@@ -24,10 +39,21 @@ class IssueKind(StrEnum):
         """Create a member from its declaration. Only a lookup passes a string, and that does not call this."""
         if isinstance(declaration, str):
             raise TypeError(f"the kind {declaration} has no declaration")
-        member = str.__new__(cls, declaration.name)
-        member._value_ = declaration.name
-        member.declaration = declaration
-        return member
+        return _create_kind(cls, declaration)
+
+    @classmethod
+    def _missing_(cls, value: object) -> "IssueKind | None":
+        for kind in list_kinds():
+            if kind == value:
+                return kind
+        return None
+
+    @classmethod
+    def __get_pydantic_json_schema__(cls, schema: CoreSchema, handler: GetJsonSchemaHandler) -> JsonSchemaValue:
+        """Return the JSON schema, with the features' kinds."""
+        reference = handler(schema)
+        handler.resolve_ref_schema(reference)["enum"] = [kind.value for kind in list_kinds()]
+        return reference
 
     @property
     def meaning(self) -> str:
@@ -124,3 +150,18 @@ class IssueKind(StrEnum):
     LMS_UNHEALTHY = lms.LMS_UNHEALTHY
     CERTIFICATION_MISSING = lms.CERTIFICATION_MISSING
     CANNOT_SIGN_IN = lms.CANNOT_SIGN_IN
+
+
+def declare_kind(declaration: Declaration) -> IssueKind:
+    """Return a kind of a feature's own. It must be assigned to a name in the feature's ``contract`` module."""
+    return _create_kind(IssueKind, declaration)
+
+
+def list_kinds() -> list[IssueKind]:
+    """Return every kind of issue. Raises ValueError if two have the same name."""
+    kinds = {kind.value: kind for kind in IssueKind}
+    for contract in import_feature_contracts():
+        for value in vars(contract).values():
+            if isinstance(value, IssueKind) and kinds.setdefault(value, value) is not value:
+                raise ValueError(f"{contract.__name__} declares the kind {value}, which exists. Choose another name")
+    return list(kinds.values())

@@ -1,6 +1,6 @@
 """The issues that need attention, shared by all services. No I/O here.
 
-Each service reports its own issues, for all trusts at once, in its ``attention`` module.
+Each feature declares how to find its own issues, for all trusts at once.
 """
 
 from collections.abc import Iterable, Mapping
@@ -9,23 +9,23 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from shared.contracts.attention.declaration import Severity
-from shared.contracts.attention.issue_kinds import IssueKind
+from shared.contracts.attention.issue_kinds import IssueKind, list_kinds
 from shared.errors import LmsUnavailableError
 from shared.esr.faults import FileCode
 
 __all__ = [
     "ACCEPTABLE_KINDS",
-    "ADVANCE_KINDS",
     "URGENT_KINDS",
     "Issue",
     "IssueCause",
     "IssueKind",
     "has_current_issues",
+    "is_advance_notice",
     "merge_issues",
 ]
 
 URGENT_KINDS: Final = tuple(kind for kind in IssueKind if kind.is_urgent)
-ADVANCE_KINDS: Final = tuple(kind for kind in IssueKind if kind.declaration.severity is Severity.ADVANCE)
+
 
 ACCEPTABLE_KINDS: Final = frozenset(
     {IssueKind.REQUIREMENTS_JUMP, IssueKind.RULE_UNMATCHED, IssueKind.RULE_NAME_REUSED, IssueKind.REQUIREMENTS_EMPTY}
@@ -93,4 +93,9 @@ def merge_issues(issues: Iterable[Issue]) -> list[Issue]:
 
 def has_current_issues(issues: Iterable[Mapping[str, object]]) -> bool:
     """Return whether any of these issues, given as JSON, is more than an advance notice."""
-    return any(issue["what"] not in ADVANCE_KINDS for issue in issues)
+    return any(not is_advance_notice(issue["what"]) for issue in issues)
+
+
+def is_advance_notice(what: object) -> bool:
+    """Return whether the kind with this name only gives notice. One from a later release is taken not to."""
+    return any(kind == what and kind.declaration.severity is Severity.ADVANCE for kind in list_kinds())

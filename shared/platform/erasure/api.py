@@ -16,9 +16,9 @@ Inspect = Callable[[AsyncConnection, DataSubject], Awaitable[Findings]]
 
 
 def add_erasure_route(
-    router: APIRouter, reader: TrustReader, tables: Sequence[PersonalDataTable], inspect: Inspect | None = None
-) -> APIRouter:
-    """Add the route to a service's router, and return the router."""
+    router: APIRouter, reader: TrustReader, tables: Sequence[PersonalDataTable], inspections: Sequence[Inspect]
+) -> None:
+    """Add the route to a service's router."""
 
     @handle(router, contract.CHECK_ERASURE, tags=["erasure"])
     async def check_erasure(vpd: Vpd, query: contract.PeopleQuery) -> contract.ServiceCheck:
@@ -27,10 +27,10 @@ def add_erasure_route(
         counts = [select(func.count()).where(source.matches(subject)).scalar_subquery() for source in tables]
         async with reader.trust(vpd) as connection:
             row = (await connection.execute(select(*counts))).one()
-            findings = await inspect(connection, subject) if inspect else Findings()
+            findings = Findings()
+            for inspect in inspections:
+                findings.add(await inspect(connection, subject))
         rows = {source.table.name: count for source, count in zip(tables, row, strict=True) if count}
         return contract.ServiceCheck(
             rows=rows, refusals=findings.refusals, waits=findings.waits, remains=findings.remains
         )
-
-    return router

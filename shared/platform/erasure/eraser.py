@@ -1,6 +1,7 @@
 """Carries out one service's part of each erasure, from the list of tables that the subject access export uses."""
 
 from collections.abc import Awaitable, Callable, Sequence
+from functools import partial
 from typing import Final
 
 import msgspec
@@ -29,19 +30,13 @@ class ErasurePostponedError(TransientError):
     """The service is busy with these people's data, so their erasure is tried again shortly."""
 
 
-async def _only_delete(_: UnitOfWork, subject: DataSubject, delete_rows: DeleteRows) -> None:
-    await delete_rows(subject)
-
-
 class Eraser:
     """Works through a service's erasure tasks. Each is done in the transaction that deletes the rows."""
 
-    def __init__(
-        self, work: UnitOfWorkFactory, tables: Sequence[PersonalDataTable], action: EraseAction = _only_delete
-    ) -> None:
+    def __init__(self, work: UnitOfWorkFactory, tables: Sequence[PersonalDataTable], *actions: EraseAction) -> None:
         self._work = work
-        self._tables = tables
-        self._action = action
+        self._tables = [source for source in tables if not source.is_shared]
+        self._actions = actions
         self.has_tasks = register.has_tasks(work.service)
 
     async def run(self) -> int:
@@ -70,10 +65,17 @@ class Eraser:
                 return 0
             subject = DataSubject(vpd, tuple(claimed))
             await self._require_published(uow, subject)
-            await self._action(uow, subject, lambda people: self._delete_rows(uow, people))
+            await self._run_actions(uow, self._actions, subject)
             await register.finish(uow.connection, self._work.service, vpd, claimed, self._work.clock.today())
         log.info("people erased", vpd=vpd, count=len(claimed))
         return len(claimed)
+
+    async def _run_actions(self, uow: UnitOfWork, actions: Sequence[EraseAction], subject: DataSubject) -> None:
+        """Run the first action, whose ``DeleteRows`` runs the next. That of the last deletes the rows."""
+        if actions:
+            await actions[0](uow, subject, partial(self._run_actions, uow, actions[1:]))
+        elif self._tables:
+            await self._delete_rows(uow, subject)
 
     async def _delete_rows(self, uow: UnitOfWork, subject: DataSubject) -> None:
         """Delete in one statement, so that a condition that reads another of the tables still finds its rows."""

@@ -10,3 +10,9 @@ class Findings:
     refusals: dict[str, str] = field(default_factory=dict)
     waits: dict[str, str] = field(default_factory=dict)
     remains: list[str] = field(default_factory=list)
+
+    def add(self, other: "Findings") -> None:
+        """Add another feature's findings."""
+        self.refusals |= other.refusals
+        self.waits |= other.waits
+        self.remains += other.remains

@@ -35,7 +35,7 @@ from shared.platform.scheduler.schedule import (
     plan_occurrences,
 )
 from shared.platform.scheduler.store import AnyRow, AttemptResult, IdleCandidate, SchedulerStore, StepKey, has_due_runs
-from shared.platform.scheduler.tasks import ScheduledTask, StepRun
+from shared.platform.scheduler.tasks import ScheduledTask, StepRun, StepSchedule
 
 if TYPE_CHECKING:
     from shared.contracts.administration.common import StepResult
@@ -56,16 +56,24 @@ class Scheduler:
     """Runs one service's scheduled steps for all its trusts."""
 
     def __init__(
-        self, work: UnitOfWorkFactory, trusts: Sequence[TrustConfig], tasks: Sequence[ScheduledTask], metadata: MetaData
+        self,
+        work: UnitOfWorkFactory,
+        trusts: Sequence[TrustConfig],
+        tasks: Mapping[StepSchedule, ScheduledTask],
+        metadata: MetaData,
     ) -> None:
         """Set up each trust's steps, using the scheduler tables in the service's ``metadata``."""
         self._work = work
         self._steps: dict[StepKey, Step] = {}
         self._tasks: dict[StepKey, ScheduledTask] = {}
-        for trust, task in itertools.product(trusts, tasks):
-            if (step := task.when(trust)) is not None:
-                self._steps[trust.vpd, step.name] = step
-                self._tasks[trust.vpd, step.name] = task
+        for trust, schedule in itertools.product(trusts, tasks):
+            step = schedule(trust)
+            if step is None:
+                continue
+            if (trust.vpd, step.name) in self._steps:
+                raise ValueError(f"{work.service} has two steps named {step.name}. Rename one")
+            self._steps[trust.vpd, step.name] = step
+            self._tasks[trust.vpd, step.name] = tasks[schedule]
         self._store = SchedulerStore(metadata)
         self._planner = RunPlanner(self._store, self._steps)
         self.has_due_runs = has_due_runs(metadata)

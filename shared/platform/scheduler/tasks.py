@@ -1,4 +1,4 @@
-"""The types with which a service declares its scheduled steps: when each runs and what it does."""
+"""The types with which a feature declares its scheduled steps: when each runs and what it does."""
 
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass
@@ -37,9 +37,8 @@ class IdleRule:
 
 @dataclass(frozen=True, slots=True)
 class ScheduledTask:
-    """A step's schedule and action."""
+    """What a step does."""
 
-    when: StepSchedule
     work: StepAction
     is_ready: Callable[[StepRun], Awaitable[bool]] | None = None
     """Whether a due run can start. Until it can, the run stays due and is not counted as a failure."""
@@ -66,4 +65,4 @@ def create_new_day_task(
         await prune(night.vpd)
         return {"looked_at": done}
 
-    return ScheduledTask(at_midnight, work, idle=IdleRule(has_work, {"looked_at": 0}))
+    return ScheduledTask(work, idle=IdleRule(has_work, {"looked_at": 0}))

@@ -9,7 +9,6 @@ from shared.common.upgrade import Upgrade
 from shared.config import TrustConfig
 from shared.contracts.administration import common
 from shared.contracts.attention.issues import Issue, IssueKind
-from shared.platform.progress.store import WorkReader
 from shared.platform.service.component import Component
 from shared.platform.service.routing import Vpd, handle
 
@@ -18,8 +17,6 @@ async def collect_service_issues(component: Component, trusts: Sequence[TrustCon
     """Return a service's issues, including stopped work and late scheduled steps."""
     async with component.work.reading() as connection:
         issues = await component.attention(connection, trusts, now)
-        if component.name != "console":  # whose own check, which its pages call, has them
-            issues = await WorkReader([component.name], component.backlogs).add_issues(connection, trusts, now, issues)
     served = {trust.vpd for trust in trusts}
     late = component.nights.late if component.nights else {}
     steps = (Issue(vpd, IssueKind.STEP_LATE, number, step) for (vpd, step), number in late.items() if vpd in served)

@@ -1,40 +1,39 @@
-"""The types with which each ``main.py`` wires a service: its dependencies and its parts."""
+"""The parts of which a running service is made, and what they are built from. A folder's status imports this too."""
 
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
+from enum import Enum, auto
 from functools import cached_property
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Protocol, Self
+from typing import TYPE_CHECKING, Any, Final, Protocol, Self, TypeVar, cast
 
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from shared.common.clock import Clock
-from shared.common.metrics.snapshot import GaugeReading
 from shared.config import BridgeConfig, TrustConfig
 from shared.contracts.attention.issues import Issue
 from shared.db.conditions import ALWAYS
 from shared.db.engine import TrustReader
-from shared.db.unit_of_work import UnitOfWorkFactory
-from shared.messaging.audit import AuditEntry
-from shared.messaging.broker import Broker
-from shared.messaging.consumer import Consumer
 from shared.platform.progress.model import Backlog, Direction
-from shared.platform.republish.republisher import StateRepublisher
-from shared.platform.scheduler.runner import Scheduler
 
-if TYPE_CHECKING:  # a one-shot run serves no routes
+if TYPE_CHECKING:
     import httpx2
     from fastapi import APIRouter
     from starlette.types import ASGIApp
 
+    from shared.common.metrics.snapshot import GaugeReading
+    from shared.db.unit_of_work import UnitOfWorkFactory
+    from shared.messaging.audit import AuditEntry
+    from shared.messaging.broker import Broker
+    from shared.messaging.consumer import Consumer
+    from shared.platform.republish.republisher import StatePublisher, StateRepublisher
+    from shared.platform.scheduler.runner import Scheduler
     from shared.settings.service_faults import ServiceFault
 
-
-async def _release_nothing() -> None:
-    """Do nothing: there are no resources to release."""
+Shared = TypeVar("Shared")
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,8 +65,44 @@ class Context:
     """The removal time of each trust that was removed from the settings."""
     peers: Callable[[str], httpx2.AsyncClient] | None = None
     """Returns an in-process client for the named service. If None, services are called over HTTP."""
-    republishers: Mapping[str, StateRepublisher] | None = None
-    """Those of all services, if they are embedded. Unlike ``peers``, they need no routes, which are slow to build."""
+    components: Mapping[str, Component] = field(default_factory=dict)
+    """All services, if they are embedded. Unlike ``peers``, they need no routes, which are slow to build."""
+    built: dict[Callable[[Context], object], object] = field(default_factory=dict, repr=False, compare=False)
+    """What ``share`` has built. Each build of a service starts with a copy, so a caller can supply a stand-in."""
+
+    def share(self, build: Callable[[Context], Shared]) -> Shared:
+        """Return the service's one result of ``build``, so that its features can use the same object."""
+        if build not in self.built:
+            self.built[build] = build(self)
+        return cast("Shared", self.built[build])
+
+
+class Phase(Enum):
+    """When a folder's run does a task. A phase starts only when the earlier ones have nothing to do.
+
+    A running service does its tasks side by side instead.
+    """
+
+    RECOVER = auto()
+    """Once, when the folder is opened. Never in a running service."""
+    MAIN = auto()
+    REREAD = auto()
+    """Fetching what a running service would get from its next poll."""
+    ANNOUNCE = auto()
+    """Telling the other services how far the input has been applied."""
+    COMPARE = auto()
+    DEADLINES = auto()
+    """Acting on the absence of something from ESR. It also runs between passes, once no input is waiting."""
+    CONCLUDE = auto()
+    """Work that needs the night's final state."""
+    SEND_EARLY = auto()
+    """Sending what would wait for its cut-off, if the run was asked to. Never in a running service."""
+    RESEND = auto()
+    VERIFY = auto()
+    """Reading back what the run has written."""
+
+
+REQUESTED_PHASES: Final = (Phase.RECOVER, Phase.SEND_EARLY)
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,8 +121,11 @@ class BackgroundTask:
     """Whether it polls as soon as a consumer, another task or a request has done something."""
     seldom: bool = False
     """Whether it polls less often: for time-driven work that is not urgent."""
-    checks_deadlines: bool = False
-    """Whether it acts on the absence of something from ESR. The one-shot mode reads waiting files first."""
+    phase: Phase = field(default=Phase.MAIN, kw_only=True)
+    gives_way: bool = field(default=False, kw_only=True)
+    """Whether a folder's run lets the other tasks work after each of its steps, instead of running it until idle."""
+    retries_lms: bool = field(default=False, kw_only=True)
+    """Whether a folder's run tries it again a few times while the LMS is unavailable."""
     when: str | Callable[[], str] = ALWAYS
     """An SQL condition that holds whenever ``run`` may have something to do, or a function that returns one.
 
@@ -112,16 +150,16 @@ class Reloadable(Protocol):
 IssueReader = Callable[[AsyncConnection, Sequence[TrustConfig], datetime], Awaitable[Sequence[Issue]]]
 """Returns a service's issues for these trusts at the given time."""
 
-MetricsReader = Callable[[AsyncConnection, Sequence[TrustConfig], datetime], Awaitable[GaugeReading]]
+MetricsReader = Callable[[AsyncConnection, Sequence[TrustConfig], datetime], Awaitable["GaugeReading"]]
 """Reads additional metrics for these trusts."""
+
+
+ProgressReader = Callable[[], Awaitable[Sequence[tuple[str, str, int, int]]]]
+"""Returns (trust, file, records accounted for, records) for each file."""
 
 
 async def _no_issues(*_: object) -> Sequence[Issue]:
     return ()
-
-
-async def _no_metrics(*_: object) -> GaugeReading:
-    return {}
 
 
 def _build_empty_router() -> APIRouter:
@@ -130,33 +168,44 @@ def _build_empty_router() -> APIRouter:
     return APIRouter()
 
 
+@dataclass(frozen=True, kw_only=True)
+class Parts:
+    """What a feature adds to a running service."""
+
+    consumers: tuple[Consumer, ...] = ()
+    jobs: tuple[BackgroundTask, ...] = ()
+    publishers: Mapping[str, StatePublisher] = field(default_factory=dict)
+    """Each republishes a part of its state after the broker has lost messages."""
+    reloadables: Mapping[str, Reloadable] = field(default_factory=dict)
+    """Each inherits from the part of the same name, in the component that this one replaces."""
+    releases: tuple[Callable[[], Awaitable[None]], ...] = ()
+    """Each releases resources that tasks hold between runs, after they have stopped."""
+    metrics: tuple[MetricsReader, ...] = ()
+    feed_resets: tuple[Callable[[], None], ...] = ()
+    """Each makes an LMS feed due at once, for a folder's run, which cannot wait for the next poll."""
+    waiting_input: tuple[str, ...] = ()
+    """SQL conditions under which input has arrived and is not yet applied. See ``Phase.DEADLINES``."""
+    progress: tuple[ProgressReader, ...] = ()
+
+
 @dataclass(frozen=True)
-class Component:
-    """A service, built but not running."""
+class Component(Parts):
+    """A service, built but not running: the parts of all its features, and what they have in common."""
 
     name: str
     work: UnitOfWorkFactory
-    consumers: tuple[Consumer, ...] = ()
-    jobs: tuple[BackgroundTask, ...] = ()
     on_demand: tuple[BackgroundTask, ...] = ()
-    """Tasks that run on request instead of on a schedule, as in one-shot mode."""
+    """The tasks of ``REQUESTED_PHASES``."""
     when_idle: tuple[BackgroundTask, ...] = ()
-    """Tasks that the one-shot mode runs once everything else is done. A running service covers them in its jobs."""
-    feed_resets: tuple[Callable[[], None], ...] = ()
-    """Each makes an LMS feed due at once, for the one-shot mode, which cannot wait for the next poll."""
+    """In a folder's run, the other tasks that wait until ``jobs`` are idle. A running service has them in ``jobs``."""
     nights: Scheduler | None = None
     """The scheduler of its nightly steps, which runs as one of the tasks."""
     retelling: StateRepublisher | None = None
-    """Republishes its state after the broker has lost messages; runs as one of the tasks."""
+    """Runs the ``publishers``, as one of the tasks."""
     attention: IssueReader = _no_issues
     backlogs: tuple[Backlog, ...] = ()
     """Where its work waits, besides the outbox."""
-    figures: MetricsReader = _no_metrics
     build_router: Callable[[], APIRouter] = _build_empty_router
-    leave: Callable[[], Awaitable[None]] = _release_nothing
-    """Releases the resources that tasks hold between runs, after they have stopped."""
-    reloadables: Mapping[str, Reloadable] = field(default_factory=dict)
-    """Each inherits from the part of the same name, in the component that this one replaces."""
     guard: Callable[..., Any] | None = None
     """A FastAPI dependency that authorises access to the router, replacing the shared token check."""
     record_audit: Callable[[AuditEntry], Awaitable[None]] | None = None
@@ -169,6 +218,16 @@ class Component:
     """Web pages, mounted below the router. They do their own authorisation."""
     find_faults: Callable[[], Sequence[ServiceFault]] = tuple
     """Returns the settings that it runs without, because it cannot use them."""
+
+    @property
+    def tasks(self) -> tuple[BackgroundTask, ...]:
+        """The tasks of every phase."""
+        return (*self.jobs, *self.on_demand, *self.when_idle)
+
+    async def leave(self) -> None:
+        """Release the resources that the tasks hold between runs."""
+        for release in self.releases:
+            await release()
 
     @cached_property
     def router(self) -> APIRouter:

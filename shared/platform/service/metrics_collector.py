@@ -94,10 +94,10 @@ class MetricsCollector:
 
     async def _read_night(self) -> None:
         component = self._component
-        async with component.work.reading() as connection:
-            self._metrics.snapshots.replace_values(
-                await component.figures(connection, self._trusts, component.work.clock.now())
-            )
+        for read_metrics in component.metrics:
+            async with component.work.reading() as connection:
+                gauges = await read_metrics(connection, self._trusts, component.work.clock.now())
+            self._metrics.snapshots.replace_values(gauges)
 
 
 def create_metrics_task(component: Component, broker: Broker, trusts: Sequence[TrustConfig]) -> BackgroundTask:

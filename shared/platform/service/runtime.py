@@ -73,6 +73,7 @@ def serve(name: str, build: Build) -> None:
         server = uvicorn.Server(uvicorn.Config(app, log_config=None, access_log=False))
         app.state.is_stopping = lambda: server.should_exit
         freeze_loaded_code()
+        app.state.on_started = gc.freeze  # features import their code when they are built
         with bind_ports(settings.host, filter(None, (settings.port, settings.public_port))) as sockets:
             server.run(sockets)
     except ConfigurationError as error:
@@ -138,6 +139,7 @@ def make_app(name: str, build: Build, settings: Settings, config: BridgeConfig |
             if config is None:  # a fixed configuration is not stored, so it identifies no installation
                 await _load_settings_and_claim_broker(context, broker, follower)
             async with reloader.running():
+                app.state.on_started()
                 log.info("started", port=settings.port)
                 yield
         except (ConfigurationError, VirtualHostTakenError) as error:
@@ -151,6 +153,7 @@ def make_app(name: str, build: Build, settings: Settings, config: BridgeConfig |
 
     app = FastAPI(title=f"ESR Bridge: {name}", lifespan=lifespan, openapi_url=None)
     app.state.is_stopping = lambda: False
+    app.state.on_started = lambda: None
     app.add_middleware(WakeTasksMiddleware, wake=reloader.wake)
     if settings.public_port is not None:
         app.add_middleware(

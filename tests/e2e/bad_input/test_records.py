@@ -175,10 +175,10 @@ async def test_file_with_a_future_modification_time_is_accepted(trust: Trust) ->
 async def test_files_of_a_removed_trust_do_not_stop_the_others(folder: Path, vpds: Iterator[str]) -> None:
     async with open_trust(folder, next(vpds)) as leaving:
         leaving.put(story.FULL, story.sample(leaving.vpd, story.FULL))
-        scanner, admission, *_ = leaving.bridge.components["ingest"].jobs
+        jobs = {job.name: job for job in leaving.bridge.components["ingest"].jobs}
         # Killed after its file was admitted but before it was split, and removed from bridge.yaml before the next run.
-        await scanner.run()
-        await admission.run()
+        await jobs["door"].run()
+        await jobs["judge"].run()
 
     async with open_trust(folder, next(vpds)) as trust:
         trust.put(story.FULL, story.sample(trust.vpd, story.FULL))

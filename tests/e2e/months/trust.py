@@ -5,11 +5,11 @@ from datetime import date, datetime, timedelta
 
 from esrbridge.embedded import open_bridge
 from esrbridge.targets.local import FolderSession
-from services.competency.attention import find_issues
 from shared.common.clock import FixedClock
 from shared.config import BridgeConfig
 from shared.contracts.reporting import board, months
 from tests.e2e import feed, story
+from tests.support.features import find_issues
 
 VPD = "999"
 LAST_DAY = date(2026, 9, 30)
@@ -103,7 +103,7 @@ class MonthTrust:
     async def list_issues(self):
         bridge = self.session.source
         async with bridge.components["competency"].work.reading() as connection:
-            issues = await find_issues(connection, bridge.config.trusts, bridge.clock.now())
+            issues = await find_issues("competency", connection, bridge.config.trusts, bridge.clock.now())
         return {issue.what.value for issue in issues if issue.what.value.startswith("month")}
 
 

@@ -5,13 +5,13 @@ from datetime import date, timedelta
 import pytest
 from sqlalchemy import text
 
-from services.competency import attention
 from services.competency.handlers import CompetencyHandlers
 from services.competency.training.recalls import store as recalls
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.mappings import mappings_from_json
 from shared.errors import DecisionError
 from tests.support.competency.mapping_rig import FIRE, NAMES, SAFE, VPD, completed, definition, running_rig
+from tests.support.features import find_issues
 
 ROW = {"competence_id": FIRE, "certification": "FIRE"}
 OTHER_LEVEL = {"competence_id": SAFE, "certification": "SGA-L3"}
@@ -36,7 +36,7 @@ async def edit_settings(rig, *rows):
 
 async def list_issues(rig, *rows):
     async with rig.work.reading() as connection:
-        issues = await attention.find_issues(connection, [TrustConfig(vpd=VPD, mappings=rows)], rig.clock.now())
+        issues = await find_issues("competency", connection, [TrustConfig(vpd=VPD, mappings=rows)], rig.clock.now())
     return [issue.what for issue in issues]
 
 

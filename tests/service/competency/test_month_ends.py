@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 from sqlalchemy import insert
 
+from services.competency.features.months import FEATURE
 from services.competency.reporting.board.history import load_history
 from services.competency.reporting.board.pack import build_pack
 from services.competency.reporting.board.verification import describe_verification
@@ -104,7 +105,12 @@ async def test_past_figure_stays_when_someone_leaves(rig: ComplianceRig) -> None
     await close_month(rig)
     await rig.deliver_people(person("6", revision=2, state="leaver"))
     await run_closer(rig, "2026-04-02T06:00")
-    scheduler = Scheduler(rig.work, CONFIG.trusts, [MonthCloser(rig.work, CONFIG).scheduled_task], METADATA)
+    scheduler = Scheduler(
+        rig.work,
+        CONFIG.trusts,
+        {FEATURE.steps[0].schedule: MonthCloser(rig.work, CONFIG).scheduled_task},
+        METADATA,
+    )
     for day in (date(2026, 3, 30), MONTH_END):
         assert (await scheduler.run_manually(VPD, "month-end", day, "sam", "again")).result == {"stored": 0}
     assert len(await rig.rows("open_months", "day")) == 1

@@ -6,7 +6,6 @@ from pkgutil import iter_modules
 
 import pytest
 
-from services.competency.attention import find_issues
 from services.competency.migrations import versions
 from services.competency.reporting.compliance.loading import build_requirements
 from services.competency.reporting.requirement_changes import store
@@ -28,6 +27,7 @@ from tests.service.competency.compliance_rig import (
     required,
     running_rig,
 )
+from tests.support.features import find_issues
 
 FIRE_RULE = {"subject": "fire_safety"}
 
@@ -62,7 +62,7 @@ class WatchedTrust:
         await self.complete_file()
         assert [await self.watcher.run(), await self.watcher.run()] == [1, 0]
         async with self.rig.work.reading() as connection:
-            issues = await find_issues(connection, self.config.trusts, self.rig.work.clock.now())
+            issues = await find_issues("competency", connection, self.config.trusts, self.rig.work.clock.now())
         return [issue.what.value for issue in issues]
 
     async def list_doubts(self, day=DAY):

@@ -36,7 +36,7 @@ async def console(module_database, passwords):
 async def poll(console) -> list[tuple[str, int]]:
     """Make the console poll the services, and return the issues that it would send notifications about."""
     site = console.site
-    await Notifier(site.work, site.config, site.client, attention.list_issues).poll()
+    await Notifier(site.work, site.config, site.client, attention.create_issue_check(dict)).poll()
     async with site.work.reading() as connection:
         return [(issue.issue.what, issue.issue.number) for issue in await store.list_tracked(connection)]
 

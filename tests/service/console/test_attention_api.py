@@ -27,7 +27,7 @@ async def test_issues_of_all_services_are_merged_with_the_worst_first(
         await console.add_dead_letter()
         context: Any = console.site
         app = FastAPI()
-        app.include_router(make_attention_router(context, console.site.client, attention.list_issues))
+        app.include_router(make_attention_router(context, console.site.client, attention.create_issue_check(dict)))
         async with httpx2.AsyncClient(transport=httpx2.ASGITransport(app), base_url="http://console") as client:
             body = (await client.get("/v1/trusts/991/needs")).json()
             unknown_trust = await client.get("/v1/trusts/993/needs")

@@ -9,13 +9,14 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from esrbridge.embedded import as_role
-from services.ingest import attention, metrics
-from services.ingest.backlogs import BACKLOGS
+from services.ingest import metrics
 from shared.common.metrics.snapshot import FILES, LINES, TRUSTS
 from shared.config import TrustConfig
 from shared.contracts.attention.issues import IssueKind
 from shared.db.engine import make_engine
+from shared.platform.features.declaration import load_service
 from shared.platform.progress.store import WorkReader
+from tests.support.features import find_issues
 
 NOW = datetime.now(UTC)
 TODAY, YESTERDAY = NOW.strftime("%Y%m%d"), (NOW - timedelta(days=1)).strftime("%Y%m%d")
@@ -50,8 +51,10 @@ async def add_alarm(connection: AsyncConnection, kind: str, subject: str) -> Non
 
 
 async def current_issues(connection: AsyncConnection) -> set[tuple[IssueKind, int, str]]:
-    issues = await attention.find_issues(connection, TRUSTS_SERVED, NOW)
-    issues = await WorkReader(["ingest"], BACKLOGS).add_issues(connection, TRUSTS_SERVED, NOW, issues)
+    issues = await find_issues("ingest", connection, TRUSTS_SERVED, NOW)
+    issues = await WorkReader(["ingest"], load_service("ingest").backlogs).add_issues(
+        connection, TRUSTS_SERVED, NOW, issues
+    )
     assert {issue.vpd for issue in issues} <= {"991"}
     return {(issue.what, issue.number, issue.code) for issue in issues}
 
@@ -67,7 +70,7 @@ async def test_held_quarantined_and_lost_files_need_attention(connection: AsyncC
     }  # fmt: skip
     [held] = [
         issue
-        for issue in await attention.find_issues(connection, TRUSTS_SERVED, NOW)
+        for issue in await find_issues("ingest", connection, TRUSTS_SERVED, NOW)
         if issue.what is IssueKind.FILE_HELD
     ]
     assert held.since == NOW - timedelta(hours=3)

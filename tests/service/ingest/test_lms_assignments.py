@@ -7,13 +7,12 @@ from sqlalchemy import delete, select
 
 from sandbox import database as sandbox_database
 from sandbox import plugin_requirements
-from services.competency import subject_access as competency_data
 from services.competency.reporting.lms_assignments import store
 from services.competency.schema import LMS_ASSIGNMENTS
-from services.ingest import subject_access as ingest_data
 from services.ingest.lms.assignment_store import DatabaseAssignmentStore, republish_assignments
 from shared import events
 from shared.db.engine import make_engine
+from shared.platform.features.declaration import load_service
 from shared.platform.subject_access import DataSubject
 from tests.support.ingest.report_rig import ingest
 from tests.support.ingest.totara_rig import TODAY, TotaraRig, change_link
@@ -157,7 +156,7 @@ async def test_erasure_reaches_the_name_from_before_a_link(site):
     await site.deliver(await site.read())
     assert await site.list_people() == await site.list_people(TODAY) == ["1", "2", "7"]
     async with site.engine.begin() as connection:
-        for source in (*ingest_data.PERSONAL_DATA, *competency_data.PERSONAL_DATA):
+        for source in (*load_service("ingest").personal_data, *load_service("competency").personal_data):
             await connection.execute(delete(source.table).where(source.matches(DataSubject("999", ("7",)))))
     assert "Fern" not in await site.load_stored_text()
     assert await site.list_people() == ["1", "2"]

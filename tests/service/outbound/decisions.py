@@ -5,9 +5,9 @@ from sqlalchemy import text
 from services.outbound.decisions.stages import request_approval
 from services.outbound.holds.trust_holds import TrustHolds
 from services.outbound.store.go_live import plan_store
-from services.outbound.store.reports import report_store
 from shared.contracts.base import Reason
 from shared.contracts.lms.plan import StageApproval
+from tests.support.features import find_issues
 
 
 async def decide(bench, hold_id, verdict, *only):
@@ -18,7 +18,7 @@ async def decide(bench, hold_id, verdict, *only):
 
 async def count_issues(bench):
     async with bench.work.engine.connect() as connection:
-        issues = await report_store.find_issues(connection, [bench.trust], bench.clock.now())
+        issues = await find_issues("outbound", connection, [bench.trust], bench.clock.now())
     return {issue.what.value: issue.number for issue in issues}
 
 

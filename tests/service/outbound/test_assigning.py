@@ -2,10 +2,10 @@
 
 import pytest
 
-from services.outbound.store.reports import report_store
 from services.outbound.sync.assignments import apply_earlier_default
 from shared.config import TrustConfig
 from tests.service.outbound.bench import VPD
+from tests.support.features import find_issues
 from tests.support.outbound.corrections import EARLY, achieved, set_up
 
 SITE = {"url": "https://lms.trust.example", "graphql": {"client_id": "bridge", "client_secret_file": "secret"}}
@@ -26,7 +26,7 @@ async def observe(outbound, trust):
     """Return the setting that the driver gets, and the trust's issues."""
     settings = await apply_earlier_default(outbound.work.engine, trust)
     async with outbound.work.engine.connect() as connection:
-        issues = await report_store.find_issues(connection, [trust], outbound.clock.now())
+        issues = await find_issues("outbound", connection, [trust], outbound.clock.now())
     return settings.lms.plugin.assign, [issue.what for issue in issues]
 
 

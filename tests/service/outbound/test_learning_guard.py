@@ -2,12 +2,12 @@
 
 import pytest
 
-from services.outbound.store.reports import report_store
 from shared import events
 from shared.errors import DecisionError
 from shared.events import TrainingCopy
 from tests.service.outbound.bench import VPD, OutboundBench
 from tests.service.outbound.conftest import BenchFactory
+from tests.support.features import find_issues
 from tests.support.outbound.corrections import EARLY, LATE, WRONG, achieved, deleted, evidence, list_copies, set_up
 from tests.support.outbound.withdrawals import states
 
@@ -30,8 +30,8 @@ def delete(keys: range) -> list[events.Event]:
 
 async def count_held(outbound: OutboundBench) -> int:
     async with outbound.work.reading() as connection:
-        issues = await report_store.find_issues(
-            connection, [outbound.reconciler.trusts[VPD].trust], outbound.clock.now()
+        issues = await find_issues(
+            "outbound", connection, [outbound.reconciler.trusts[VPD].trust], outbound.clock.now()
         )
     return sum(issue.number for issue in issues if issue.what == "lms-withdrawals")
 

@@ -3,10 +3,10 @@
 from collections.abc import Mapping
 from typing import Any
 
-from services.people import attention
 from shared.config import TrustConfig
 from shared.contracts.attention.issues import IssueKind
 from tests.service.people.rig import VPD, PeopleRig, assignment, people_rigs, person
+from tests.support.features import find_issues
 
 IDENTITY = {"last_name": "Mockford", "date_of_birth": "1990-01-15", "ni_number": "QQ123456C"}
 BANK: Mapping[str, Any] = {"exclude": {"payrolls": ["Bank"]}}
@@ -15,7 +15,7 @@ BANK: Mapping[str, Any] = {"exclude": {"payrolls": ["Bank"]}}
 async def current_issues(rig: PeopleRig, people: Mapping[str, Any]) -> set[tuple[str, IssueKind, int]]:
     trusts = [TrustConfig.model_validate({"vpd": VPD, "people": people}), TrustConfig(vpd="992")]
     async with rig.work.engine.connect() as connection:
-        issues = await attention.find_issues(connection, trusts, rig.clock.now())
+        issues = await find_issues("people", connection, trusts, rig.clock.now())
     return {(issue.vpd, issue.what, issue.number) for issue in issues}
 
 

@@ -7,7 +7,6 @@ from typing import Any
 import pytest
 from sqlalchemy import text
 
-from services.people.attention import find_issues
 from services.people.duplicates import pairs
 from shared.config import TrustConfig
 from shared.errors import DecisionError
@@ -22,6 +21,7 @@ from tests.service.people.rig import (
     people_rigs,
     person,
 )
+from tests.support.features import find_issues
 from tests.support.people.duplicates import WHO, same_person
 
 
@@ -188,7 +188,7 @@ async def test_latest_hire_is_the_primary_of_three_records(rig: PeopleRig) -> No
     assert [(await rig.person(person_id)).same_as for person_id in ("20", "21", "22")] == ["22", "22", ""]
     async with rig.work.reading() as connection:  # 20 and 22 need no decision of their own
         assert await pairs.list_pairs(connection, VPD, "open", 10) == []
-        assert await find_issues(connection, [TrustConfig(vpd=VPD)], rig.work.clock.now()) == []
+        assert await find_issues("people", connection, [TrustConfig(vpd=VPD)], rig.work.clock.now()) == []
     await rig.commands.decide_duplicate(VPD, "21", "22", "undo", **WHO)
     assert [(await rig.person(person_id)).same_as for person_id in ("20", "21", "22")] == ["21", "", ""]
 

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from sqlalchemy import event, text
 
-from services.people import attention, views
+from services.people import views
 from services.people.commands import PairVerdict
 from services.people.handlers import PeopleHandlers
 from services.people.schema import METADATA
@@ -19,6 +19,7 @@ from shared.db.facts import FactStore
 from shared.errors import DecisionError
 from shared.events import PersonEvent, RecordLink
 from tests.service.people.rig import PeopleRig, RawRecord, deletion, non_staff_record, people_rigs, person
+from tests.support.features import find_issues
 from tests.support.people.duplicates import WHO, same_person
 
 OURS, THEIRS, THIRD = "991", "992", "993"
@@ -89,7 +90,7 @@ async def decide(rig: PeopleRig, decision: PairVerdict, own: str = "1", other: s
 
 async def issues(rig: PeopleRig) -> set[tuple[str, str, str]]:
     async with rig.work.engine.connect() as connection:
-        found = await attention.find_issues(connection, build_config({}).trusts, rig.clock.now())
+        found = await find_issues("people", connection, build_config({}).trusts, rig.clock.now())
     return {(issue.vpd, issue.what.value, issue.code) for issue in found}
 
 

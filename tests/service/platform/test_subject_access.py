@@ -9,30 +9,26 @@ from fastapi import APIRouter, FastAPI
 from sqlalchemy import Table, Text, insert
 
 from esrbridge.embedded import as_role
-from services.competency import subject_access as competency
 from services.competency.schema import METADATA as COMPETENCY
-from services.confirmations import subject_access as confirmations
 from services.confirmations.schema import METADATA as CONFIRMATIONS
 from services.console.schema import METADATA as CONSOLE
 from services.console.subject_access import flatten, list_staff_numbers
-from services.ingest import subject_access as ingest
 from services.ingest.schema import METADATA as INGEST
-from services.outbound.store.personal_data import PERSONAL_DATA
 from services.outbound.store.schema import METADATA as OUTBOUND
-from services.people import subject_access as people
 from services.people.schema import METADATA as PEOPLE
 from shared.contracts.administration.common import PersonalDataSection
 from shared.db.engine import TrustReader, make_engine
+from shared.platform.features.declaration import load_service
 from shared.platform.subject_access import PersonalDataTable
 from shared.platform.subject_access_api import add_export_route
 from tests.support.tables import sample_row
 
 SERVICES: Final = {
-    "people": (PEOPLE, people.PERSONAL_DATA),
-    "competency": (COMPETENCY, competency.PERSONAL_DATA),
-    "outbound": (OUTBOUND, PERSONAL_DATA),
-    "confirmations": (CONFIRMATIONS, confirmations.PERSONAL_DATA),
-    "ingest": (INGEST, ingest.PERSONAL_DATA),
+    "people": (PEOPLE, load_service("people").personal_data),
+    "competency": (COMPETENCY, load_service("competency").personal_data),
+    "outbound": (OUTBOUND, load_service("outbound").personal_data),
+    "confirmations": (CONFIRMATIONS, load_service("confirmations").personal_data),
+    "ingest": (INGEST, load_service("ingest").personal_data),
 }
 
 IMPERSONAL_TABLES: Final = {
@@ -149,7 +145,7 @@ async def test_export_has_every_row_about_the_person_and_no_others(
 
 
 async def test_export_omits_candidate_accounts_of_other_people(database: str, passwords: Mapping[str, str]) -> None:
-    await insert_rows(database, PERSONAL_DATA, "seven")
+    await insert_rows(database, load_service("outbound").personal_data, "seven")
     export = await fetch_export(database, passwords["outbound"], "outbound", "991", "seven")
     rows = {entry["name"]: entry["rows"][0] for entry in export["sections"]}
     assert rows["matches"]["reason"] == "x"
@@ -158,7 +154,7 @@ async def test_export_omits_candidate_accounts_of_other_people(database: str, pa
 
 
 async def test_duplicate_pair_is_in_the_export_of_both_people(database: str, passwords: Mapping[str, str]) -> None:
-    pairs = [entry for entry in people.PERSONAL_DATA if entry.table.name in ("duplicates", "actions")]
+    pairs = [entry for entry in load_service("people").personal_data if entry.table.name in ("duplicates", "actions")]
     engine = make_engine(database, name="test", pool=2)
     async with engine.begin() as connection:
         for entry in pairs:

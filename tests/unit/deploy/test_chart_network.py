@@ -4,8 +4,10 @@ import pytest
 import yaml
 
 from services.console.web.app import PAGES
-from services.ingest.main import SENDER_ROUTES
+from shared.platform.features.declaration import load_service
 from tests.unit.deploy.chart import EVERYTHING, ROOT, of_kind, pods, selects
+
+SENDER_ROUTES = load_service("ingest").sender_routes
 
 KINDS = pytest.mark.parametrize("kind", ["Ingress", "HTTPRoute"])
 

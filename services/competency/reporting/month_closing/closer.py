@@ -17,12 +17,10 @@ from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.events import CutOffSet
 from shared.events.terms import NO_CAUSE
 from shared.platform.scheduler.runner import MAX_PASS_SECONDS
-from shared.platform.scheduler.schedule import Step
 from shared.platform.scheduler.tasks import ScheduledTask, StepRun
 
 JOB: Final = "close-months"
 
-STEP: Final = Step("month-end", "23:00", "each", only_month_ends=True, late_minutes=60)
 
 RETRY_SECONDS: Final = 300.0
 
@@ -42,7 +40,7 @@ class MonthCloser:
         self._config = config
         self._opened_on: date | None = None
         self._failures: dict[str, _Failure] = {}
-        self.scheduled_task = ScheduledTask(lambda _: STEP, self._open_ended)
+        self.scheduled_task = ScheduledTask(self._open_ended)
 
     def get_condition(self) -> str:
         """Return the SQL condition under which ``run`` has something to do."""

@@ -13,16 +13,9 @@ from shared.db.engine import TrustReader
 from shared.platform.service.routing import Vpd, handle
 
 
-def make_router(reader: TrustReader, commands: MappingCommands) -> APIRouter:
-    """Return the routes."""
-    router = APIRouter(tags=["competency"])
-    _add_decisions(router, reader)
-    _add_mappings(router, reader, commands)
-    _add_draft(router, commands)
-    return router
+def add_decision_routes(router: APIRouter, reader: TrustReader) -> None:
+    """Add the routes that show how training was treated."""
 
-
-def _add_decisions(router: APIRouter, reader: TrustReader) -> None:
     @handle(router, competency.COUNT_DECISIONS)
     async def count_decisions(vpd: Vpd) -> Counts:
         """Count achievements and completions by verdict."""
@@ -48,7 +41,9 @@ def _add_decisions(router: APIRouter, reader: TrustReader) -> None:
             return await summary.list_parked(connection, vpd)
 
 
-def _add_mappings(router: APIRouter, reader: TrustReader, commands: MappingCommands) -> None:
+def add_mapping_routes(router: APIRouter, reader: TrustReader, commands: MappingCommands) -> None:
+    """Add the routes that show the mappings."""
+
     @handle(router, mappings.GET_MAPPINGS)
     async def get_mappings(vpd: Vpd) -> mappings.Mappings:
         """Show the active mappings, the scheduled version and the draft."""
@@ -94,7 +89,9 @@ def _add_mappings(router: APIRouter, reader: TrustReader, commands: MappingComma
             return await views.list_definitions(connection, vpd)
 
 
-def _add_draft(router: APIRouter, commands: MappingCommands) -> None:
+def add_draft_routes(router: APIRouter, commands: MappingCommands) -> None:
+    """Add the routes that edit and apply a draft of the mappings."""
+
     @handle(router, mappings.SAVE_DRAFT)
     async def save_draft(vpd: Vpd, body: mappings.DraftRequest) -> mappings.SavedDraft:
         """Create a draft, or replace the existing draft's content."""

@@ -146,7 +146,7 @@ FALSE_ORIGINALS: Final = f"""
 SELECT t.vpd FROM (
     SELECT DISTINCT e.vpd, e.person_id, r.* FROM competency.recalled_records e,
         jsonb_to_record(e.record) AS r(source text, key text, certification text, day text, is_mapping boolean)
-    WHERE e.vpd = ANY(CAST(:vpd AS text[])) AND e.state = 'approved' AND NOT r.is_mapping
+    WHERE e.vpd = ANY(CAST(:vpds AS text[])) AND e.state = 'approved' AND NOT r.is_mapping
         AND e.record ->> 'is_prior_learning' IS DISTINCT FROM 'true'
 ) t WHERE {_IS_AT_ORIGIN.format(vpd="t.vpd")}
 """

@@ -37,8 +37,10 @@ FROM outbound.outfiles WHERE NOT announced GROUP BY vpd
 
 _TO_LMS: Final = (Direction.TO_LMS,)
 
-BACKLOGS: Final = (
-    Backlog("outbound", "accounts", _TO_LMS, _MISSING_ACCOUNTS, MAX_PENDING_TIME, IssueKind.ACCOUNTS_MISSING),
-    Backlog("outbound", "changes", _TO_LMS, _OTHER_CHANGES, MAX_PENDING_TIME, IssueKind.CHANGES_OVERDUE),
-    Backlog("outbound", "files-not-sent", (Direction.TO_ESR,), _UNSENT),
+MISSING_ACCOUNTS: Final = Backlog(
+    "outbound", "accounts", _TO_LMS, _MISSING_ACCOUNTS, MAX_PENDING_TIME, IssueKind.ACCOUNTS_MISSING
 )
+OTHER_CHANGES: Final = Backlog(
+    "outbound", "changes", _TO_LMS, _OTHER_CHANGES, MAX_PENDING_TIME, IssueKind.CHANGES_OVERDUE
+)
+UNSENT_FILES: Final = Backlog("outbound", "files-not-sent", (Direction.TO_ESR,), _UNSENT)

@@ -1,4 +1,4 @@
-"""Reports the outcome of reconciliation: a run's summary, and the issues that it leaves."""
+"""Summarises a run of reconciliation."""
 
 from typing import Final
 
@@ -6,11 +6,8 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.drift import Run, RunResult
 from services.outbound.store.reconciliation import run_store
-from services.outbound.store.reports.entry_store import COUNT_QUERY
-from services.outbound.store.schema import OPEN_RUN
 from shared.common.counts import format_count
 from shared.common.json_types import Json
-from shared.contracts.attention.issues import IssueKind
 
 
 async def describe_latest(connection: AsyncConnection, vpd: str, needs_attention: int) -> Json | None:
@@ -68,21 +65,3 @@ _STATE_WORDS: Final = {
     "queued": "queued for repair",
     "watched": "to check again",
 }
-
-RECONCILIATION_ISSUES: Final = f"""
-SELECT vpd, '{IssueKind.LMS_DIFFERS}', '', count(*) FROM outbound.differences d
-WHERE vpd = ANY(CAST(:vpds AS text[])) AND state = 'found' AND NOT EXISTS (
-    SELECT FROM outbound.reconciliations
-    WHERE vpd = d.vpd AND {OPEN_RUN} AND NOT is_dry_run AND code = '' AND requested_at > :long_ago
-) GROUP BY 1
-UNION ALL
-SELECT t.vpd, '{IssueKind.LMS_UNCHECKED}', r.code, 1 FROM unnest(CAST(:vpds AS text[])) AS t(vpd) CROSS JOIN LATERAL (
-    SELECT state, code FROM outbound.reconciliations WHERE vpd = t.vpd AND NOT {OPEN_RUN} ORDER BY number DESC LIMIT 1
-) r WHERE r.state = 'failed'
-UNION ALL
-SELECT vpd, '{IssueKind.DIFFERENCES}', code, number FROM ({COUNT_QUERY}) counted
-"""
-"""Differences that have not been repaired, failed checks and the entries to decide.
-
-Differences that a healthy run is about to repair are not an issue.
-"""

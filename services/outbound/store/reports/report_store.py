@@ -1,32 +1,20 @@
-"""What operators read about accounts: counts, and everything that needs attention."""
+"""What operators read about accounts: counts, labels and lists."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
-from datetime import date, datetime
+from collections.abc import Collection
+from datetime import date
 from typing import TYPE_CHECKING, Final
 
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.store.conditions import IS_UNDECIDED, build_stage_condition
-from services.outbound.store.holds import suspension_store
-from services.outbound.store.holds.assignment_store import ASSIGNED_BEFORE
-from services.outbound.store.reports.reconciliation_report import RECONCILIATION_ISSUES
 from services.outbound.store.schema import (
-    CANNOT_SIGN_IN,
-    COMPLETION_CASES,
     HAS_TASKS,
     IS_QUESTION,
-    REFUSED_LEARNING,
-    WITHDRAWAL_HELD,
 )
-from services.outbound.store.to_lms import site_store
-from shared.common.clock import LONDON
-from shared.config import TrustConfig
-from shared.contracts.attention.issues import GRACE_PERIOD, Issue, IssueKind, merge_issues
 from shared.db.conditions import any_of, has_rows
-from shared.errors import LmsBusyError
 from shared.platform.erasure.findings import Findings
 
 if TYPE_CHECKING:  # a quiet night does not load this contract
@@ -71,28 +59,6 @@ async def load_labels(
     for row in await connection.execute(_LABELS, {"vpd": vpd, "people": list(labels)}):
         labels[row.person_id] = PersonLabel(name=row.name if reveal else "", ward=row.ward)
     return labels
-
-
-async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Issue]:
-    """Return the decisions waiting for an operator, and the records that an LMS has not accepted."""
-    sites = await site_store.load_states(connection, [trust.vpd for trust in trusts])
-    # A busy LMS is only slow, until its changes are overdue.
-    unavailable = {
-        vpd: site.circuit.code for vpd, site in sites.items() if site.circuit.code not in ("", LmsBusyError.code)
-    }
-    issues = [Issue(vpd, IssueKind.LMS_WAITS, 1, code, sites[vpd].pending_since) for vpd, code in unavailable.items()]
-    issues += merge_issues(
-        Issue(vpd, IssueKind.LMS_UNHEALTHY, problem.count, problem.code)
-        for vpd, site in sites.items()
-        for problem in site.problems
-    )
-    upcoming = await suspension_store.find_days_to_be_held(connection, trusts, now.astimezone(LONDON).date())
-    issues += [Issue(day.vpd, IssueKind.UPCOMING_SUSPENSIONS, day.unapproved, day.day.isoformat()) for day in upcoming]
-    vpds = {"vpds": list(sites), "planning": [trust.vpd for trust in trusts if trust.is_planning]}
-    vpds["assigning_unset"] = [trust.vpd for trust in trusts if trust.lms.is_assigning_unset]
-    times = {"day": now.date(), "long_ago": now - GRACE_PERIOD}
-    rows = await connection.execute(_ISSUES, {**vpds, **times})
-    return issues + [Issue(row.vpd, IssueKind(row.what), row.number, row.code) for row in rows]
 
 
 async def inspect_erasure(connection: AsyncConnection, subject: DataSubject) -> Findings:
@@ -172,22 +138,9 @@ OWN_ROWS: Final = "vpd = :vpd AND person_id = ANY(CAST(:people AS text[]))"
 MAX_COUNTED: Final = 10_000
 """The most items counted per trust. A higher count would not change what to do."""
 
-_REFUSAL_CODES: Final = {
-    IssueKind.ACCOUNTS_REFUSED: "SELECT a.refused AS code FROM outbound.accounts a "
-    "WHERE a.vpd = t.vpd AND a.refused <> ''",
-    IssueKind.LEARNING_REFUSED: f"SELECT d.code FROM outbound.deliveries d WHERE d.vpd = t.vpd AND {REFUSED_LEARNING}",
-    IssueKind.JOBS_REFUSED: "SELECT a.jobs_refused AS code FROM outbound.accounts a WHERE a.vpd = t.vpd "
-    "AND a.jobs_refused <> '' "
-    "UNION ALL SELECT h.refused FROM outbound.hierarchy h WHERE h.vpd = t.vpd AND h.refused <> ''",
-}
-_REFUSALS: Final = " UNION ALL ".join(
-    f"SELECT t.vpd, '{kind}' AS what, refused.code, count(*) AS number "
-    "FROM unnest(CAST(:vpds AS text[])) AS t(vpd) "
-    f"CROSS JOIN LATERAL ({codes} LIMIT {MAX_COUNTED}) refused GROUP BY t.vpd, refused.code"
-    for kind, codes in _REFUSAL_CODES.items()
-)
+
 # While it is an open question or the account's error, it is reported as that. Both lapse by themselves.
-_REFUSED_LINKS: Final = f"""
+REFUSED_LINKS: Final = f"""
 SELECT d.vpd, d.subject, d.why FROM outbound.decisions d
 JOIN outbound.accounts a ON (a.vpd, a.person_id) = (d.vpd, d.subject)
 WHERE d.decision = 'cancel' AND a.refused <> d.why AND a.closed_on IS NULL
@@ -196,41 +149,6 @@ WHERE d.decision = 'cancel' AND a.refused <> d.why AND a.closed_on IS NULL
     AND NOT EXISTS (SELECT FROM outbound.matches m WHERE (m.vpd, m.person_id) = (d.vpd, d.subject)
         AND ({IS_QUESTION} OR m.lms_id = d.details->>'lms_id'))
 """
-_ISSUES: Final = text(f"""
-{_REFUSALS}
-UNION ALL
-SELECT c.vpd, '{IssueKind.COMPLETIONS}', c.code, count(*)
-FROM outbound.completions c WHERE c.vpd = ANY(CAST(:vpds AS text[])) AND {COMPLETION_CASES}
-GROUP BY c.vpd, c.code
-UNION ALL
-SELECT vpd, '{IssueKind.ESR_WORKLIST}', '', sum(jsonb_array_length(tasks)) FROM outbound.completions
-WHERE vpd = ANY(CAST(:vpds AS text[])) AND {HAS_TASKS} GROUP BY vpd
-UNION ALL
-SELECT vpd, '{IssueKind.VALUES_NOT_CLEARED}', '', count(*) FROM outbound.accounts, jsonb_object_keys(uncleared)
-WHERE vpd = ANY(CAST(:vpds AS text[])) AND uncleared <> '{{}}' GROUP BY vpd
-UNION ALL
-SELECT vpd, '{IssueKind.CANNOT_SIGN_IN}', substring(warnings FROM 'A10[457]'), count(*) FROM outbound.accounts
-WHERE vpd = ANY(CAST(:vpds AS text[])) AND {CANNOT_SIGN_IN} GROUP BY 1, 3
-UNION ALL
-SELECT vpd, '{IssueKind.MATCHES}', '', count(*) FROM outbound.matches
-WHERE vpd = ANY(CAST(:vpds AS text[])) AND {IS_QUESTION} GROUP BY 1
-UNION ALL
-SELECT vpd, '{IssueKind.LINKS_REFUSED}', why, count(*) FROM ({_REFUSED_LINKS}) links
-WHERE vpd = ANY(CAST(:vpds AS text[])) GROUP BY 1, 3
-UNION ALL
-SELECT vpd, replace(kind, 'erasures', '{IssueKind.ERASURES_HELD}'), '', count(*) FROM outbound.held_changes h
-WHERE vpd = ANY(CAST(:vpds AS text[])) AND {IS_UNDECIDED} AND kind NOT IN ('purged-training', 'resets')
-    AND (kind <> 'esr-withdrawals' OR EXISTS (SELECT FROM outbound.completions c WHERE {WITHDRAWAL_HELD}
-        AND (c.vpd, c.person_id, c.person_id || '/' || c.key) = (h.vpd, h.person_id, h.key))) GROUP BY 1, 2
-UNION ALL
-SELECT vpd, kind, '', count(*) FROM outbound.held_surges
-WHERE vpd = ANY(CAST(:vpds AS text[])) AND {IS_UNDECIDED} GROUP BY 1, 2
-UNION ALL
-SELECT t.vpd, '{IssueKind.TRAINING_ASSIGNS}', '', 1 FROM unnest(CAST(:assigning_unset AS text[])) AS t(vpd)
-WHERE {ASSIGNED_BEFORE}
-UNION ALL {RECONCILIATION_ISSUES}
-""")
-"""A hold's kind is that of its issue. Purged training is among the differences, and resets are the site's problems."""
 
 _ERASURE_ACCOUNTS: Final = text(f"""
 SELECT person_id, person->>'state' IN ('applicant', 'employee', 'non_staff') AS is_active,
@@ -262,7 +180,7 @@ _POSSIBLE_DUPLICATE: Final = (
 _SHOWN: Final = f"""
 SELECT person_id, person->>'state' AS state, seen->>'idnumber' AS idnumber, seen IS NOT NULL AS made,
     CAST(seen->>'suspended' AS boolean) AS suspended, seen->>'account_type' AS account_type,
-    COALESCE(NULLIF(refused, ''), (SELECT max(why) FROM ({_REFUSED_LINKS}) l
+    COALESCE(NULLIF(refused, ''), (SELECT max(why) FROM ({REFUSED_LINKS}) l
         WHERE (l.vpd, l.subject) = (a.vpd, a.person_id)), '') AS refused,
     dirty OR EXISTS (SELECT FROM outbound.held_changes h
         WHERE (h.vpd, h.kind, h.key) = (a.vpd, 'suspensions', a.person_id) AND {IS_UNDECIDED}) AS waiting,
@@ -282,7 +200,7 @@ ACCOUNTS_WITH_WARNINGS: Final = text(
 
 WAITING_ACCOUNTS: Final = text(
     f"{_SHOWN} AND person_id > :after AND (refused <> '' OR uncleared <> '{{}}' "
-    f"OR person_id IN (SELECT subject FROM ({_REFUSED_LINKS}) l WHERE l.vpd = :vpd) "
+    f"OR person_id IN (SELECT subject FROM ({REFUSED_LINKS}) l WHERE l.vpd = :vpd) "
     f"OR seen IS NULL AND (dirty OR matched = 'asked' OR {_POSSIBLE_DUPLICATE} IS NOT NULL)) "
     "ORDER BY person_id LIMIT :limit"
 )

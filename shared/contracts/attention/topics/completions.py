@@ -11,6 +11,7 @@ COMPLETIONS: Final = Declaration(
     page="completions/cases",
     section="sent",
     command=Command("completions cases"),
+    needs_decision=True,
     alert=Alert("CompletionsNeedSomebody", by_code=True),
     topic=Topic.COMPLETIONS,
     runbook="""
@@ -34,6 +35,7 @@ ESR_WORKLIST: Final = Declaration(
     page="worklist",
     section="sent",
     command=Command("completions worklist"),
+    needs_decision=False,
     alert=Alert("EsrWorklistOpen"),
     topic=Topic.COMPLETIONS,
     runbook="""
@@ -51,6 +53,7 @@ ANSWERS_OVERDUE: Final = Declaration(
     page="completions",
     section="sent",
     command=Command("completions files"),
+    needs_decision=False,
     alert=Alert(
         "CompletionsOverdue",
         after="5m",
@@ -89,6 +92,7 @@ ANSWERS_ODD: Final = Declaration(
     page="completions/unmatched",
     section="sent",
     command=Command("completions unmatched"),
+    needs_decision=False,
     alert=Alert(
         "ConfirmationsUnmatched",
         after="5m",

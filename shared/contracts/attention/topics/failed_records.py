@@ -11,6 +11,7 @@ DEAD_LETTERS: Final = Declaration(
     page="dead-letters",
     section="letters",
     command=Command("dead groups"),
+    needs_decision=False,
     alert=Alert(
         "DeadLettersWaitTooLong",
         after="5m",
@@ -50,6 +51,7 @@ REPLAYS: Final = Declaration(
     page="dead-letter-runs",
     section="letters",
     command=Command("dead runs"),
+    needs_decision=True,
     alert=Alert("ReplaysWait", by_code=True),
     topic=Topic.FAILED_RECORDS,
     runbook="""

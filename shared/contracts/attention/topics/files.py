@@ -12,6 +12,7 @@ FILE_LATE: Final = Declaration(
     page="files",
     section="files",
     command=Command("files alarms"),
+    needs_decision=False,
     alert=Alert("FileLate", after="5m"),
     topic=Topic.FILES,
     runbook="""
@@ -28,6 +29,7 @@ FEED_SILENT: Final = Declaration(
     page="files",
     section="files",
     command=Command("files alarms"),
+    needs_decision=False,
     alert=Alert("FeedSilent", after="5m", critical=True),
     topic=Topic.FILES,
     runbook="""
@@ -45,6 +47,7 @@ FILE_HELD: Final = Declaration(
     page="files",
     section="files",
     command=Command("files list"),
+    needs_decision=True,
     alert=Alert("FileHeld", after="2h", by_code=True),
     topic=Topic.FILES,
     runbook="""
@@ -98,6 +101,7 @@ FILE_QUARANTINED: Final = Declaration(
     page="files",
     section="files",
     command=Command("files list"),
+    needs_decision=False,
     alert=Alert("FileRefused", after="5m", by_code=True),
     topic=Topic.FILES,
     runbook="""
@@ -119,6 +123,7 @@ FILE_STUCK: Final = Declaration(
     page="files",
     section="files",
     command=Command("files list"),
+    needs_decision=False,
     alert=Alert("FileStuck", after="10m", critical=True),
     topic=Topic.FILES,
     runbook="""
@@ -135,6 +140,7 @@ FILE_LOST: Final = Declaration(
     page="files",
     section="files",
     command=Command("files list"),
+    needs_decision=False,
     alert=Alert("FileLost", after="5m"),
     topic=Topic.FILES,
     runbook="""
@@ -149,6 +155,7 @@ POSTS_STALE: Final = Declaration(
     meaning="no staff list or GO file has been applied lately, so wards and managers may be out of date",
     advice="Deliver a new one. If you have, check why it was not applied.",
     section="files",
+    needs_decision=False,
     alert=Alert("PostsStale"),
     page="staff-list",
     command=Command("staff-list status"),
@@ -166,6 +173,7 @@ PROFILE_INCOMPLETE: Final = Declaration(
     advice="Run `esrbridge check` and fix the errors it lists.",
     page="settings",
     section="files",
+    needs_decision=False,
     alert=Alert("ProfileIncomplete", after="5m", critical=True),
     topic=Topic.FILES,
     runbook="""
@@ -181,6 +189,7 @@ FULL_FILE_NEEDED: Final = Declaration(
     page="full-file",
     section="files",
     command=Command("files request", "--why REASON"),
+    needs_decision=False,
     alert=Alert("FullFileNeeded"),
     topic=Topic.FILES,
     runbook="""

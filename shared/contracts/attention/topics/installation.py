@@ -9,6 +9,7 @@ TRUST_REMOVED: Final = Declaration(
     meaning="the trust has been removed from the settings, so its data is not being processed",
     advice="Add the trust again, or acknowledge that it has left.",
     severity=Severity.URGENT,
+    needs_decision=False,
     alert=Alert("TrustRemoved", after="5m", critical=True),
     topic=Topic.INSTALLATION,
     runbook="""
@@ -25,6 +26,7 @@ WORK_STOPPED: Final = Declaration(
     severity=Severity.URGENT,
     section="stopped",
     command=Command("doctor"),
+    needs_decision=False,
     alert=Alert("WorkStopped", after="10m", critical=True, by_code=True),
     topic=Topic.INSTALLATION,
     runbook="""
@@ -50,6 +52,7 @@ TRUST_PAUSED: Final = Declaration(
     "trust-paused",
     meaning="the trust is paused or has been handed over, so nothing is read or written for it here",
     advice="If it has moved, remove it from the settings. To serve it here, run `esrbridge admin resume`.",
+    needs_decision=False,
     alert=Alert("TrustPaused"),
     topic=Topic.INSTALLATION,
     since="0.4.0",
@@ -66,6 +69,7 @@ STEP_LATE: Final = Declaration(
     advice="Check what is blocking the step. Fix the cause, then run the step.",
     section="steps",
     command=Command("nights show"),
+    needs_decision=False,
     alert=Alert(
         "NightlyStepLate",
         after="5m",
@@ -104,6 +108,7 @@ SETTINGS: Final = Declaration(
     advice="Run `esrbridge check` and fix the errors it lists.",
     page="settings",
     section="settings",
+    needs_decision=False,
     alert=Alert(
         "SettingsFaulty",
         after="5m",
@@ -127,6 +132,7 @@ UPGRADE_UNFINISHED: Final = Declaration(
     meaning="a service has run an earlier release than the others for half an hour, so new features are waiting",
     advice="Replace or stop the named service's remaining processes, or go back with all the services.",
     section="settings",
+    needs_decision=False,
     alert=Alert("UpgradeUnfinished", after="5m", by_code=True),
     topic=Topic.INSTALLATION,
     runbook="""
@@ -143,6 +149,7 @@ NOTIFICATIONS_FAILING: Final = Declaration(
     advice="Correct the recipient or the channel's settings, then run `esrbridge notify test`.",
     page="settings",
     section="notifications",
+    needs_decision=False,
     alert=Alert("NotificationsFailing", after="15m", by_code=True),
     topic=Topic.INSTALLATION,
     runbook="""

@@ -225,6 +225,6 @@ def test_incident_14_a_replay_is_documented_step_by_step() -> None:
 
 
 def test_every_queue_has_its_dead_letters_emptied_by_the_console() -> None:
-    wiring = (ROOT / "services/console/main.py").read_text("utf-8")
+    wiring = (ROOT / "services/console/features/dead_letters.py").read_text("utf-8")
     assert "for queue in QUEUES" in wiring
     assert len({queue.dead for queue in QUEUES}) == len(QUEUES)

@@ -5,17 +5,17 @@ import html
 
 import httpx2
 import pytest
-from fastapi import FastAPI
+from fastapi import APIRouter, FastAPI
 
-from services.competency import attention
 from services.competency.reporting.requirement_editing.api import add_requirement_routes
-from services.competency.training.decisions.api import make_router
+from services.competency.training.decisions.api import add_draft_routes, add_mapping_routes
 from services.competency.training.store.mapping_versions import save_configured
 from shared.config import TrustConfig
 from shared.config.mappings import mappings_from_json
 from tests.service.console.web.rig import open_console_rig
 from tests.support.competency.mapping_rig import CONFIGURED, FIRE, INITIAL_DECISIONS, SAFE, VPD, running_rig
 from tests.support.console.mappings import DRAFT, FORM, LINE, MAPPINGS_PAGE, seen_hash
+from tests.support.features import find_issues
 
 REASON = {"who": "sam", "why": "a test"}
 FIRE_AS_GOVERNANCE = {"competence_id": FIRE, "certification": "IG-1Y"}
@@ -34,7 +34,9 @@ async def rig(database, passwords):
 
 @pytest.fixture
 async def api(rig):
-    app, router = FastAPI(), make_router(rig.reader, rig.competency.mapping_commands)
+    app, router = FastAPI(), APIRouter()
+    add_mapping_routes(router, rig.reader, rig.competency.mapping_commands)
+    add_draft_routes(router, rig.competency.mapping_commands)
     add_requirement_routes(router, rig.reader, rig.competency.requirement_commands)
     app.include_router(router)
     async with httpx2.AsyncClient(transport=httpx2.ASGITransport(app), base_url="http://competency") as client:
@@ -148,7 +150,7 @@ async def test_a_mismatch_in_the_settings_needs_attention_but_does_not_block_an_
     async def list_kinds():
         async with rig.work.reading() as connection:
             trust = TrustConfig(vpd=VPD, mappings=CONFIGURED)
-            return [issue.what for issue in await attention.find_issues(connection, [trust], rig.clock.now())]
+            return [issue.what for issue in await find_issues("competency", connection, [trust], rig.clock.now())]
 
     assert await list_kinds() == []
     async with rig.work.unit() as uow:

@@ -8,7 +8,6 @@ from sqlalchemy import select
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from sandbox.moodle.site import SandboxMoodle
-from services.ingest import attention
 from services.ingest.arrival.archive import Archive
 from services.ingest.lms.readers import FeedPoller
 from services.ingest.schema import FILES, MOODLE_READS
@@ -17,6 +16,7 @@ from shared.config import TrustConfig
 from shared.config.lms import LmsSettings
 from shared.lms.files import native_profile, read_completions, status_profile
 from shared.lms.products.moodle.settings import MoodleCompletions, MoodleSettings
+from tests.support.features import find_issues
 
 START = int(datetime(2026, 3, 3, 6, tzinfo=UTC).timestamp())
 HOUR, DAY = 3600, 86400
@@ -92,7 +92,7 @@ class MoodleRig:
         lms = LmsSettings().model_copy(update={"moodle": MoodleSettings(completions=completions)})
         trust = TrustConfig(vpd="999").model_copy(update={"vpd": self.vpd, "lms": lms})
         async with self.engine.connect() as connection:
-            issues = await attention.find_issues(connection, [trust], datetime.fromtimestamp(self.now.seconds, UTC))
+            issues = await find_issues("ingest", connection, [trust], datetime.fromtimestamp(self.now.seconds, UTC))
         return [issue.code for issue in issues if issue.what == "lms-waits"]
 
     def edit_date(self, second: int) -> None:

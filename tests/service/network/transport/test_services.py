@@ -64,11 +64,11 @@ async def test_the_services_collect_and_deliver_by_themselves(
     ingest_component = ingest.build(make_context("ingest", engine_of("ingest"), bridge_config, files))
     outbound_component = outbound.build(make_context("outbound", engine_of("outbound"), bridge_config, files))
     assert [job.name for job in ingest_component.jobs][:6] == [
-        "collect",
         "totara-standings",
         "moodle-completions",
         "moodle-competencies",
         "moodle-statuses",
+        "collect",
         "door",
     ]  # new files are scanned in the same pass
 

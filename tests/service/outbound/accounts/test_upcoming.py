@@ -7,7 +7,7 @@ import pytest
 from sqlalchemy import text
 
 from services.outbound.api.counted_holds import describe_upcoming
-from services.outbound.store.reports import report_store, view_store
+from services.outbound.store.reports import view_store
 from shared import events
 from shared.contracts.attention.issues import IssueKind
 from shared.contracts.lms.suspensions import ApprovalRevocation, UpcomingQuery
@@ -15,6 +15,7 @@ from shared.errors import DecisionError
 from tests.service.outbound.accounts.conftest import count_suspended, make_people
 from tests.service.outbound.bench import VPD, OutboundBench, make_person
 from tests.service.outbound.conftest import BenchFactory
+from tests.support.features import find_issues
 
 LAST_DAY, DAY = "2026-03-09", date(2026, 3, 10)
 REASON = {"who": "a.nother", "why": "rotation"}
@@ -31,8 +32,8 @@ async def summarise(outbound: OutboundBench) -> list[tuple[str, int, int, bool]]
 
 async def list_notices(outbound: OutboundBench) -> list[tuple[str, int]]:
     async with outbound.work.engine.connect() as connection:
-        issues = await report_store.find_issues(
-            connection, [outbound.reconciler.trusts[VPD].trust], outbound.clock.now()
+        issues = await find_issues(
+            "outbound", connection, [outbound.reconciler.trusts[VPD].trust], outbound.clock.now()
         )
     return [(issue.code, issue.number) for issue in issues if issue.what is IssueKind.UPCOMING_SUSPENSIONS]
 

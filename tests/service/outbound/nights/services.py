@@ -9,7 +9,7 @@ from esrbridge.embedded import archive_of, open_bridge
 from esrbridge.local_client import create_local_client
 from services.outbound import main as outbound
 from shared.config import BridgeConfig
-from shared.platform.service.component import Context
+from shared.platform.service.component import Context, Phase
 from tests.service.outbound.nights.world import VPD
 from tests.support.skipped_tasks import run_until_idle
 
@@ -29,6 +29,7 @@ class Services:
             files=bridge.folder,
             archive=archive_of(bridge.folder),
             embedded=True,
+            components=bridge.components,
         )
         self._planning_outbound = outbound.build(context)
 
@@ -63,7 +64,7 @@ def _drop_housekeeping(bridge):
     """These services' nightly steps purge, and report late files. They write to neither side, and only cost time."""
     for name in ("ingest", "confirmations", "console"):
         component = bridge.components[name]
-        jobs = tuple(job for job in component.jobs if not job.checks_deadlines)
+        jobs = tuple(job for job in component.jobs if job.phase is Phase.MAIN)
         bridge.components[name] = replace(component, jobs=jobs)
 
 

@@ -15,7 +15,6 @@ from sandbox.lms.site import SandboxLms
 from services.outbound import main
 from services.outbound.handlers import OutboundHandlers
 from services.outbound.lms.drivers import LmsDrivers, create_drivers
-from services.outbound.store.reports import report_store
 from shared import events
 from shared.common.clock import FixedClock
 from shared.config import BridgeConfig
@@ -31,6 +30,7 @@ from shared.platform.service.component import Context
 from shared.platform.service.in_process import connect_in_process
 from tests.acceptance.sites import open_simulated_site
 from tests.service.outbound.bench import FEED, NOON, VPD, make_person
+from tests.support.features import find_issues
 from tests.support.serving import UNTHROTTLED
 
 WHO = {"who": "a.nother", "why": "a test"}
@@ -125,7 +125,7 @@ class Outbound:
 
     async def issues(self) -> set[tuple[str, int, str]]:
         async with self.context.reader.trust(VPD) as connection:
-            found = await report_store.find_issues(connection, [self.trust], self.clock.now())
+            found = await find_issues("outbound", connection, [self.trust], self.clock.now())
         return {(issue.what.value, issue.number, issue.code) for issue in found if issue.number}
 
 

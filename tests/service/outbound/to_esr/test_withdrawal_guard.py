@@ -5,10 +5,10 @@ from pathlib import Path
 
 import pytest
 
-from services.outbound.store.reports import report_store
 from shared import events
 from shared.errors import DecisionError
 from tests.service.outbound.to_esr.bench import FERN, VPD, CompletionBench, completion_bench
+from tests.support.features import find_issues
 from tests.support.outbound.esr_decisions import decide
 
 KEYS = ("a", "b", "c", "d")
@@ -38,7 +38,7 @@ async def run_night(bench: CompletionBench) -> list[str]:
 
 async def list_issues(bench: CompletionBench) -> list[tuple[str, int]]:
     async with bench.work.reading() as connection:
-        issues = await report_store.find_issues(connection, [bench.trust], bench.clock.now())
+        issues = await find_issues("outbound", connection, [bench.trust], bench.clock.now())
     return [(issue.what, issue.number) for issue in issues if "withdrawals" in issue.what]
 
 

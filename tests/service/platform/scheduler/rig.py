@@ -100,7 +100,7 @@ async def replica(
     engine = make_engine(as_role(database, "people", passwords["people"]), name="test", pool=8)
     work = UnitOfWorkFactory("people", engine, MemoryBroker(), clock)
     try:
-        yield SchedulerRig(Scheduler(work, trusts, [ScheduledTask(when, worker.work, idle=idle)], METADATA), work)
+        yield SchedulerRig(Scheduler(work, trusts, {when: ScheduledTask(worker.work, idle=idle)}, METADATA), work)
     finally:
         await engine.dispose()
 

@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 
 from services.outbound import scheduled_tasks
+from services.outbound.features.completions import schedule_cut_off
 from services.outbound.store.locks import trust_lock
 from services.outbound.store.schema import METADATA
-from shared.config.trust_profiles import load_profiles
 from shared.platform.scheduler.runner import Scheduler
 from tests.service.outbound.to_esr.bench import VPD, CompletionBench, completion_bench
 from tests.support.waiting import eventually
@@ -27,9 +27,8 @@ async def bench(database: str, passwords: Mapping[str, str], tmp_path: Path) -> 
 
 def make_scheduler(bench: CompletionBench) -> Scheduler:
     """Return the scheduler of a new replica."""
-    profiles = load_profiles([bench.trust])
     return Scheduler(
-        bench.work, [bench.trust], [scheduled_tasks.build_completion_task(bench.files, profiles)], METADATA
+        bench.work, [bench.trust], {schedule_cut_off: scheduled_tasks.build_completion_task(bench.files)}, METADATA
     )
 
 

@@ -6,17 +6,15 @@ from typing import Final
 from starlette.responses import RedirectResponse, Response
 
 from services.console.web.context import Page, PageError, PageRequest
+from services.console.web.inbox import MAX_ROWS_SHOWN, collect_inbox
 from services.console.web.page_helpers import fetch_optional, form_field, submit_action
 from services.console.web.pages.accounts import questions
 from services.console.web.pages.approvals.holds import fetch_hold, send_decisions
-from services.console.web.pages.approvals.waiting import MAX_ROWS_SHOWN, collect_waiting
 from services.console.web.pages.files import decisions as file_decisions
 from shared.contracts.choices import DEFAULT_UPCOMING_DAYS
 from shared.contracts.feeds import ingest
-from shared.contracts.lms import accounts, approvals, plan, suspensions, withdrawals
-from shared.contracts.reporting import requirements
+from shared.contracts.lms import accounts, approvals, suspensions
 from shared.contracts.rights import Right
-from shared.contracts.training import mappings
 
 MAX_HISTORY_ROWS: Final = 10
 PAGE_SIZE: Final = 100
@@ -30,31 +28,18 @@ SUCCESS_MESSAGES: Final = {
 async def show_inbox(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
     """Show what waits, and earlier decisions on suspensions."""
     vpd = context.vpd
-    waiting, suspended, withdrawn, upcoming, days, decisions = await asyncio.gather(
-        collect_waiting(context),
-        fetch_optional(context, accounts.GET_SUSPENSIONS.at(vpd), limit=0),
-        fetch_optional(context, withdrawals.GET_WITHDRAWALS.at(vpd), limit=0),
+    inbox, upcoming, days, decisions = await asyncio.gather(
+        collect_inbox(context),
         fetch_optional(context, suspensions.LIST_UPCOMING.at(vpd), limit=0),
         fetch_optional(context, accounts.LIST_GUARD_DAYS.at(vpd)),
         fetch_optional(context, accounts.LIST_DECISIONS.at(vpd), subject="suspensions", limit=MAX_HISTORY_ROWS),
     )
-    mapping_preview = (
-        await fetch_optional(context, mappings.PREVIEW_DRAFT.at(vpd), limit=0) if waiting.mappings else None
-    )
-    rule_preview = await fetch_optional(context, requirements.PREVIEW_DRAFT.at(vpd)) if waiting.requirements else None
     return context.page(
         "approvals/inbox.html",
         status,
         trust=context.trust,
-        waiting=waiting,
+        inbox=inbox,
         max_rows=MAX_ROWS_SHOWN,
-        suspended=suspended,
-        withdrawn=withdrawn,
-        mapping_preview=mapping_preview,
-        rule_preview=rule_preview,
-        list_file_choices=file_decisions.available_decisions,
-        stage_labels=plan.STAGE_LABELS,
-        kind_labels=plan.KIND_LABELS,
         upcoming=upcoming,
         upcoming_days=DEFAULT_UPCOMING_DAYS,
         days=(days or [])[:MAX_HISTORY_ROWS],

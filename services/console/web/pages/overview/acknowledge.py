@@ -8,6 +8,7 @@ from services.console.issues import acknowledgements
 from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.page_helpers import REASON_REQUIRED_MESSAGE, form_reason, parse_number, run_own_action
 from shared.contracts.administration.console import ACKNOWLEDGE_ISSUE, UNACKNOWLEDGE_ISSUE
+from shared.contracts.attention.issue_kinds import list_kinds
 from shared.contracts.attention.issues import ACCEPTABLE_KINDS, IssueKind
 from shared.contracts.rights import Right
 from shared.errors import DecisionError
@@ -35,7 +36,7 @@ async def show(context: PageRequest, status: int = 200, problem: tuple[str, str]
 async def decide(context: PageRequest) -> Response:
     """Acknowledge the issue as displayed, or withdraw its acknowledgement."""
     why, code, who = form_reason(context), context.query_param("code"), context.caller.who
-    if not why or context.request.path_params["what"] not in list(IssueKind):
+    if not why or context.request.path_params["what"] not in list_kinds():
         return await show(context, 422, ("why", REASON_REQUIRED_MESSAGE))
     what, displayed_count = IssueKind(context.request.path_params["what"]), parse_number(context.form.get("number", ""))
     issues = (await context.site.fetch_issues([context.trust])).of(context.vpd)

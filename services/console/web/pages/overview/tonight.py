@@ -27,7 +27,7 @@ from services.console.web.pages.overview.night_summary import (
     worst_state,
 )
 from shared.config import TrustConfig
-from shared.contracts.attention.issues import URGENT_KINDS, Issue
+from shared.contracts.attention.issues import Issue
 from shared.contracts.completions import confirmations
 from shared.contracts.feeds import ingest
 from shared.contracts.lms import accounts
@@ -53,7 +53,7 @@ class TrustRow:
     @property
     def state(self) -> str:
         """``act`` for an urgent issue, ``see`` for any other issue, ``good`` for none."""
-        return "good" if not self.issues else "act" if self.issues[0].what in URGENT_KINDS else "see"
+        return "good" if not self.issues else "act" if self.issues[0].what.is_urgent else "see"
 
     @property
     def page(self) -> str:

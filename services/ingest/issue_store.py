@@ -1,4 +1,4 @@
-"""Reports files that need attention, files that did not arrive, and LMS reports that cannot be read."""
+"""The queries behind the issues about files that need attention or did not arrive."""
 
 from collections.abc import Mapping, Sequence
 from datetime import datetime
@@ -10,8 +10,6 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.ingest.domain import FEED_STREAM, POSTS_STREAM, FeedKind
 from services.ingest.esr.feed import describe_feed_kinds
-from services.ingest.lms.finding_store import list_findings
-from services.ingest.posts.attention import find_post_issues
 from services.ingest.schema import WITH_PARKED_COMPLETIONS
 from shared.accounting import Fate
 from shared.config import TrustConfig
@@ -30,21 +28,21 @@ MAX_PARKED_AGE: Final = "7 days"
 """ESR may send a new starter's record several days after their first training."""
 
 
-async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Issue]:
-    """Return the file and feed issues of these trusts."""
+def collect_unrelated_kinds(trusts: Sequence[TrustConfig], _: datetime) -> dict[str, object]:
+    """Return the parameter of ``IS_REPLACED`` for all these trusts."""
+    unrelated = []
+    for vpd, profile in load_profiles(trusts).items():
+        unrelated += list_unrelated_kinds(vpd, describe_feed_kinds(profile))
+    return {"unrelated": unrelated}
+
+
+async def find_silent_parts(connection: AsyncConnection, trusts: Sequence[TrustConfig], _: datetime) -> list[Issue]:
+    """Report people or training that have their own files, if those have stopped while the others still arrive."""
     profiles = load_profiles(trusts)
-    feeds = {vpd: describe_feed_kinds(profile) for vpd, profile in profiles.items()}
-    unrelated = [pair for vpd, kinds in feeds.items() for pair in list_unrelated_kinds(vpd, kinds)]
-    rows = await connection.execute(_ISSUES, {"vpd": list(profiles), "now": now, "unrelated": unrelated})
-    issues = [Issue(row.vpd, IssueKind(row.what), row.number, row.code, row.since, row.latest) for row in rows]
+    issues = []
     for trust in trusts:
-        if gaps := profiles[trust.vpd].gaps:
-            issues.append(Issue(trust.vpd, IssueKind.PROFILE_INCOMPLETE, len(gaps)))
-        issues += await _find_silent_parts(connection, trust, feeds[trust.vpd])
-        if trust.posts.source:
-            issues += await find_post_issues(connection, trust, now)
-    findings = await list_findings(connection, trusts)
-    return issues + [Issue(vpd, IssueKind.LMS_WAITS, 1, finding.code) for vpd, finding in findings]
+        issues += await _find_silent_parts(connection, trust, describe_feed_kinds(profiles[trust.vpd]))
+    return issues
 
 
 def list_unrelated_kinds(vpd: str, kinds: Mapping[str, FeedKind]) -> list[str]:
@@ -55,7 +53,6 @@ def list_unrelated_kinds(vpd: str, kinds: Mapping[str, FeedKind]) -> list[str]:
 async def _find_silent_parts(
     connection: AsyncConnection, trust: TrustConfig, kinds: Mapping[str, FeedKind]
 ) -> list[Issue]:
-    """Report people or training that have their own files, if those have stopped while the others still arrive."""
     issues = []
     for subject, label in (("person", "people"), ("competency_element", "training")):
         codes = [code for code, kind in kinds.items() if kind.carries(subject)]
@@ -71,9 +68,9 @@ SELECT since FROM (SELECT max(received_at) AS newest,
     COALESCE(max(received_at) FILTER (WHERE kind = ANY(CAST(:kinds AS text[]))), min(received_at)) AS since
     FROM ingest.files WHERE vpd = :vpd AND stream = '{FEED_STREAM}') f
 WHERE newest >= since + make_interval(days => :days)
-""")  # noqa: S608 - made of constants
+""")
 
-_IN_TRUSTS: Final = "vpd = ANY(CAST(:vpd AS text[]))"
+_IN_TRUSTS: Final = "vpd = ANY(CAST(:vpds AS text[]))"
 _IN_PROGRESS: Final = "'received', 'checked', 'ready', 'splitting', 'split'"
 
 _COVERS_SAME_ROWS: Final = (
@@ -98,52 +95,65 @@ IS_REPLACED: Final = f"""(EXISTS (SELECT FROM ingest.files o WHERE (o.vpd, o.nam
     OR f.stream = '{FEED_STREAM}' AND EXISTS (SELECT FROM ingest.files o WHERE (o.vpd, o.stream) = (f.vpd, f.stream)
         AND o.number > f.number AND o.mode = 'full' AND o.status IN ({_IN_PROGRESS}, 'complete')
         AND concat_ws(' ', f.vpd, f.kind, o.kind) <> ALL(CAST(:unrelated AS text[]))
-        AND (f.number > 0 OR o.received_at >= f.received_at)))"""  # noqa: S608 - made of constants
+        AND (f.number > 0 OR o.received_at >= f.received_at)))"""
 
-# A late or silent alarm is stored once, and is active until a newer file arrives.
-_ISSUES: Final = text(f"""
-SELECT f.vpd, '{IssueKind.FILE_HELD}' AS what, f.code, count(*) AS number, min(f.received_at) AS since,
-    max(f.received_at) AS latest
+
+FILE_HELD: Final = f"""
+SELECT f.vpd, f.code, count(*) AS number, min(f.received_at) AS since, max(f.received_at) AS latest
 FROM ingest.files f WHERE f.{_IN_TRUSTS} AND f.status = 'held' GROUP BY f.vpd, f.code
-UNION ALL
-SELECT f.vpd, '{IssueKind.FILE_QUARANTINED}', f.code, count(*), min(f.received_at), max(f.received_at)
+"""
+
+FILE_QUARANTINED: Final = f"""
+SELECT f.vpd, f.code, count(*) AS number, min(f.received_at) AS since, max(f.received_at) AS latest
 FROM ingest.files f WHERE f.{_IN_TRUSTS} AND {IS_REJECTED} AND NOT {IS_REPLACED}
 GROUP BY f.vpd, f.code
-UNION ALL
-SELECT f.vpd, '{IssueKind.FULL_FILE_NEEDED}', '', count(*), min(f.received_at), max(f.received_at)
+"""
+
+FULL_FILE_NEEDED: Final = f"""
+SELECT f.vpd, count(*) AS number, min(f.received_at) AS since, max(f.received_at) AS latest
 FROM ingest.files f WHERE f.{_IN_TRUSTS} AND {LEAVES_GAP} AND NOT {IS_REPLACED}
     AND NOT EXISTS (SELECT FROM ingest.requests r WHERE r.vpd = f.vpd AND r.asked_at >= f.received_at
         AND r.as_at AT TIME ZONE 'Europe/London' > CAST(:now AS timestamptz) - interval '{FULL_FILE_DUE_AFTER}')
 GROUP BY f.vpd
-UNION ALL
-SELECT h.vpd, '{IssueKind.FULL_FILE_NEEDED}', 'returned-after-erasure', count(*), NULL, NULL
+"""
+
+RETURNED_AFTER_ERASURE: Final = f"""
+SELECT h.vpd, 'returned-after-erasure' AS code, count(*) AS number
 FROM settings.erasures h WHERE h.{_IN_TRUSTS} AND h.returned_in IS NOT NULL AND NOT EXISTS (
     SELECT FROM ingest.files f WHERE (f.vpd, f.stream) = (h.vpd, '{FEED_STREAM}') AND f.number > h.returned_in
         AND f.mode = 'full' AND f.status = 'complete')
 GROUP BY h.vpd
-UNION ALL
-SELECT f.vpd, '{IssueKind.COMPLETIONS_PARKED}', '', sum(CAST(f.fates ->> '{Fate.PARKED_PERSON_UNKNOWN.value}' AS
-    integer)),
-    min(f.received_at), max(f.received_at)
+"""
+
+COMPLETIONS_PARKED: Final = f"""
+SELECT f.vpd, sum(CAST(f.fates ->> '{Fate.PARKED_PERSON_UNKNOWN.value}' AS integer)) AS number,
+    min(f.received_at) AS since, max(f.received_at) AS latest
 FROM ingest.files f WHERE f.{_IN_TRUSTS} AND {WITH_PARKED_COMPLETIONS}
     AND f.received_at < CAST(:now AS timestamptz) - interval '{MAX_PARKED_AGE}' GROUP BY f.vpd
-UNION ALL
-SELECT f.vpd, '{IssueKind.FILE_LOST}', f.code, count(*), min(f.received_at), max(f.received_at)
+"""
+
+FILE_LOST: Final = f"""
+SELECT f.vpd, f.code, count(*) AS number, min(f.received_at) AS since, max(f.received_at) AS latest
 FROM ingest.files f WHERE f.{_IN_TRUSTS} AND f.status IN ({_IN_PROGRESS}) AND f.code = '{FileCode.F019}' GROUP BY
     f.vpd, f.code
-UNION ALL
-SELECT a.vpd, '{IssueKind.FILE_LATE}', '', count(*), min(a.raised_at), max(a.raised_at)
+"""
+
+# A late or silent alarm is stored once, and is active until a newer file arrives.
+FILE_LATE: Final = f"""
+SELECT a.vpd, count(*) AS number, min(a.raised_at) AS since, max(a.raised_at) AS latest
 FROM ingest.alarms a CROSS JOIN LATERAL (
     SELECT COALESCE(max(f.number), 0) / {SEQUENCE_SPAN} AS day FROM ingest.files f
     WHERE f.vpd = a.vpd AND f.stream = '{FEED_STREAM}' AND f.number > 0
 ) newest
 WHERE a.{_IN_TRUSTS} AND a.kind = 'late' AND CAST(replace(a.subject, '-', '') AS bigint) > newest.day GROUP BY a.vpd
-UNION ALL
-SELECT a.vpd, '{IssueKind.FEED_SILENT}', '', 1, min(since.heard), max(since.heard)
+"""
+
+FEED_SILENT: Final = f"""
+SELECT a.vpd, 1 AS number, min(since.heard) AS since, max(since.heard) AS latest
 FROM ingest.alarms a CROSS JOIN LATERAL (
     SELECT CAST(a.subject AS timestamp) AT TIME ZONE 'Europe/London' AS heard
 ) since
 WHERE a.{_IN_TRUSTS} AND a.kind = 'silent' AND NOT EXISTS (SELECT FROM ingest.files f
     WHERE f.vpd = a.vpd AND f.stream = '{FEED_STREAM}' AND f.number > 0 AND f.received_at > since.heard)
 GROUP BY a.vpd
-""")  # noqa: S608 - made of constants
+"""

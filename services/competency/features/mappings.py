@@ -1,0 +1,66 @@
+"""The mappings between ESR's competences and the LMS's certifications."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from datetime import datetime
+from functools import partial
+from typing import TYPE_CHECKING, Final
+
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.competency.features.translation import build_handlers
+from services.competency.training import issue_store
+from shared.config import TrustConfig
+from shared.config.mappings import mappings_from_config
+from shared.contracts.attention.issues import Issue, IssueKind
+from shared.platform.features.declaration import Feature, IssueCheck, IssueQuery
+from shared.platform.service.component import BackgroundTask, Context, Parts
+
+if TYPE_CHECKING:
+    from fastapi import APIRouter
+
+
+def _build_parts(context: Context) -> Parts:
+    from services.competency.training.mappings import publisher
+    from services.competency.training.mappings.store import HAS_NEWLY_MAPPED
+
+    publish = partial(publisher.publish_changes, context.work, context.config.upgrade)
+    return Parts(jobs=(BackgroundTask("mapped", publish, seldom=True, when=HAS_NEWLY_MAPPED),))
+
+
+def _list_configured(trusts: Sequence[TrustConfig], now: datetime) -> dict[str, object]:
+    return {"configured": [trust.vpd for trust in trusts if trust.mappings]}
+
+
+async def _check_active(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Issue]:
+    from services.competency.training.mappings.active import count_settings_faults, load_active
+
+    by_vpd = {trust.vpd: trust for trust in trusts}
+    issues = []
+    for active in await load_active(connection, list(by_vpd)):
+        faults = await count_settings_faults(connection, active, mappings_from_config(by_vpd[active.vpd]))
+        issues.append(Issue(active.vpd, IssueKind.SUBJECTS_DIFFER, len(active.list_unconfirmed())))
+        issues.append(Issue(active.vpd, IssueKind.MAPPINGS_INVALID, faults))
+    return issues
+
+
+def _add_routes(router: APIRouter, context: Context) -> None:
+    from services.competency.training.decisions.api import add_draft_routes, add_mapping_routes
+
+    commands = context.share(build_handlers).mapping_commands
+    add_mapping_routes(router, context.reader, commands)
+    add_draft_routes(router, commands)
+
+
+FEATURE: Final = Feature(
+    build_parts=_build_parts,
+    issues=(
+        IssueQuery(IssueKind.MAPPING_DRAFT, issue_store.MAPPING_DRAFT),
+        IssueQuery(IssueKind.MAPPING_REPLACED, issue_store.MAPPING_REPLACED),
+        IssueQuery(IssueKind.NOTHING_MAPPED, issue_store.NOTHING_MAPPED, _list_configured),
+        IssueQuery(IssueKind.CERTIFICATION_MISSING, issue_store.CERTIFICATION_MISSING),
+        IssueCheck(_check_active),
+    ),
+    add_routes=_add_routes,
+)

@@ -1,0 +1,84 @@
+"""The queries behind the issues about mappings, recalls and missing training."""
+
+from typing import Final
+
+from services.competency.schema import IS_DOUBTED_LATE
+from services.competency.training.mappings.store import UNANSWERED
+from services.competency.training.recalls.store import FALSE_ORIGINALS
+from services.competency.training.renewal.renewal_warnings import MAX_WRITE_ATTEMPTS
+from services.competency.versioning.store import BRIDGE_YAML
+from shared.common.basis import Basis
+
+MAPPING_DRAFT: Final = """
+SELECT v.vpd, 1 AS number, v.at AS since, v.at AS latest
+FROM competency.mapping_versions v WHERE v.vpd = ANY(CAST(:vpds AS text[])) AND v.state = 'draft'
+"""
+
+RECALL_WAITING: Final = """
+SELECT r.vpd, count(*) AS number, min(r.at) AS since, min(r.at) AS latest
+FROM competency.recalls r WHERE r.vpd = ANY(CAST(:vpds AS text[])) AND (SELECT true FROM competency.recalled_records e
+    WHERE (e.vpd, e.state, e.number) = (r.vpd, 'waiting', r.number) LIMIT 1) GROUP BY r.vpd
+"""
+
+RECALL_ORIGINS: Final = f"""
+SELECT vpd, count(*) AS number
+FROM ({FALSE_ORIGINALS}) originals GROUP BY vpd
+"""
+
+UNEXPLAINED_IN_ESR: Final = f"""
+SELECT d.vpd, count(*) AS number
+FROM competency.decisions d
+WHERE d.vpd = ANY(CAST(:vpds AS text[])) AND {IS_DOUBTED_LATE} AND d.verdict = 'to_esr'
+    AND d.decision -> 'provenance' ->> 'completion_basis' = '{Basis.UNKNOWN}'
+    AND d.decision -> 'provenance' ->> 'is_uncounted' IS DISTINCT FROM 'true'
+    AND NOT EXISTS (SELECT FROM competency.recalled_records e
+        WHERE (e.vpd, e.person_id, e.record ->> 'key') = (d.vpd, d.person_id, d.key) OFFSET 0)
+GROUP BY d.vpd
+"""
+
+MAPPING_REPLACED: Final = f"""
+SELECT v.vpd, count(*) AS number, max(v.at) AS since, max(v.at) AS latest
+FROM competency.mapping_versions v
+WHERE v.vpd = ANY(CAST(:vpds AS text[])) AND v.state = '{UNANSWERED}' GROUP BY v.vpd
+"""
+
+NOTHING_MAPPED: Final = f"""
+SELECT t.vpd, 1 AS number
+FROM unnest(CAST(:vpds AS text[])) AS t(vpd)
+LEFT JOIN competency.mapping_state s ON s.vpd = t.vpd
+LEFT JOIN competency.mapping_versions v ON (v.vpd, v.version) = (s.vpd, s.version)
+WHERE CASE WHEN COALESCE(s.version, {BRIDGE_YAML}) = {BRIDGE_YAML} THEN t.vpd <> ALL(CAST(:configured AS text[]))
+    ELSE COALESCE(jsonb_array_length(v.content -> 'mappings'), 0) = 0 END
+    AND (SELECT true FROM competency.decisions d
+        WHERE d.vpd = t.vpd AND d.verdict IN ('evidence', 'unmapped') LIMIT 1)
+"""
+"""A trust that only syncs people needs no mappings, so this waits until training has arrived."""
+
+CERTIFICATION_MISSING: Final = """
+SELECT s.vpd, count(DISTINCT m ->> 'certification') AS number
+FROM competency.mapping_state s JOIN competency.listings l USING (vpd)
+LEFT JOIN competency.mapping_versions v ON (v.vpd, v.version) = (s.vpd, s.version),
+    jsonb_array_elements(COALESCE(v.content, s.configured) -> 'mappings') m
+WHERE s.vpd = ANY(CAST(:vpds AS text[]))
+    AND COALESCE(m ->> 'until' >= to_char(CAST(:day AS date), 'YYYY-MM-DD'), true)
+    AND NOT l.certifications @> jsonb_build_array(jsonb_build_object('idnumber', m -> 'certification'))
+    AND (m ->> 'direction' IS DISTINCT FROM 'to-esr' OR l.certifications @? '$[*] ? (@.renewal != "")')
+GROUP BY s.vpd
+"""
+"""What ``mappings check`` reports as ME06."""
+
+MISSING_IN_ESR: Final = """
+SELECT t.vpd, count(*) AS number
+FROM unnest(CAST(:vpds AS text[])) AS t(vpd) CROSS JOIN LATERAL (
+    SELECT max(c.file_no) AS file_no FROM competency.comparisons c WHERE c.vpd = t.vpd AND c.compared_at IS NOT NULL
+) newest JOIN competency.differences d ON (d.vpd, d.file_no) = (t.vpd, newest.file_no)
+WHERE d.difference = 'missing' GROUP BY t.vpd
+"""
+
+MISSING_IN_LMS: Final = f"""
+SELECT u.vpd, count(*) AS number
+FROM competency.uploads u CROSS JOIN LATERAL (
+    SELECT FROM competency.decisions d WHERE (d.vpd, d.person_id, d.source, d.key) = (u.vpd, u.person_id, 'esr', u.key)
+        AND d.decision -> 'warnings' @> to_jsonb(CAST(:not_shown AS text)) LIMIT 1
+) warned WHERE u.vpd = ANY(CAST(:vpds AS text[])) AND u.times >= {MAX_WRITE_ATTEMPTS} GROUP BY u.vpd
+"""

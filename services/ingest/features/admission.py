@@ -1,0 +1,88 @@
+"""Checks each file, and applies, holds or quarantines it."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from services.ingest import backlogs, issue_store
+from services.ingest.checking import roster
+from services.ingest.features.resources import (
+    build_archive,
+    build_policies,
+    build_reingester,
+    build_slots,
+    build_sources,
+    list_readable_trusts,
+)
+from services.ingest.features.to_esr import build_requester
+from services.ingest.schema import MENTIONS, ROSTER
+from shared.common.json_types import Json
+from shared.contracts.attention.issues import IssueKind
+from shared.platform.features.declaration import Feature, IssueQuery, StatusPart, StatusRequest
+from shared.platform.service.component import BackgroundTask, Context, Parts
+from shared.platform.subject_access import KEPT_INDEFINITELY, PersonalDataTable, by_person
+
+if TYPE_CHECKING:
+    from fastapi import APIRouter
+
+
+def _build_parts(context: Context) -> Parts:
+    from services.ingest import metrics, store
+    from services.ingest.checking.admission import AdmissionController, build_post_policy
+    from services.ingest.posts.admission import PostAdmission
+
+    sources = context.share(build_sources)
+    archive = context.share(build_archive)
+    post_policies = {trust.vpd: build_post_policy(trust) for trust in list_readable_trusts(context)}
+    admission = AdmissionController(
+        context.work,
+        sources,
+        context.share(build_policies),
+        archive.path,
+        context.share(build_requester).on_window_gap,
+        bundles=not context.every_record,
+        slots=context.share(build_slots),
+        posts=PostAdmission(sources, post_policies, archive.path),
+    )
+    admit = context.share(build_reingester).precede(admission.run)
+    return Parts(
+        jobs=(BackgroundTask("judge", admit, prompt=True, when=store.HAS_UNDECIDED),), metrics=(metrics.read_metrics,)
+    )
+
+
+async def _list_files(request: StatusRequest) -> Json:
+    from services.ingest import store
+
+    return {"files": await store.list_all(request.connection, request.vpd)}
+
+
+async def _list_absent(request: StatusRequest) -> Json:
+    return {"absent": await roster.list_absent(request.connection, request.vpd)}
+
+
+def _add_routes(router: APIRouter, context: Context) -> None:
+    from services.ingest.api import make_router
+
+    archive = context.share(build_archive)
+    router.routes += make_router(context.reader, context.work, context.share(build_requester), archive.path).routes
+
+
+FEATURE: Final = Feature(
+    build_parts=_build_parts,
+    issues=(
+        IssueQuery(IssueKind.FILE_HELD, issue_store.FILE_HELD),
+        IssueQuery(IssueKind.FILE_QUARANTINED, issue_store.FILE_QUARANTINED, issue_store.collect_unrelated_kinds),
+    ),
+    backlogs=(backlogs.NOT_STARTED,),
+    status=(StatusPart(_list_files), StatusPart(_list_absent, roster.HAS_ABSENT, {"absent": []})),
+    add_routes=_add_routes,
+    personal_data=(
+        PersonalDataTable(ROSTER, "the last ESR file that included the person", KEPT_INDEFINITELY, by_person(ROSTER)),
+        PersonalDataTable(
+            MENTIONS,
+            "files that include the person and have not been accepted yet",
+            "until the files are accepted",
+            by_person(MENTIONS),
+        ),
+    ),
+)

@@ -1,0 +1,107 @@
+"""People's accounts and jobs in the LMS, and their matching to accounts that were already there."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from sqlalchemy import ColumnElement, Text, func, select, text
+
+from services.outbound.store import schema
+from services.outbound.store.reports import issue_store, report_store
+from shared.common.json_types import Json
+from shared.contracts.attention.issues import IssueKind
+from shared.db.conditions import one_of
+from shared.platform.features.declaration import Feature, IssueQuery, StatusPart, StatusRequest
+from shared.platform.service.component import Context
+from shared.platform.subject_access import (
+    KEPT_INDEFINITELY,
+    KEPT_WHILE_CURRENT,
+    DataSubject,
+    PersonalDataTable,
+    by_person,
+)
+
+if TYPE_CHECKING:
+    from fastapi import APIRouter
+
+
+def _is_import_state(who: DataSubject) -> ColumnElement[bool]:
+    """A linked account's entries are under its own idnumber, which a ``user-key`` entry maps to the bridge's."""
+    memory = schema.SITE_MEMORY.alias()
+    own_idnumbers = select(func.substr(memory.c.key, len("user-key/") + 1)).where(
+        memory.c.vpd == who.vpd,
+        memory.c.key.startswith("user-key/"),
+        memory.c.said.op("#>>", return_type=Text)(text("'{}'")).in_(who.idnumbers),
+    )
+    idnumber = func.substr(schema.SITE_MEMORY.c.key, func.strpos(schema.SITE_MEMORY.c.key, "/") + 1)
+    return schema.SITE_MEMORY.c.key.startswith("user") & (idnumber.in_(who.idnumbers) | idnumber.in_(own_idnumbers))
+
+
+async def _count_warnings(request: StatusRequest) -> Json:
+    return {"account_warnings": await report_store.count_account_warnings(request.connection, request.vpd)}
+
+
+def _add_routes(router: APIRouter, context: Context) -> None:
+    from services.outbound.api.accounts import make_people_router
+    from services.outbound.api.matches import make_match_router, make_merger_router
+
+    router.routes += make_match_router(context.work, context.reader, context.config).routes
+    router.routes += make_people_router(context.work, context.reader, context.config).routes
+    router.routes += make_merger_router(context.work, context.reader, context.config).routes
+
+
+FEATURE: Final = Feature(
+    issues=(
+        IssueQuery(IssueKind.ACCOUNTS_REFUSED, issue_store.ACCOUNTS_REFUSED),
+        IssueQuery(IssueKind.JOBS_REFUSED, issue_store.JOBS_REFUSED),
+        IssueQuery(IssueKind.VALUES_NOT_CLEARED, issue_store.VALUES_NOT_CLEARED),
+        IssueQuery(IssueKind.CANNOT_SIGN_IN, issue_store.WITHOUT_ADDRESS),
+        IssueQuery(IssueKind.MATCHES, issue_store.MATCHES),
+        IssueQuery(IssueKind.LINKS_REFUSED, issue_store.LINKS_REFUSED),
+    ),
+    status=(StatusPart(_count_warnings, report_store.HAS_ACCOUNT_WARNINGS, {"account_warnings": {}}),),
+    add_routes=_add_routes,
+    personal_data=(
+        PersonalDataTable(
+            schema.ACCOUNTS,
+            "the person's LMS account, as it should be and as it currently is",
+            KEPT_WHILE_CURRENT,
+            by_person(schema.ACCOUNTS),
+        ),
+        PersonalDataTable(
+            schema.EARLIER_VALUES,
+            "LMS values that the bridge overwrote",
+            KEPT_INDEFINITELY,
+            by_person(schema.EARLIER_VALUES),
+            ("value",),
+        ),
+        # The candidates are other LMS accounts, which may belong to other people.
+        PersonalDataTable(
+            schema.MATCHES,
+            "how the person's account was matched",
+            KEPT_INDEFINITELY,
+            by_person(schema.MATCHES),
+            ("candidates", "evidence", "excluded"),
+        ),
+        PersonalDataTable(
+            schema.UNMATCHED_ACCOUNTS,
+            "LMS accounts that may have been the person's",
+            KEPT_WHILE_CURRENT,
+            by_person(schema.UNMATCHED_ACCOUNTS),
+            ("account",),
+        ),
+        PersonalDataTable(
+            schema.DECISIONS,
+            "decisions about the account, made by rules and operators",
+            KEPT_INDEFINITELY,
+            lambda who: one_of(schema.DECISIONS.c.subject, who.person_ids),
+            ("details",),
+        ),
+        PersonalDataTable(
+            schema.SITE_MEMORY,
+            "when the person's row for Totara's HR Import last changed, and a digest of it",
+            KEPT_WHILE_CURRENT,
+            _is_import_state,
+        ),
+    ),
+)

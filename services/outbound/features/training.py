@@ -1,0 +1,54 @@
+"""ESR's training on its way into the LMS."""
+
+from collections.abc import Sequence
+from datetime import datetime
+from functools import partial
+from typing import Final
+
+from services.outbound.store import schema
+from services.outbound.store.reports import issue_store
+from shared.config import TrustConfig
+from shared.contracts.attention.issues import IssueKind
+from shared.platform.features.declaration import Feature, IssueQuery
+from shared.platform.service.component import BackgroundTask, Context, Parts, Phase
+from shared.platform.subject_access import KEPT_WHILE_CURRENT, PersonalDataTable, by_person
+
+
+def _build_parts(context: Context) -> Parts:
+    from services.outbound.sync.history_reread import HistoryRereader
+
+    if not context.embedded:
+        return Parts()
+    rereader = HistoryRereader(context.work, partial(_make_feeds_due, context))
+    task = BackgroundTask("reread-feeds", rereader.run, phase=Phase.REREAD, gives_way=True, when=rereader.get_condition)
+    return Parts(jobs=(task,))
+
+
+def _make_feeds_due(context: Context) -> None:
+    for component in context.components.values():
+        for reset in component.feed_resets:
+            reset()
+
+
+def _list_assigning_unset(trusts: Sequence[TrustConfig], now: datetime) -> dict[str, object]:
+    return {"assigning_unset": [trust.vpd for trust in trusts if trust.lms.is_assigning_unset]}
+
+
+FEATURE: Final = Feature(
+    build_parts=_build_parts,
+    issues=(
+        IssueQuery(IssueKind.LEARNING_REFUSED, issue_store.LEARNING_REFUSED),
+        IssueQuery(IssueKind.TRAINING_ASSIGNS, issue_store.TRAINING_ASSIGNS, _list_assigning_unset),
+    ),
+    personal_data=(
+        PersonalDataTable(
+            schema.DELIVERIES, "training sent to the LMS", KEPT_WHILE_CURRENT, by_person(schema.DELIVERIES)
+        ),
+        PersonalDataTable(
+            schema.TRAINING_HISTORY,
+            "training completed in the LMS",
+            KEPT_WHILE_CURRENT,
+            by_person(schema.TRAINING_HISTORY),
+        ),
+    ),
+)
