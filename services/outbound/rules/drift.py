@@ -82,7 +82,10 @@ def decide_drift(
         changes += _compare_account(trust, decision, row.seen, current)
         changes += filter(None, (find_idnumber_edit(trust, row, current), _find_open_leaver(trust, row, current, day)))
         if not current.suspended and "jobs" not in list_owned_by_lms(trust, row):
-            changes += _compare_jobs(trust, row, records.jobs, observed.jobs)
+            jobs = records.jobs
+            if is_leaver and decision.steps:
+                jobs = _leave_open(jobs, observed.jobs or ())
+            changes += _compare_jobs(trust, row, jobs, observed.jobs)
     return changes + _compare_training(training, row.seen, observed, is_leaver=is_leaver)
 
 
@@ -188,6 +191,16 @@ def _list_edits(trust: TrustConfig, row: AccountRow, last: Account, current: Can
         empty = "0" if item.kind == "checkbox" else ""
         values.append(EditedValue(item.name, current.fields.get(item.name) or empty, item.value or empty))
     return tuple(value for value in values if _differs(value.written, value.in_lms))
+
+
+def _leave_open(written: Mapping[str, JobAssignment], observed: Sequence[ExistingJob]) -> Mapping[str, JobAssignment]:
+    """Return the jobs without the end dates that the LMS lacks, so that no repair ends one while a suspension waits."""
+    jobs = dict(written)
+    for item in observed:
+        key = item.job.idnumber
+        if key in jobs and not item.job.end:
+            jobs[key] = replace(jobs[key], end="")
+    return jobs
 
 
 def _compare_jobs(

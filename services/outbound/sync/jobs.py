@@ -206,7 +206,7 @@ async def decide_after_reading(
     driver: object = context.site.jobs
     may_be_stale = isinstance(driver, SupportsDeferredResults)  # an import may not have run yet
     adoptable: dict[tuple[str, str], ExistingJob] = {}
-    teams = await _count_written_teams(context, chain.from_iterable(changes.values())) if listed else {}
+    teams = await _count_written_teams(context, sought.values(), desired) if listed else {}
     for account, jobs in (listed or {}).items():
         person_id = sought[account].person_id
         row = find_targets(trust, sought[account], desired[person_id], jobs, today.isoformat())
@@ -218,8 +218,13 @@ async def decide_after_reading(
     return JobDecision(desired, list(chain.from_iterable(changes.values())), adoptable)
 
 
-async def _count_written_teams(context: SyncContext, changes: Iterable[JobChange]) -> Mapping[str, int]:
-    removed = [change.key for change in changes if change.operation == "remove_job_assignment"]
+async def _count_written_teams(
+    context: SyncContext, rows: Iterable[JobsRow], desired: DesiredJobs
+) -> Mapping[str, int]:
+    """Count the bridge's own teams of the jobs that are to go, including those whose removal is on hold."""
+    removed = []
+    for row in rows:
+        removed += [key for key in row.jobs if key not in desired[row.person_id]]
     if not removed:
         return {}
     async with context.work.reading() as connection:

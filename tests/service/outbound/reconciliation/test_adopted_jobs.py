@@ -4,6 +4,7 @@ import pytest
 from sqlalchemy import text
 
 from shared import events
+from shared.contracts.lms import approvals
 from tests.acceptance.site_interface import SiteJob
 from tests.service.outbound.bench import FEED, VPD
 from tests.service.outbound.decisions import decide
@@ -37,3 +38,13 @@ async def test_another_organisation_waits_for_a_decision(start, verdict, require
     await outbound.next_night()
     site.run_cron()
     assert (site.required_of(IDNUMBER), await outbound.issues()) == (required, set())
+
+
+async def test_bridges_own_team_is_no_local_value_while_its_managers_move_waits(start):
+    outbound = await start(accounts={"jobs": True}, surges={"max_updates_always": 1})
+    managers = ("9000002", "9000003")
+    await outbound.receive(*(outbound.person(person, jobs=(events.Job(f"1{person}"),)) for person in managers))
+    await outbound.receive(outbound.person(jobs=(events.Job("41", manager_person_id=managers[0]),)))
+    await outbound.receive(*(outbound.person(person, jobs=(events.Job(f"2{person}"),)) for person in managers))
+    hold = await outbound.client.call(approvals.GET_HOLD.at(VPD, "job-updates"))
+    assert [change.subject for change in hold.changes] == ["job replaced"] * 2

@@ -2,6 +2,7 @@
 
 import pytest
 
+from shared import events
 from shared.contracts.lms import reconciliation as contract
 from shared.errors import DecisionError
 from tests.service.outbound.decisions import decide
@@ -75,3 +76,12 @@ async def test_typed_idnumber_stays_in_an_account_that_had_no_link(start, settin
     assert (await outbound.reconcile()).repaired == repairs
     await outbound.receive(outbound.person(first_name="Ivy"))
     assert outbound.site.account("typed").first_name == "Ivy"
+
+
+async def test_no_repair_ends_a_job_while_the_suspension_waits(start):
+    outbound = await start(accounts={"jobs": True, "max_suspensions_always": 1})
+    await outbound.receive(*(outbound.person(person, jobs=(events.Job(person, end="2026-01-01"),)) for person in STAFF))
+    outbound.site.edit_job(ACCOUNTS[0], ACCOUNTS[0], end=None)  # as a rehire's write does if its reply is lost
+    await outbound.receive(*(outbound.person(person, "leaver", termination_date="2026-02-01") for person in STAFF))
+    assert (await outbound.reconcile()).repaired == 0
+    assert await outbound.issues() == {("suspensions", 3, "")}
