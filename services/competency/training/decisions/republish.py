@@ -78,10 +78,17 @@ def _is_ended_mirror(decision: Decision) -> bool:
 def _republish(
     uow: UnitOfWork, key: tuple[str, str], decision: Decision, revision: int, withdraws: bool, *, is_approved: bool
 ) -> None:
-    from_esr, cause = decision.source == "esr", _cause_of(decision)
+    cause = _cause_of(decision)
     if decision.verdict == "removed":
-        previous_verdict: Verdict = ("mirror" if _is_ended_mirror(decision) else "evidence") if from_esr else "to_esr"
-        removed = msgspec.structs.replace(decision, verdict=previous_verdict)
+        removed = msgspec.structs.replace(decision, verdict=_infer_last_verdict(decision))
         publish_decision(uow, key, None, removed, revision, cause, withdraws, is_approved=is_approved)
     elif decision.verdict != "unmapped":  # only reported to operators
         publish_decision(uow, key, decision, None, revision, cause, withdraws, is_approved=is_approved)
+
+
+def _infer_last_verdict(removed: Decision) -> Verdict:
+    if removed.source != "esr":
+        return "to_esr"
+    if _is_ended_mirror(removed):
+        return "mirror"
+    return "evidence"

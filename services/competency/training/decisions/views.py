@@ -1,11 +1,13 @@
 """Read-only views for administrators: definitions to map, a person's decisions, and date warnings."""
 
+from operator import attrgetter
 from typing import Any
 
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.training.decisions.store import count_warnings, load_warnings, load_with_answers
 from services.competency.training.store import people as store
+from services.competency.training.translation.catalogue import Definition
 from shared.contracts.training.competency import TrainingDecision
 from shared.contracts.training.mappings import CompetenceDefinition, RenewalWarning, RenewalWarnings
 
@@ -13,27 +15,34 @@ from shared.contracts.training.mappings import CompetenceDefinition, RenewalWarn
 async def list_definitions(connection: AsyncConnection, vpd: str) -> list[CompetenceDefinition]:
     """Return ESR's definitions by name, with the CSTF details parsed from each name."""
     by_id = await store.load_definitions(connection, vpd)
-    return [
-        CompetenceDefinition(
-            competence_id=item.competence_id,
-            competence=item.competence_name,
-            **{"from": item.date_from},
-            until=item.date_to,
-            subject=item.skill.subject if item.skill else None,
-            level=item.skill.level if item.skill else None,
-            topic=item.skill.topic if item.skill else None,
-            period=item.skill.period if item.skill else None,
-        )
-        for item in sorted(by_id.values(), key=lambda item: (item.competence_name, item.competence_id))
-    ]
+    definitions = sorted(by_id.values(), key=attrgetter("competence_name", "competence_id"))
+    return [_describe_definition(definition) for definition in definitions]
+
+
+def _describe_definition(definition: Definition) -> CompetenceDefinition:
+    fields = {
+        "competence_id": definition.competence_id,
+        "competence": definition.competence_name,
+        "from": definition.date_from,
+        "until": definition.date_to,
+    }
+    skill = definition.skill
+    if skill:
+        fields |= {"subject": skill.subject, "level": skill.level, "topic": skill.topic, "period": skill.period}
+    else:
+        fields |= dict.fromkeys(("subject", "level", "topic", "period"))
+    return CompetenceDefinition.model_validate(fields)
 
 
 async def list_decisions(connection: AsyncConnection, vpd: str, person_id: str) -> list[TrainingDecision]:
     """Return the decisions on a person's training with their reasons, newest first."""
-    rows = await load_with_answers(connection, vpd, person_id)
-    return [
-        TrainingDecision(**_summarise(row.decision), **({"esr_said": row.answer} if row.answer else {})) for row in rows
-    ]
+    decisions = []
+    for row in await load_with_answers(connection, vpd, person_id):
+        fields = _summarise(row.decision)
+        if row.answer:
+            fields["esr_said"] = row.answer
+        decisions.append(TrainingDecision(**fields))
+    return decisions
 
 
 async def list_warnings(connection: AsyncConnection, vpd: str, limit: int) -> RenewalWarnings:

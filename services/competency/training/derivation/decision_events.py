@@ -40,10 +40,13 @@ def publish_decision(
     whether a recall or its undo caused the change.
     """
     subject = decision or previous
+    identity = subject.identity if subject else ()
+    _, person_id = key
     for event in _build_events(key, decision, previous, revision, cause, withdraws):
-        needs_mark = is_approved and isinstance(event, _EVENTS_WITH_LIMITS)
-        marked = replace(event, approved=True) if needs_mark else event
-        uow.emit(marked, key[1], *(subject.identity if subject else ()), revision)
+        if is_approved and isinstance(event, _EVENTS_WITH_LIMITS):
+            uow.emit(replace(event, approved=True), person_id, *identity, revision)
+        else:
+            uow.emit(event, person_id, *identity, revision)
 
 
 def publish_ended_mirror(uow: UnitOfWork, key: PersonKey, mirror: Decision, revision: int, cause: Cause) -> None:

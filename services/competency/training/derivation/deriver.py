@@ -121,51 +121,43 @@ class DecisionDeriver:
         facts = await self._facts.load_live(uow.connection, states)
         before = await store.load_decisions(uow.connection, states)
         changes, day = _Changes(), self._clock.today()
-        for key, known in states.items():
-            stored, person_facts = before.get(key, {}), facts.get(key, ())
-            if not stored and not person_facts:  # no training facts now or in the past
+        for key, state in states.items():
+            vpd, _ = key
+            person = _Person(vpd, state, facts.get(key, ()), before.get(key, {}), catalogues[vpd])
+            if not person.stored and not person.facts:  # no training facts now or in the past
                 continue
-            await asyncio.sleep(
-                0
-            )  # long histories take seconds in all, during which calls to the broker would time out
-            earlier = all_decisions(stored)
-            confirmed = {entry.decision.key: entry.confirmed_day for entry in stored.values() if entry.answer}
-            decided = decide(
-                known,
-                person_facts,
-                catalogues[key[0]],
-                earlier,
-                day,
-                list_refusals(stored),
-                confirmed,
-                ends_short_records=key[0] in self._ending_short_records,
-            )
-            keep_arrivals(decided, earlier)
-            changes.holdings[key] = compute_holdings(catalogues[key[0]], decided, known.recalls)
-            withdraws = mappings[key[0]].on_removal == "withdraw"
-            cause = _latest_cause(affected[key], person_facts)
-            _apply_decisions(_Publisher(uow, key, cause, withdraws, known.recalls, changes), decided, stored)
-            history = self.summarise(key[0], decided.values(), chain(earlier.values(), decided.values()))
-            if history != self.summarise(key[0], active_decisions(stored).values(), earlier.values()):
-                changes.histories[key] = (history, cause)
-            if known.links.links or known.shared_with:
-                completions = read_lms_records(
-                    respell_certifications(person_facts, catalogues[key[0]], decided), day
-                ).live
-                source = TrainingSource(
-                    "-".join(key), list(decided.values()), completions, catalogues[key[0]], known.recalls
-                )
-                await export_training(uow, self._config, key, known, source)
-        await store.save_decisions(uow.connection, changes.changed)
-        await store.mark_removed(uow.connection, changes.removed)
-        await store.mark_approved(uow.connection, changes.approved)
-        await store.mark_recalls_derived(uow.connection, [key for key in states if states[key].recalls.list_due()])
-        await store.schedule_reviews(uow.connection, changes.reviews)
-        for key, revision in (await store.advance_history_revisions(uow.connection, changes.histories)).items():
-            history, cause = changes.histories[key]
-            publish_history(uow, key, history, revision, cause)
-        await store.replace_holdings(uow.connection, changes.holdings)
+            # Long histories take seconds in all, during which calls to the broker would time out.
+            await asyncio.sleep(0)
+            withdraws = mappings[vpd].on_removal == "withdraw"
+            cause = _latest_cause(affected[key], person.facts)
+            decided = self._derive_person(person, _Publisher(uow, key, cause, withdraws, state.recalls, changes), day)
+            if state.links.links or state.shared_with:
+                await export_training(uow, self._config, key, state, _describe_source(key, person, decided, day))
+        await _save_changes(uow, changes, states)
         return changes.unmapped
+
+    def _derive_person(self, person: "_Person", publisher: "_Publisher", day: date) -> dict[tuple[str, str], Decision]:
+        """Decide on one person's facts, publish what changed, and note what has to be stored."""
+        stored, changes = person.stored, publisher.changes
+        earlier = all_decisions(stored)
+        confirmed = {entry.decision.key: entry.confirmed_day for entry in stored.values() if entry.answer}
+        decided = decide(
+            person.state,
+            person.facts,
+            person.catalogue,
+            earlier,
+            day,
+            list_refusals(stored),
+            confirmed,
+            ends_short_records=person.vpd in self._ending_short_records,
+        )
+        keep_arrivals(decided, earlier)
+        changes.holdings[publisher.key] = compute_holdings(person.catalogue, decided, person.state.recalls)
+        _apply_decisions(publisher, decided, stored)
+        history = self.summarise(person.vpd, decided.values(), chain(earlier.values(), decided.values()))
+        if history != self.summarise(person.vpd, active_decisions(stored).values(), earlier.values()):
+            changes.histories[publisher.key] = (history, publisher.cause)
+        return decided
 
 
 @dataclass(slots=True)
@@ -201,6 +193,39 @@ class _Publisher:
             is_approved = True
             self.changes.approved.append((self.key, subject))
         publish_decision(self.uow, self.key, decision, before, revision, cause, self.withdraws, is_approved=is_approved)
+
+
+@dataclass(slots=True)
+class _Person:
+    """What one person's decisions are derived from."""
+
+    vpd: str
+    state: PersonState
+    facts: Sequence[Fact]
+    stored: Dictionary[tuple[str, str], StoredDecision]
+    catalogue: Catalogue
+
+
+def _describe_source(
+    key: PersonKey, person: _Person, decided: Dictionary[tuple[str, str], Decision], day: date
+) -> TrainingSource:
+    facts = respell_certifications(person.facts, person.catalogue, decided)
+    completions = read_lms_records(facts, day).live
+    return TrainingSource("-".join(key), list(decided.values()), completions, person.catalogue, person.state.recalls)
+
+
+async def _save_changes(uow: UnitOfWork, changes: _Changes, states: Dictionary[PersonKey, PersonState]) -> None:
+    """Store a batch's changes, and publish the changed histories under their new revisions."""
+    await store.save_decisions(uow.connection, changes.changed)
+    await store.mark_removed(uow.connection, changes.removed)
+    await store.mark_approved(uow.connection, changes.approved)
+    await store.mark_recalls_derived(uow.connection, [key for key in states if states[key].recalls.list_due()])
+    await store.schedule_reviews(uow.connection, changes.reviews)
+    revisions = await store.advance_history_revisions(uow.connection, changes.histories)
+    for key, revision in revisions.items():
+        history, cause = changes.histories[key]
+        publish_history(uow, key, history, revision, cause)
+    await store.replace_holdings(uow.connection, changes.holdings)
 
 
 def all_decisions(stored: Dictionary[tuple[str, str], StoredDecision]) -> dict[tuple[str, str], Decision]:
@@ -247,7 +272,8 @@ def _apply_decisions(
             changes.removed.append((key, decision))
             publisher.publish(None, decision, revision, _withdrawal_cause(decision, decided) or cause)
             _supersede_parked_line(uow, key[0], decision)
-    if (review_on := _next_review(decided.values())) != _next_review(active.values()):
+    review_on = _next_review(decided.values())
+    if review_on != _next_review(active.values()):
         changes.reviews[key] = review_on
 
 

@@ -50,12 +50,8 @@ def parse_fact(record: Record, today: date | None = None) -> Fact:
         if row.completion is not None and row.status != "removed" and row.replaces is None:
             _check_dates(row.completion, today)
         key = f"{row.user_idnumber}|{row.certification_idnumber}"
-        completed = row.completed_at.isoformat() if row.completed_at else ""
-        # A history row can repeat the current completion while its renewal window is open, and must not overwrite it.
-        effective = f"{row.status} {completed}" if row.status in ("history", "removed") else completed
-        if row.relisted and row.status != "removed":  # must not hide when the completion was last reported before
-            effective = f"relisted {effective}"
-        return Fact(vpd, record.entity, key, effective, person_id, record.version, data)
+
+        return Fact(vpd, record.entity, key, _name_slice(row), person_id, record.version, data)
     raise RecordError(MessageCode.R903, f"the competency service does not handle {record.entity} records")
 
 
@@ -112,3 +108,14 @@ def _parse_person_id(vpd: str, user_idnumber: str) -> str:
     if trust != vpd or not person_id:
         raise RecordError(LmsCode.L102, "user_idnumber must be '<trust>-<person ID>' for this trust")
     return person_id
+
+
+def _name_slice(row: ReportRow) -> str:
+    """Return what tells a report row from the others of its person and certification."""
+    name = row.completed_at.isoformat() if row.completed_at else ""
+    # A history row can repeat the current completion while its renewal window is open, and must not overwrite it.
+    if row.status in ("history", "removed"):
+        name = f"{row.status} {name}"
+    if row.relisted and row.status != "removed":  # must not hide when the completion was last reported before
+        name = f"relisted {name}"
+    return name

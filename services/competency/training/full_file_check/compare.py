@@ -54,8 +54,12 @@ class Difference:
 
 def identify_competence(element: Element, catalogue: Catalogue) -> Element:
     """Return an element with its competence's ID, if ESR gave only the name."""
-    definition = None if element.competence_id else catalogue.find("", element.competency_name, element.date_from)
-    return msgspec.structs.replace(element, competence_id=definition.competence_id) if definition else element
+    if element.competence_id:
+        return element
+    definition = catalogue.find("", element.competency_name, element.date_from)
+    if definition is None:
+        return element
+    return msgspec.structs.replace(element, competence_id=definition.competence_id)
 
 
 def compare(confirmed: Sequence[ConfirmedCompletion], shown: Iterable[ElementInFile], file_no: int) -> list[Difference]:

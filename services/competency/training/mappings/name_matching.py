@@ -12,7 +12,7 @@ from typing import Final
 from services.competency.training.renewal.periods import Period, PeriodUnit
 from services.competency.training.translation.catalogue import Definition
 from shared.errors import ConfigurationError
-from shared.formats.cstf import SUBJECT_TITLES, parse_core_skill, parse_levels, shorten_competence_name
+from shared.formats.cstf import SUBJECT_TITLES, CoreSkill, parse_core_skill, parse_levels, shorten_competence_name
 
 _SUBJECT_ALIASES: Final[Mapping[str, tuple[str, ...]]] = {
     "conflict_resolution": ("conflict",),
@@ -100,9 +100,11 @@ class CertificationMatcher:
         """Return the best-matching certification for a competence, with the reason for the match."""
         if definition.skill is None:
             return self._match_by_name(definition)
-        ranked = [
-            (rank, candidate) for candidate in self._parsed if (rank := self._rank(definition, candidate)) is not None
-        ]
+        ranked = []
+        for candidate in self._parsed:
+            rank = self._rank(definition.skill, candidate)
+            if rank is not None:
+                ranked.append((rank, candidate))
         if not ranked:
             return CertificationMatch()
         ranked.sort(key=lambda pair: (pair[0], pair[1].offer.idnumber), reverse=True)
@@ -113,28 +115,28 @@ class CertificationMatcher:
             return CertificationMatch(
                 "", sure=False, reason=f"{len(tied)} certifications match. Choose one", others=tuple(tied)
             )
-        sure, reason = self._explain(definition, best, first)
+        sure, reason = self._explain(definition.skill, best, first)
         return CertificationMatch(first.offer.idnumber, sure=sure, reason=reason, others=others)
 
-    def _rank(self, definition: Definition, candidate: _ParsedOption) -> _Rank | None:
-        skill = definition.skill
-        if skill is None or skill.subject not in candidate.subjects:
+    def _rank(self, skill: CoreSkill, candidate: _ParsedOption) -> _Rank | None:
+        if skill.subject not in candidate.subjects:
             return None
-        expected, level = parse_levels(skill.level), 0
-        if candidate.levels is not None and expected is not None:
-            inside = expected[0] <= candidate.levels[0] and candidate.levels[1] <= expected[1]
-            around = candidate.levels[0] <= expected[0] and expected[1] <= candidate.levels[1]
-            if not inside and not around:
-                return None
-            level = 2 if candidate.levels == expected else 1
-        elif len(self.levels_of(skill.subject)) == 1:
-            level = 1
-        topic = self._topic_score(definition, candidate)
-        if topic < 0:
+        level = self._level_score(skill, candidate)
+        topic = self._topic_score(skill, candidate)
+        if level is None or topic < 0:
             return None
-        months = _period_months(skill.period)
-        known = months is not None and candidate.months is not None
-        return _Rank(level, topic, (2 if months == candidate.months else 0) if known else 1, -len(candidate.subjects))
+        return _Rank(level, topic, _period_score(skill, candidate), -len(candidate.subjects))
+
+    def _level_score(self, skill: CoreSkill, candidate: _ParsedOption) -> int | None:
+        """Return ``_Rank.level``, or None if neither range of levels contains the other."""
+        expected, offered = parse_levels(skill.level), candidate.levels
+        if offered is None or expected is None:
+            return int(len(self.levels_of(skill.subject)) == 1)
+        if offered == expected:
+            return 2
+        inside = expected[0] <= offered[0] and offered[1] <= expected[1]
+        around = offered[0] <= expected[0] and expected[1] <= offered[1]
+        return 1 if inside or around else None
 
     def levels_of(self, subject: str) -> set[str]:
         """Return the levels defined for a subject."""
@@ -144,44 +146,32 @@ class CertificationMatcher:
             if definition.skill and definition.skill.subject == subject
         }
 
-    def _topic_score(self, definition: Definition, candidate: _ParsedOption) -> int:
+    def _topic_score(self, skill: CoreSkill, candidate: _ParsedOption) -> int:
         """Score the words that indicate this topic (``Adult``) against others at the same level (``Paediatric``)."""
-        skill = definition.skill
-        if skill is None:
-            return 0
-        level = [other.skill for other in self.definitions if other.skill and other.skill.kind[:2] == skill.kind[:2]]
         own_words = _words(skill.topic)
-        other_words = frozenset[str]().union(*(_words(other.topic) for other in level if other.kind != skill.kind))
-        return _count_matches(own_words - other_words, candidate.words) - _count_matches(
-            other_words - own_words, candidate.words
-        )
+        other_words = _words(" ".join(self._list_other_topics(skill)))
+        in_favour = _count_matches(own_words - other_words, candidate.words)
+        against = _count_matches(other_words - own_words, candidate.words)
+        return in_favour - against
 
-    def _explain(self, definition: Definition, rank: _Rank, candidate: _ParsedOption) -> tuple[bool, str]:
-        skill = definition.skill
-        levels = len(self.levels_of(skill.subject)) if skill else 0
-        topics = self._has_topics(definition)
+    def _list_other_topics(self, skill: CoreSkill) -> list[str]:
+        """Return the other topics of the same subject and level."""
+        skills = [definition.skill for definition in self.definitions if definition.skill]
+        return [other.topic for other in skills if other.kind[:2] == skill.kind[:2] and other.kind != skill.kind]
+
+    def _explain(self, skill: CoreSkill, rank: _Rank, candidate: _ParsedOption) -> tuple[bool, str]:
         if rank.level == 0:
             return False, "Same subject, but the name does not include a level"
-        if topics and rank.topic == 0:
+        if rank.topic == 0 and self._list_other_topics(skill):
             return False, "Same subject and level, but the name does not include the topic"
-        same = ["subject", *(["level"] if rank.level == 2 and levels > 1 else []), *(["period"] * (rank.period == 2))]
-        reason = f"Same {' and '.join(filter(None, (', '.join(same[:-1]), same[-1])))}"
-        if rank.level == 1 and levels > 1:
+        has_levels = len(self.levels_of(skill.subject)) > 1
+        reason = _describe_likeness(same_level=rank.level == 2 and has_levels, same_period=rank.period == 2)
+        if rank.level == 1 and has_levels:
             reason += "; it covers only some of these levels, or others too"
-        if rank.period == 0 and skill:
-            return (
-                False,
-                (
-                    f"{reason}, but the renewal period is {Period.parse(candidate.offer.period)} in the LMS and "
-                    f"{skill.period} in ESR"
-                ),
-            )
+        if rank.period == 0:
+            in_lms = Period.parse(candidate.offer.period)
+            return False, f"{reason}, but the renewal period is {in_lms} in the LMS and {skill.period} in ESR"
         return True, reason
-
-    def _has_topics(self, definition: Definition) -> bool:
-        skill = definition.skill
-        others = (item.skill for item in self.definitions if item.skill and skill)
-        return any(other.kind[:2] == skill.kind[:2] and other.kind != skill.kind for other in others if skill)
 
     def _match_by_name(self, definition: Definition) -> CertificationMatch:
         """Find the certification whose name has the same words as a non-CSTF competence."""
@@ -240,11 +230,30 @@ def find_trailing_level(name: str) -> tuple[int, int] | None:
     return int(match[2]), int(match[2])
 
 
+def _period_score(skill: CoreSkill, candidate: _ParsedOption) -> int:
+    months = _period_months(skill.period)
+    if months is None or candidate.months is None:
+        return 1
+    return 2 if months == candidate.months else 0
+
+
+def _describe_likeness(*, same_level: bool, same_period: bool) -> str:
+    if same_level and same_period:
+        return "Same subject, level and period"
+    if same_level:
+        return "Same subject and level"
+    if same_period:
+        return "Same subject and period"
+    return "Same subject"
+
+
 def find_subjects(words: frozenset[str]) -> frozenset[str]:
     """Return the CSTF subjects that these words name."""
-    return frozenset(
-        subject for subject, names in _SUBJECT_ALIASES.items() if any(set(name.split()) <= words for name in names)
-    )
+    subjects = set()
+    for subject, aliases in _SUBJECT_ALIASES.items():
+        if any(words.issuperset(alias.split()) for alias in aliases):
+            subjects.add(subject)
+    return frozenset(subjects)
 
 
 def split_words(text: str) -> frozenset[str]:
@@ -258,9 +267,8 @@ def _words(text: str) -> frozenset[str]:
 
 def _count_matches(keywords: Iterable[str], words: frozenset[str]) -> int:
     """Count the keywords present, including abbreviations such as ``paed`` for ``paediatric``."""
-    return sum(
-        any(keyword == word or (len(word) > 3 and keyword.startswith(word)) for word in words) for keyword in keywords
-    )
+    abbreviations = tuple(word for word in words if len(word) > 3)
+    return sum(keyword in words or keyword.startswith(abbreviations) for keyword in keywords)
 
 
 def _period_months(period: str) -> int | None:

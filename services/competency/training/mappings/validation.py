@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import date
 from itertools import combinations
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from services.competency.training.mappings.mismatches import describe_level_mismatch
 from services.competency.training.mappings.name_matching import describe_subject_mismatch
@@ -18,8 +18,13 @@ from shared.config.mappings import MappingCode, MappingRow, MappingSet
 if TYPE_CHECKING:
     from shared.contracts.training import mappings as contract
 
-NumberedRow = tuple[int, MappingRow, Definition | None]
-"""A mapping with its 1-based number and its definition."""
+
+class NumberedRow(NamedTuple):
+    """A mapping with its 1-based number and its definition."""
+
+    number: int
+    row: MappingRow
+    definition: Definition | None
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,11 +68,12 @@ def validate_mappings(catalogue: Catalogue, day: date, active: Sequence[MappingR
         *_check_basis_rules(catalogue.mapping_set),
         *_check_against_lms(rows, catalogue, day),
     ]
-    of_names = (MappingCode.MW10, MappingCode.MW11)
-    return sorted(
-        findings,
-        key=lambda finding: (not finding.is_error, finding.code not in of_names, finding.code, finding.rows),
-    )
+    return sorted(findings, key=_rank_finding)
+
+
+def _rank_finding(finding: MappingFinding) -> tuple[bool, bool, str, tuple[int, ...]]:
+    is_about_names = finding.code in (MappingCode.MW10, MappingCode.MW11)
+    return (not finding.is_error, not is_about_names, finding.code, finding.rows)
 
 
 def find_contradictions(catalogue: Catalogue) -> list[MappingFinding]:
@@ -95,7 +101,7 @@ def find_obstacles(edited: Catalogue, active: MappingSet) -> list[MappingFinding
 
 def _number_rows(catalogue: Catalogue) -> list[NumberedRow]:
     rows = enumerate(catalogue.mapping_set.mappings, start=1)
-    return [(number, row, catalogue.definition_for(row)) for number, row in rows]
+    return [NumberedRow(number, row, catalogue.definition_for(row)) for number, row in rows]
 
 
 def check_names(catalogue: Catalogue, active: Sequence[MappingRow]) -> Iterator[MappingFinding]:
@@ -185,7 +191,7 @@ def _check_duplicate_versions(rows: Iterable[NumberedRow], catalogue: Catalogue)
 def _check_round_trips(rows: list[NumberedRow]) -> Iterator[MappingFinding]:
     by_certification: dict[str, list[NumberedRow]] = defaultdict(list)
     for entry in rows:
-        by_certification[entry[1].certification].append(entry)
+        by_certification[entry.row.certification].append(entry)
     for certification, group in sorted(by_certification.items()):
         incoming = {_subject(row, definition) for _, row, definition in group if row.to_lms}
         outgoing = {_subject(row, definition) for _, row, definition in group if row.to_esr}
@@ -197,15 +203,14 @@ def _check_round_trips(rows: list[NumberedRow]) -> Iterator[MappingFinding]:
 def _check_shared_certifications(rows: Iterable[NumberedRow]) -> Iterator[MappingFinding]:
     by_certification: dict[str, list[NumberedRow]] = defaultdict(list)
     for entry in rows:
-        if entry[1].to_lms:
-            by_certification[entry[1].certification].append(entry)
+        if entry.row.to_lms:
+            by_certification[entry.row.certification].append(entry)
     for certification, group in sorted(by_certification.items()):
-        numbers = {
-            number
-            for (one_number, a, first), (other_number, b, second) in combinations(group, 2)
-            if _subject(a, first) != _subject(b, second) and _spans_overlap(_span(a), _span(b))
-            for number in (one_number, other_number)
-        }
+        numbers: set[int] = set()
+        for one, other in combinations(group, 2):
+            differ = _subject(one.row, one.definition) != _subject(other.row, other.definition)
+            if differ and _spans_overlap(_span(one.row), _span(other.row)):
+                numbers |= {one.number, other.number}
         if numbers:
             message = f"'{certification}' is received from ESR as several subjects, and any one of them certifies"
             yield MappingFinding(MappingCode.MW08, message, tuple(sorted(numbers)))
@@ -276,14 +281,17 @@ def _check_against_lms(rows: Iterable[NumberedRow], catalogue: Catalogue, day: d
             yield MappingFinding(
                 code, f"certification '{name}' does not exist in the LMS", tuple(current[name] or group)
             )
-        elif not catalogue.listed[name].renewal:
-            continue
-        elif (listed := catalogue.listed_renewal(name)) is None:
-            yield MappingFinding(MappingCode.MW07, f"'{name}' has no usable periods in the LMS", tuple(group))
-        elif catalogue.renewal_for(name) != listed:
-            yield MappingFinding(
-                MappingCode.MW06, f"the LMS renewal settings for '{name}' differ from those in 'renewals'", tuple(group)
-            )
+        elif catalogue.listed[name].renewal:
+            yield from _check_renewal(name, tuple(group), catalogue)
+
+
+def _check_renewal(name: str, numbers: tuple[int, ...], catalogue: Catalogue) -> Iterator[MappingFinding]:
+    listed = catalogue.listed_renewal(name)
+    if listed is None:
+        yield MappingFinding(MappingCode.MW07, f"'{name}' has no usable periods in the LMS", numbers)
+    elif catalogue.renewal_for(name) != listed:
+        message = f"the LMS renewal settings for '{name}' differ from those in 'renewals'"
+        yield MappingFinding(MappingCode.MW06, message, numbers)
 
 
 def _key(row: MappingRow, definition: Definition | None) -> str:
@@ -306,8 +314,10 @@ def _reachable(start: str, steps: dict[str, set[tuple[str, str]]]) -> set[str]:
 
 
 def _span(row: MappingRow, definition: Definition | None = None) -> tuple[date, date]:
-    ends = [day for day in (row.until, definition.date_to if definition else None) if day]
-    return (row.starts or date.min, min(ends, default=date.max))
+    last = row.until or date.max
+    if definition and definition.date_to:
+        last = min(last, definition.date_to)
+    return (row.starts or date.min, last)
 
 
 def _spans_overlap(first: tuple[date, date], second: tuple[date, date]) -> bool:

@@ -78,9 +78,11 @@ class ProgressReader:
         sent = self._in_esr.get((entry.person_id, record.key))
         if sent is None or record.source != "lms":
             return None
-        if record.is_mapping:
-            return sent if sent.competence_id == record.competence_id else None
-        return sent if sent.achieved_on == record.day else None
+        if record.is_mapping and sent.competence_id != record.competence_id:
+            return None
+        if not record.is_mapping and sent.achieved_on != record.day:
+            return None
+        return sent
 
     def _look_in_lms(self, entry: RecallEntry) -> Presence:
         # Under a wrong mapping the achievement is genuine, and may rightly be evidence or another certification.

@@ -100,7 +100,9 @@ def subtract_period(timestamp: datetime, period: Period, zone: ZoneInfo = LONDON
 
 def to_utc(timestamp: datetime) -> datetime:
     """Convert a timestamp to UTC, where comparisons are reliable. A naive timestamp is UK time."""
-    return (timestamp if timestamp.tzinfo else timestamp.replace(tzinfo=LONDON)).astimezone(UTC)
+    if timestamp.tzinfo is None:
+        timestamp = timestamp.replace(tzinfo=LONDON)
+    return timestamp.astimezone(UTC)
 
 
 def midnight(day: date, zone: ZoneInfo = LONDON) -> datetime:
@@ -113,6 +115,16 @@ def uk_day(timestamp: datetime) -> date:
     return to_utc(timestamp).astimezone(LONDON).date()
 
 
+def format_optional_day(day: date | None) -> str:
+    """Return a day as decisions store it: in ISO format, or empty if there is none."""
+    return day.isoformat() if day else ""
+
+
+def parse_optional_day(text: str) -> date | None:
+    """Read a day that ``format_optional_day`` wrote."""
+    return date.fromisoformat(text) if text else None
+
+
 def _shift_timestamp(timestamp: datetime, period: Period, sign: int, zone: ZoneInfo) -> datetime:
     local = to_utc(timestamp).astimezone(zone)
     day = _shift_date(local.date(), period, sign, MonthRule.OVERFLOW)
@@ -122,9 +134,15 @@ def _shift_timestamp(timestamp: datetime, period: Period, sign: int, zone: ZoneI
 def _shift_date(day: date, period: Period, sign: int, rule: MonthRule) -> date:
     count = sign * period.count
     try:
-        if period.unit in (PeriodUnit.DAY, PeriodUnit.WEEK):
-            return day + timedelta(days=count * (7 if period.unit is PeriodUnit.WEEK else 1))
-        return _add_months(day, count * (12 if period.unit is PeriodUnit.YEAR else 1), rule)
+        match period.unit:
+            case PeriodUnit.DAY:
+                return day + timedelta(days=count)
+            case PeriodUnit.WEEK:
+                return day + timedelta(weeks=count)
+            case PeriodUnit.MONTH:
+                return _add_months(day, count, rule)
+            case PeriodUnit.YEAR:
+                return _add_months(day, count * 12, rule)
     except (ValueError, OverflowError):
         raise ConfigurationError("The renewal period results in a date outside the supported range.") from None
 

@@ -90,7 +90,9 @@ class TotaraCertificationState:
     @property
     def last_completed(self) -> datetime | None:
         """The most recent completion in the current record or the history."""
-        known = [completed_at for completed_at, _ in self.history] + ([self.completed] if self.completed else [])
+        known = [completed_at for completed_at, _ in self.history]
+        if self.completed:
+            known.append(self.completed)
         return max(known, default=None)
 
 
@@ -130,13 +132,14 @@ def after_upload(record: TotaraCertificationState, renewal: RenewalRules, upload
         row = (dates.completed, dates.expires)
         effect = UploadEffect.HISTORY_REPLACED if row in record.history else UploadEffect.HISTORY_ROW
         return PredictedOutcome(replace(record, history=record.history | {row}), effect, f"history only: {why}")
-    dates = dates_for_upload(renewal, upload.completed, record.baseline if record.is_consistent else None, upload.due)
-    archives = record.state is TotaraStatus.CERTIFIED or not record.is_consistent
-    archived = _current_history_row(record) if archives else frozenset()
-    effect = UploadEffect.ARCHIVED_AND_CERTIFIED if archived else UploadEffect.CERTIFIED
-    return PredictedOutcome(
-        _certified_state(record, dates, record.history | archived), effect, f"{dates.reason}; {why}"
-    )
+    baseline = record.baseline if record.is_consistent else None
+    dates = dates_for_upload(renewal, upload.completed, baseline, upload.due)
+    history, effect = record.history, UploadEffect.CERTIFIED
+    current_row = _current_history_row(record)
+    if current_row and (record.state is TotaraStatus.CERTIFIED or not record.is_consistent):
+        history |= current_row
+        effect = UploadEffect.ARCHIVED_AND_CERTIFIED
+    return PredictedOutcome(_certified_state(record, dates, history), effect, f"{dates.reason}; {why}")
 
 
 def after_learner(record: TotaraCertificationState, renewal: RenewalRules, completed: datetime) -> PredictedOutcome:

@@ -149,14 +149,11 @@ def _base_date(
         return _base_from_fixed_date(renewal, completed, expires or due)
     if expires:
         return _base_from_expiry(renewal, completed, expires)
-    if due and completed <= due:
+    if due is None:
+        return completed, "the completion date, because no date was set"
+    if completed <= due:
         return due, "the due date"
-    return (
-        completed,
-        "the completion date, because it was after the due date"
-        if due
-        else "the completion date, because no date was set",
-    )
+    return completed, "the completion date, because it was after the due date"
 
 
 def _base_from_expiry(renewal: RenewalRules, completed: datetime, expires: datetime) -> tuple[datetime, str]:
@@ -164,9 +161,8 @@ def _base_from_expiry(renewal: RenewalRules, completed: datetime, expires: datet
     if completed > expires:
         return completed, "the completion date, because it was after the expiry"
     if subtract_period(expires, renewal.window) > completed:
-        return subtract_period(
-            expires, renewal.active
-        ), "which keeps the same expiry, because the window was not open yet"
+        previous_base = subtract_period(expires, renewal.active)
+        return previous_base, "which keeps the same expiry, because the window was not open yet"
     return expires, "the previous expiry date, because it was renewed during its window"
 
 

@@ -10,6 +10,7 @@ from typing import Final
 
 import msgspec
 
+from services.competency.training.renewal.periods import parse_optional_day
 from services.competency.training.translation.recall_marks import NO_MARKS, RecallMarks
 from services.competency.training.translation.shared_training import NO_LINKS, PersonLinks
 from shared.config.mappings import Acceptance, TrainingSource
@@ -78,7 +79,8 @@ def determine_origin(achieved: date, basis: AcceptanceBasis) -> LearningOrigin:
         # An applicant cannot start before the day on which the record arrived, whatever was projected.
         start = max(basis.hired_on, basis.written_on, achieved.isoformat())
         return LearningOrigin("brought_before_hire", _whole_months(achieved, date.fromisoformat(start)))
-    if not basis.hired_on or achieved >= (hired := date.fromisoformat(basis.hired_on)):
+    hired = parse_optional_day(basis.hired_on)
+    if hired is None or achieved >= hired:
         return OWN_TRAINING
     source: TrainingSource = "brought_after_hire" if basis.written_on >= basis.hired_on else "brought_before_hire"
     return LearningOrigin(source, _whole_months(achieved, hired))

@@ -1,6 +1,6 @@
 """Parses ESR's competency elements into achievements, with their provenance, acceptance and validity. No I/O."""
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date
 
@@ -19,7 +19,7 @@ from services.competency.training.translation.catalogue import Catalogue, Defini
 from services.competency.training.translation.decision import Decision, Verdict
 from services.competency.training.translation.lineage import Lineage
 from services.competency.training.translation.lms_records import CertificationDay, LmsRecord
-from services.competency.training.translation.provenance import NO_PROVENANCE, Provenance
+from services.competency.training.translation.provenance import NO_PROVENANCE, LmsCopy, Provenance
 from services.competency.training.translation.training_records import Element
 from services.competency.training.translation.validity import EARLY_RENEWAL_DAYS, determine_validity
 from shared.config.mappings import MappingRow
@@ -75,9 +75,8 @@ class PersonContext:
             if self.is_recalled(record, competence_id):
                 continue
             mapped = self.catalogue.competences_for(record.completion.certification_idnumber, day)
-            if any(decision.was_sent and decision.competence_id == competence_id for decision in earlier) or any(
-                definition is not None and definition.competence_id == competence_id for _, definition in mapped
-            ):
+            was_sent = any(decision.was_sent and decision.competence_id == competence_id for decision in earlier)
+            if was_sent or any(found and found.competence_id == competence_id for _, found in mapped):
                 return True
         return False
 
@@ -142,13 +141,16 @@ class Achievement(msgspec.Struct, frozen=True, gc=False):
         day, ends_on = self.day.isoformat(), self.element.date_to
         if ends_on is None or not self.previous:
             return ""
-        written = [
-            max(copy.expires_on or date.max.isoformat(), self.outlasting_expiry)
-            for decision in self.previous.values()
-            for copy in decision.provenance.copies
-            if copy.certification and copy.day == day
-        ]
-        return max(written) if written and ends_on.isoformat() < max(written) else ""
+        latest = ""
+        for copy in self.list_copies():
+            if copy.certification and copy.day == day:
+                latest = max(latest, copy.expires_on or date.max.isoformat(), self.outlasting_expiry)
+        return latest if ends_on.isoformat() < latest else ""
+
+    def list_copies(self) -> Iterator[LmsCopy]:
+        """Yield every copy that its earlier decisions wrote to the LMS."""
+        for decision in self.previous.values():
+            yield from decision.provenance.copies
 
 
 def parse_achievement(fact: Fact, element: Element, context: PersonContext) -> Achievement | Decision:
@@ -183,9 +185,10 @@ def build_achievement(
     is_copy = context.lineage.was_sent_to_esr(definition.competence_id, day.isoformat())
     is_outdated_copy = is_copy and not is_own and (definition.competence_id, day) not in context.shared_days
     origin = OWN_TRAINING if is_own or is_copy else determine_origin(day, basis)
-    expiry = Expiry(element.date_to, f"ESR shows {element.date_to}") if element.date_to else (
-        catalogue.esr_expiry(definition, day)
-    )  # fmt: skip
+    if element.date_to:
+        expiry = Expiry(element.date_to, f"ESR shows {element.date_to}")
+    else:
+        expiry = catalogue.esr_expiry(definition, day)
     rows = catalogue.certifications_for(definition, day)
     if is_copy and context.was_remapped(definition, day):
         # Correcting a wrong mapping must not certify its people through ESR's echo. What was written needs a recall.
@@ -199,7 +202,8 @@ def build_achievement(
     achieved = Achievement(
         fact, element, definition, day, expiry, basis, rows, accepted, previous, is_copy, is_outdated_copy
     )
-    if outlasting := _find_outlasting_expiry(achieved, context):
+    outlasting = _find_outlasting_expiry(achieved, context)
+    if outlasting:
         achieved = replace(achieved, outlasting_expiry=outlasting.isoformat())
     return apply_recalls(achieved, context)
 

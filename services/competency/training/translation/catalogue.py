@@ -66,6 +66,10 @@ class Definition(msgspec.Struct, frozen=True, kw_only=True):
         """Whether ESR accepts achievements dated ``day`` for this competence."""
         return self.date_from <= day and self.is_current_on(day)
 
+    def rank_as_version(self, day: date) -> tuple[bool, date, str]:
+        """Return a key that is greatest for the newest version of a competence that is valid on ``day``."""
+        return (self.covers(day), self.date_from, self.competence_id)
+
 
 class Catalogue:
     """A trust's competence definitions and mappings."""
@@ -138,11 +142,11 @@ class Catalogue:
         """Return the mapping's own acceptance rule, or else the trust's first matching rule."""
         if row.accept is not None:
             return row.accept
-        skill = definition.skill if self.mapping_set.accept else None
         for rule in self.mapping_set.accept:
-            if not rule.subject or (
-                skill is not None and rule.subject == skill.subject and rule.level in ("", skill.level)
-            ):
+            if not rule.subject:
+                return rule
+            skill = definition.skill
+            if skill and rule.subject == skill.subject and rule.level in ("", skill.level):
                 return rule
         return _ACCEPT_ALL
 
@@ -193,20 +197,16 @@ class Catalogue:
         """
         matches: dict[str, tuple[MappingRow, Definition | None]] = {}
         for row in self.mapping_set.mappings:
+            if row.certification != certification or not row.to_esr or not row.covers(day):
+                continue
             definition = self.definition_for(row, day)
-            if (
-                row.certification == certification
-                and row.to_esr
-                and row.covers(day)
-                and self.is_sent_to_esr(row, definition)
-            ):
-                matches.setdefault(
-                    definition.competence_id if definition else row.competence_reference, (row, definition)
-                )
+            if self.is_sent_to_esr(row, definition):
+                key = definition.competence_id if definition else row.competence_reference
+                matches.setdefault(key, (row, definition))
         if len(matches) < 2:
             return list(matches.values())
         known = [definition for _, definition in matches.values() if definition is not None]
-        known.sort(key=lambda definition: (definition.covers(day), definition.date_from, definition.competence_id))
+        known.sort(key=lambda definition: definition.rank_as_version(day))
         chosen = {version_family(definition): definition for definition in known}
         return [
             (row, definition)
@@ -221,12 +221,17 @@ class Catalogue:
     def find_other_spellings(self, certification: str) -> list[str]:
         """Return the mapped certifications that differ only in capitals from one that no mapping or LMS list has."""
         names = self._spellings.get(certification.lower(), ())
-        return [] if certification in names or certification in (self.listed or ()) else sorted(names)
+        if certification in names or certification in (self.listed or ()):
+            return []
+        return sorted(names)
 
     def is_sent_to_esr(self, row: MappingRow, definition: Definition | None) -> bool:
         """Whether the competence is sent to ESR: it is CSTF or on the trust's list. An unknown one is parked."""
-        names = {row.competence_reference} | ({definition.competence_id, *definition.names} if definition else set())
-        name = definition.competence_name if definition else row.competence
+        names = {row.competence_reference}
+        name = row.competence
+        if definition:
+            names |= {definition.competence_id, *definition.names}
+            name = definition.competence_name
         return bool(names & self._for_esr) or not name or parse_core_skill(name) is not None
 
 
@@ -242,5 +247,6 @@ def competence_names(rows: Iterable[MappingRow], catalogue: Catalogue) -> list[s
     for row in rows:
         names.add(row.competence_reference)
         definition = catalogue.definition_for(row)
-        names |= {definition.competence_id, *definition.names} if definition else set()
+        if definition:
+            names |= {definition.competence_id, *definition.names}
     return sorted(names - {""})

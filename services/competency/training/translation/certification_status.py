@@ -64,8 +64,10 @@ class CertificationStatus:
 
     def is_certified_without(self, day: date) -> bool:
         """Whether the LMS shows a current completion other than the one on ``day``."""
-        completion = self.row.completion if self.row is not None and self.certified else None
-        return self.certified and (completion is None or completion.day != day)
+        if self.row is None or not self.certified:
+            return False
+        completion = self.row.completion
+        return completion is None or completion.day != day
 
     @property
     def due_on(self) -> date | None:
@@ -121,14 +123,18 @@ def certification_statuses(
     for name in {*newest, *own_by_name, *copies_by_name, *removed_by_name}:
         records = [*own_by_name[name], *copies_by_name[name]]
         days = frozenset(record.day for record in records)
+        current, reported = None, ""
+        if name in newest:
+            _, row = newest[name]
+            current, reported = _current_row(row, days), row.status
         statuses[name] = CertificationStatus(
-            _current_row(newest[name][1], days) if name in newest else None,
-            days,
-            max((record.last_expiry for record in records if record.last_expiry), default=None),
-            frozenset((record.completion.completed_at, record.completion.expires_on) for record in records),
-            frozenset(record.day for record in removed_by_name[name]),
-            frozenset(record.day for record in own_by_name[name]),
-            newest[name][1].status if name in newest else "",
+            row=current,
+            days=days,
+            last_expiry=max((record.last_expiry for record in records if record.last_expiry), default=None),
+            completions=frozenset((record.completion.completed_at, record.completion.expires_on) for record in records),
+            withdrawn_days=frozenset(record.day for record in removed_by_name[name]),
+            own_days=frozenset(record.day for record in own_by_name[name]),
+            reported=reported,
         )
     return statuses
 
@@ -158,12 +164,13 @@ def flag_outdated_current_records(
     results = []
     for decision in decisions:
         name, provenance = decision.certification, decision.provenance
-        status = statuses.get(name) if name in edited and provenance.is_mapped and not provenance.conflict else None
-        if status is None or provenance.day != str(status.newest):
-            results.append(decision)
-            continue
-        edited.remove(name)  # a completion has one decision for each of its competences
-        results.append(_flag_if_not_current(decision, status, today) if _is_in_history(decision, lms) else decision)
+        is_candidate = name in edited and name in statuses and provenance.is_mapped and not provenance.conflict
+        if is_candidate and provenance.day == str(statuses[name].newest):
+            edited.remove(name)  # a completion has one decision for each of its competences
+            if _is_in_history(decision, lms):
+                results.append(_flag_if_not_current(decision, statuses[name], today))
+                continue
+        results.append(decision)
     return results
 
 
@@ -185,9 +192,10 @@ def _flag_if_not_current(decision: Decision, status: CertificationStatus, today:
     current = row.completion if status.certified else None
     if current is not None and current.day == day:
         return decision
+    seen = f"the one on {current.day}" if current else "none"
     message = (
         f"The completion on {day} is valid, but since a date was changed it is only in the LMS's history. The learner "
-        f"sees {f'the one on {current.day}' if current else 'none'}. Make it current in the completion editor."
+        f"sees {seen}. Make it current in the completion editor."
     )
     provenance = replace(decision.provenance, conflict=(ConflictCode.NOT_CURRENT, message), review_on=str(expiry))
     return replace(decision, provenance=provenance)

@@ -7,6 +7,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from services.competency.training.renewal.esr_expiry import Expiry
+from services.competency.training.renewal.periods import format_optional_day
 from services.competency.training.translation.achievements import Achievement, PersonContext
 from services.competency.training.translation.certification_status import NO_STATUS, CertificationStatus
 from services.competency.training.translation.decision import Decision
@@ -26,27 +27,9 @@ MIN_RENEWAL_DAYS: Final = 92
 def record_provenance(decision: Decision, achieved: Achievement, validity: Expiry, context: PersonContext) -> Decision:
     """Return the decision with its copies, validity and any conflict."""
     before = achieved.previous.get(decision.key)
-    valid_until = validity.day.isoformat() if validity.day else ""
-    copies = before.provenance.copies if before else ()
-    if copies and context.day != date.min:  # outbound holds a future date back, so a mistyped one was never written
-        copies = tuple(
-            copy for copy in copies if copy.day <= context.day.isoformat() or copy.day == decision.achieved_on
-        )
-    if decision.verdict in ("certification", "evidence"):
-        name = decision.certification if decision.verdict == "certification" else ""
-        copy = LmsCopy(name, decision.achieved_on, decision.competence_id, valid_until)
-        if not any((other.reference, other.competence_id) == (copy.reference, copy.competence_id) for other in copies):
-            copies = (*copies, copy)
-    review_on, conflict = "", None
-    if decision.why == "taken_back" and not context.has_expired(validity):
-        review_on, conflict = _await_withdrawal(decision, before, achieved, context.day)
-        if conflict and context.person.recalls.covers_echo(decision.competence_id, decision.achieved_on):
-            conflict = (ConflictCode.STILL_IN_ESR, _describe_recalled_echo(achieved))
-    elif context.day != date.min and (achieved.day - context.day).days > MAX_WAIT_DAYS:
-        review_on = (achieved.day - timedelta(days=MAX_WAIT_DAYS)).isoformat()
-        conflict = (ConflictCode.IMPOSSIBLE_DATE, _describe_future_day(achieved))
-    elif achieved.element.date_to and achieved.find_written_expiry() and not context.has_expired(achieved.expiry):
-        review_on = (achieved.element.date_to + timedelta(days=1)).isoformat()
+    valid_until = format_optional_day(validity.day)
+    copies = _list_copies(decision, before, valid_until, context.day)
+    review_on, conflict = _find_review(decision, before, achieved, validity, context)
     is_valid = decision.certification and decision.verdict != "older" and not context.has_expired(validity)
     if achieved.unused_certification_day and is_valid and not context.catalogue.mapping_set.dates.achieved:
         conflict = conflict or (ConflictCode.EARLIER_CERTIFICATION_DATE, _describe_certification_day(achieved))
@@ -60,6 +43,37 @@ def record_provenance(decision: Decision, achieved: Achievement, validity: Expir
         valid_until=valid_until if valid_until != decision.expires_on else "",
     )
     return replace(decision, provenance=provenance)
+
+
+def _list_copies(decision: Decision, before: Decision | None, valid_until: str, today: date) -> tuple[LmsCopy, ...]:
+    """Return the copies written before, and the one that this decision writes."""
+    copies = before.provenance.copies if before else ()
+    if copies and today != date.min:  # outbound holds a future date back, so a mistyped one was never written
+        copies = tuple(copy for copy in copies if copy.day <= today.isoformat() or copy.day == decision.achieved_on)
+    if decision.verdict not in ("certification", "evidence"):
+        return copies
+    name = decision.certification if decision.verdict == "certification" else ""
+    new = LmsCopy(name, decision.achieved_on, decision.competence_id, valid_until)
+    if any((copy.reference, copy.competence_id) == (new.reference, new.competence_id) for copy in copies):
+        return copies
+    return (*copies, new)
+
+
+def _find_review(
+    decision: Decision, before: Decision | None, achieved: Achievement, validity: Expiry, context: PersonContext
+) -> tuple[str, tuple[str, str] | None]:
+    """Return the day on which to decide again without a new fact, and any conflict until then."""
+    if decision.why == "taken_back" and not context.has_expired(validity):
+        review_on, conflict = _await_withdrawal(decision, before, achieved, context.day)
+        if conflict and context.person.recalls.covers_echo(decision.competence_id, decision.achieved_on):
+            conflict = (ConflictCode.STILL_IN_ESR, _describe_recalled_echo(achieved))
+        return review_on, conflict
+    if context.day != date.min and (achieved.day - context.day).days > MAX_WAIT_DAYS:
+        plausible_on = achieved.day - timedelta(days=MAX_WAIT_DAYS)
+        return plausible_on.isoformat(), (ConflictCode.IMPOSSIBLE_DATE, _describe_future_day(achieved))
+    if achieved.element.date_to and achieved.find_written_expiry() and not context.has_expired(achieved.expiry):
+        return (achieved.element.date_to + timedelta(days=1)).isoformat(), None
+    return "", None
 
 
 def mark_left_over(completion: Decision, statuses: Mapping[str, CertificationStatus]) -> Decision:

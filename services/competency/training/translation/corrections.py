@@ -26,7 +26,9 @@ def apply_corrections(lms: LmsRecords, lineage: Lineage) -> None:
             reference = record.completion.reference.casefold().lstrip("0")  # as a spreadsheet or a typist leaves it
             by_reference[reference, record.completion.certification_idnumber].append(record)
     for records in by_reference.values():
-        for old, new in _find_corrections(records, lineage) if len(records) > 1 else ():
+        if len(records) < 2:
+            continue
+        for old, new in _find_corrections(records, lineage):
             new.earlier_days = (*new.earlier_days, old.day)
             lms.live[:] = [record for record in lms.live if not _is_same(record, old)]
             others = (*lms.live, *lms.removed)
@@ -89,16 +91,22 @@ def _decide_withdrawal(
     key, name = withdrawal.completion.key, withdrawal.completion.certification_idnumber
     earlier = before.get(("lms", key))
     is_matched = key in lms.matched_withdrawals or context.lineage.is_known(key) or (earlier and not earlier.why)
-    intended = None if is_matched else _find_intended(withdrawal, context)
-    message = intended and (
+    why, conflict = "", None
+    if not is_matched:
+        why, conflict = "unmatched", _describe_near_miss(withdrawal, context)
+    provenance = Provenance(day=withdrawal.day.isoformat(), conflict=conflict)
+    return Decision("lms", key, "withdrawn", withdrawal.fact.version, name, why=why, provenance=provenance)
+
+
+def _describe_near_miss(withdrawal: LmsRecord, context: PersonContext) -> tuple[str, str] | None:
+    intended = _find_intended(withdrawal, context)
+    if intended is None:
+        return None
+    message = (
         f"The withdrawal of {_describe(withdrawal)} matches no completion, and {_describe(intended)} still counts. "
         "To withdraw that, send its certification and time exactly."
     )
-    provenance = Provenance(
-        day=withdrawal.day.isoformat(), conflict=(ConflictCode.WITHDRAWAL_UNMATCHED, message) if message else None
-    )
-    why = "" if is_matched else "unmatched"
-    return Decision("lms", key, "withdrawn", withdrawal.fact.version, name, why=why, provenance=provenance)
+    return ConflictCode.WITHDRAWAL_UNMATCHED, message
 
 
 def _describe(record: LmsRecord) -> str:

@@ -6,8 +6,9 @@ every correction of its source.
 """
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from datetime import date, timedelta
+from operator import attrgetter
 
 import msgspec
 
@@ -83,7 +84,8 @@ def decide(
     all_facts = respell_certifications(facts, catalogue, before)
     before = add_missing_provenance(before, person, all_facts)
     before = revive_completions(before, person.recalls)
-    lineage, lms = Lineage(before), read_lms_records(all_facts, None if day == date.min else day)
+    lineage = Lineage(before)
+    lms = read_lms_records(all_facts, None if day == date.min else day)
     apply_corrections(lms, lineage)
     copies = {record.completion.key for record in lms.live if lineage.is_copy(record)}
     own = [record for record in lms.live if record.completion.key not in copies]
@@ -108,18 +110,11 @@ def decide(
         decided += shared_imports.decide_for_lms(item, achievement, context, certifications)
     if lms.live or imported:
         in_esr = _group_by_competence(item for item in counting if _stands_in_esr(item, context))
-        completions = [
-            apply_basis_rules(decision, catalogue.mapping_set.basis, before, confirmed or {})
-            for record in lms.live
-            for decision in decide_completion(record, context, in_esr, before, is_copy=record.completion.key in copies)
-        ]
+        completions = list(_decide_completions(lms, copies, context, in_esr, before, confirmed or {}))
         completions += shared_imports.decide_for_esr(imported, context, in_esr, before)
-        by_day = sorted(achievements, key=lambda item: item.day)
-        newest = {item.definition.competence_id: item.day.isoformat() for item in by_day}
-        completions = [
-            track_newer_records(decision, before, newest)
-            for decision in deduplicate_for_esr(completions, before, catalogue)
-        ]
+        completions = deduplicate_for_esr(completions, before, catalogue)
+        newest = _find_newest_days(achievements)
+        completions = [track_newer_records(decision, before, newest) for decision in completions]
         completions = [mark_left_over(decision, certifications.statuses) for decision in completions]
         decided += flag_outdated_current_records(completions, lms, certifications.statuses, day)
     decided += decide_removals(lms, context, before)
@@ -130,6 +125,26 @@ def decide(
     for decision in retire_orphaned_copies(decisions, before, person.recalls):
         decisions[decision.identity] = decision
     return decisions
+
+
+def _decide_completions(
+    lms: LmsRecords,
+    copies: Collection[str],
+    context: PersonContext,
+    in_esr: EsrAchievements,
+    before: PreviousDecisions,
+    confirmed: Mapping[str, str],
+) -> Iterator[Decision]:
+    """Yield the decisions on the LMS's live completions. ``copies`` has the keys of those that the bridge wrote."""
+    for record in lms.live:
+        for decision in decide_completion(record, context, in_esr, before, is_copy=record.completion.key in copies):
+            yield apply_basis_rules(decision, context.catalogue.mapping_set.basis, before, confirmed)
+
+
+def _find_newest_days(achievements: Iterable[Achievement]) -> dict[str, str]:
+    """Return the ISO day of each competence's newest achievement."""
+    oldest_first = sorted(achievements, key=attrgetter("day"))
+    return {item.definition.competence_id: item.day.isoformat() for item in oldest_first}
 
 
 def _stands_in_esr(item: Achievement, context: PersonContext) -> bool:
@@ -157,8 +172,10 @@ def _describe_certifications(
     newest_valid: dict[str, date] = {}
     for item in achievements:
         for row, validity in item.accepted:
-            for days in (newest,) if context.has_expired(validity) else (newest, newest_valid):
-                days[row.certification] = max(days.get(row.certification, item.day), item.day)
+            name = row.certification
+            newest[name] = max(newest.get(name, item.day), item.day)
+            if not context.has_expired(validity):
+                newest_valid[name] = max(newest_valid.get(name, item.day), item.day)
     if not (lms.live or lms.rows or lms.withdrawals or lms.removed):
         return CertificationContext({}, newest, newest_valid)
     current_copies = _find_current_copies(achievements, lms.live, context)
@@ -172,17 +189,15 @@ def _find_current_copies(
 ) -> list[LmsRecord]:
     """Return the copies whose source still has the same day and has not been ended. The others count for nothing."""
     recalls = context.person.recalls
-    current = {
-        (copy.certification, item.day)
-        for item in achievements
-        if not (context.has_expired(item.expiry) and item.find_written_expiry())
-        for decision in item.previous.values()
-        for copy in decision.provenance.copies
-        if (copy.day, copy.competence_id) == (item.day.isoformat(), item.definition.competence_id)
-        and not recalls.covers_achievement(
-            item.element.competency_element_id, copy.competence_id, copy.day, copy.certification
-        )
-    }
+    current = set()
+    for item in achievements:
+        if context.has_expired(item.expiry) and item.find_written_expiry():
+            continue
+        element_id = item.element.competency_element_id
+        for copy in item.list_copies():
+            is_same = (copy.day, copy.competence_id) == (item.day.isoformat(), item.definition.competence_id)
+            if is_same and not recalls.covers_achievement(element_id, copy.competence_id, copy.day, copy.certification):
+                current.add((copy.certification, item.day))
     return [record for record in records if record.certification_day in current]
 
 

@@ -116,8 +116,8 @@ def _drop_redundant(ordered: Iterable[Holding]) -> list[Holding]:
     """Drop records that are outlasted by an earlier record of the same competence."""
     kept: list[Holding] = []
     for holding in ordered:
-        last = kept[-1] if kept and kept[-1].competence_id == holding.competence_id else None
-        if last is None or _outlasts(holding, last):
+        is_first = not kept or kept[-1].competence_id != holding.competence_id
+        if is_first or _outlasts(holding, kept[-1]):
             kept.append(holding)
     return kept
 

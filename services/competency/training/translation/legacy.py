@@ -25,15 +25,14 @@ def add_missing_provenance(
     if not legacy:
         return decisions
     saved_on = {fact.key: fact.data.get("last_update", "")[:10] for fact in facts}
-    inferred = {
-        decision.identity: replace(
-            decision,
-            provenance=_infer_for_achievement(decision, person, saved_on.get(decision.key.partition("|")[0], ""))
-            if decision.source == "esr"
-            else _infer_for_completion(decision),
-        )
-        for decision in legacy
-    }
+    inferred = {}
+    for decision in legacy:
+        if decision.source == "esr":
+            element_id = decision.key.partition("|")[0]
+            provenance = _infer_for_achievement(decision, person, saved_on.get(element_id, ""))
+        else:
+            provenance = _infer_for_completion(decision)
+        inferred[decision.identity] = replace(decision, provenance=provenance)
     return {**decisions, **_adopt_orphaned_copies(inferred)}
 
 

@@ -2,6 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
+from datetime import date
 from itertools import product
 
 from services.competency.training.translation.decision import Decision, PreviousDecisions
@@ -54,9 +55,7 @@ class Lineage:
         """Whether the bridge wrote a completion as a copy of an ESR achievement, in any version ever written."""
         certification, day = record.certification_day
         same_day = self._by_day.get((certification, day.isoformat()), ())
-        edited = [
-            known for item in record.earlier_days for known in self._by_day.get((certification, item.isoformat()), ())
-        ]
+        edited = self._list_known(certification, record.earlier_days)
         # The bridge also writes the LMS's own completions, after a restore. The steps of an edit arrive in any order,
         # so one that seemed to be a copy can turn out to descend from such a completion.
         if any(not known.is_copy for known in (*same_day, *edited)):
@@ -74,20 +73,22 @@ class Lineage:
     def is_removed_copy(self, record: LmsRecord) -> bool:
         """Whether a day that the LMS has removed held only a copy."""
         key = (record.completion.certification_idnumber, record.day.isoformat())
-        if same_day := self._by_day.get(key):
+        same_day = self._by_day.get(key)
+        if same_day:
             return all(known.is_copy for known in same_day)
         if self._had_day(*key):
             return False
-        return record.origin == "bridge" if record.origin else key in self._copied_days
+        if record.origin:
+            return record.origin == "bridge"
+        return key in self._copied_days
 
     def find_basis(self, record: LmsRecord) -> str:
         """Return a completion's basis. It outlasts a plugin that no longer knows it, as after a reinstallation."""
         if record.basis:
             return record.basis
-        for day in (record.day, *record.earlier_days):
-            for known in self._by_day.get((record.completion.certification_idnumber, day.isoformat()), ()):
-                if known.completion_basis:
-                    return known.completion_basis
+        for known in self._list_known(record.completion.certification_idnumber, (record.day, *record.earlier_days)):
+            if known.completion_basis:
+                return known.completion_basis
         return ""
 
     def assign_identities(self, records: Sequence[LmsRecord]) -> Mapping[str, str]:
@@ -113,9 +114,15 @@ class Lineage:
         )
 
     def _earlier_identities(self, record: LmsRecord) -> Iterable[str]:
-        for day in (*record.earlier_days, record.day):  # the same day again: it was removed, and then put back
-            for known in self._by_day.get((record.completion.certification_idnumber, day.isoformat()), ()):
-                yield known.identity
+        days = (*record.earlier_days, record.day)  # the same day again: it was removed, and then put back
+        return [known.identity for known in self._list_known(record.completion.certification_idnumber, days)]
+
+    def _list_known(self, certification: str, days: Iterable[date]) -> list[Provenance]:
+        """Return the provenance of the completions that were decided on for these days."""
+        known: list[Provenance] = []
+        for day in days:
+            known += self._by_day.get((certification, day.isoformat()), ())
+        return known
 
     def _new_identity(self, key: str) -> str:
         """Return the key, marked if a completion that has since been re-dated first had the same time."""

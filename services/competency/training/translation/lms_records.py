@@ -215,7 +215,8 @@ def _choose_expiries(by_key: dict[str, LmsRecord], rows: list[ReportRow]) -> Non
         completion = row.completion
         if row.status != "history":
             newest[row.user_idnumber, row.certification_idnumber] = row
-            as_current |= {completion.key: row} if completion else {}
+            if completion:
+                as_current[completion.key] = row
         elif completion and row.expires_on:
             history[completion.key] = row.expires_on
     for key in history.keys() & as_current.keys() & by_key.keys():
@@ -234,7 +235,9 @@ def _choose_expiries(by_key: dict[str, LmsRecord], rows: list[ReportRow]) -> Non
 def _add_bases(records: Iterable[LmsRecord], rows: Iterable[ReportRow]) -> None:
     bases: dict[CertificationDay, str] = {}
     for row in rows:
-        completion = row.completion if row.basis else None
+        if not row.basis:
+            continue
+        completion = row.completion
         if completion and completion.has_day:
             bases[row.certification_idnumber, completion.day] = row.basis
     for record in records:
@@ -244,8 +247,10 @@ def _add_bases(records: Iterable[LmsRecord], rows: Iterable[ReportRow]) -> None:
 def _follow_edits(start: CertificationDay, replaced: dict[CertificationDay, date]) -> tuple[date, ...]:
     certification, day = start
     days = [day]
-    while (earlier := replaced.get((certification, days[-1]))) is not None and earlier not in days:
+    earlier = replaced.get(start)
+    while earlier is not None and earlier not in days:
         days.append(earlier)
+        earlier = replaced.get((certification, earlier))
     return tuple(days[1:])
 
 

@@ -11,6 +11,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from services.competency.training.renewal.periods import format_optional_day
 from services.competency.training.translation.catalogue import Catalogue, Definition, version_family
 from services.competency.training.translation.decision import Decision
 from services.competency.training.translation.lms_records import LmsRecord
@@ -75,50 +76,81 @@ def _list_achievements(source: TrainingSource, link: RecordLink) -> Iterable[Sha
 def _list_completions(
     source: TrainingSource, link: RecordLink, earlier: Sequence[SharedTraining]
 ) -> Iterator[SharedTraining]:
-    identities = {
-        provenance.completion: provenance.identity
-        for provenance in (decision.provenance for decision in source.decisions)
-        if provenance.completion and not (provenance.is_copy or provenance.is_undated)
-    }
-    uncounted = {decision.provenance.identity for decision in source.decisions if decision.provenance.is_uncounted}
-    kept_back = uncounted - {training.identity for training in earlier}  # only a recall takes back what was shared
+    """Yield each of the account's own completions, once for each competence that it stands for."""
+    identities = _find_shareable(source.decisions, earlier)
     for record in source.completions:
-        completion, identity = record.completion, identities.get(record.completion.key)
-        certification, day = completion.certification_idnumber, record.day.isoformat()
-        if identity is None or identity in kept_back or source.recalls.covers_completion(certification, day):
+        identity = identities.get(record.completion.key)
+        certification = record.completion.certification_idnumber
+        if identity is None or source.recalls.covers_completion(certification, record.day.isoformat()):
             continue
-        is_shared_site = link.purpose == "shared-site"
-        training = SharedTraining(
-            source=source.key,
-            identity=identity,
-            element_id=make_element_id(source.key, identity),
-            competence_id="",
-            competence_name="",
-            achieved_on=record.day.isoformat(),
-            certification="" if link.purpose == "placement" else completion.certification_idnumber,
-            lms_expiry=record.last_expiry.isoformat() if is_shared_site and record.last_expiry else "",
-            completed_at=completion.local_time.isoformat(),
-            method=completion.method,
-            course=completion.course_idnumber,
-        )
-        shared_as = [item.competence_id for item in earlier if item.identity == identity]
-        shared_as += source.recalls.list_restored_competences(certification, day)
-        competences = [
-            (row, definition)
-            for row, definition in find_competences(certification, record.day, shared_as, source.catalogue)
-            if not source.recalls.covers_completion(certification, day, definition.competence_id, identity)
-        ]
-        if is_shared_site and not competences:
+        training = _describe_completion(source, link, record, identity)
+        competences = _choose_competences(source, record, identity, earlier)
+        if link.purpose == "shared-site" and not competences:
             yield training  # the other trust may map the certification
         for row, definition in competences:
-            expiry = source.catalogue.expiry(row, definition, record.day, record.last_expiry).day
-            yield replace(
-                training,
-                element_id=make_element_id(source.key, identity, definition.competence_id),
-                competence_id=definition.competence_id,
-                competence_name=definition.competence_name,
-                expires_on=expiry.isoformat() if expiry else "",
-            )
+            expiry = source.catalogue.expiry(row, definition, record.day, record.last_expiry)
+            yield _as_competence(training, definition, expiry.day)
+
+
+def _find_shareable(decisions: Sequence[Decision], earlier: Sequence[SharedTraining]) -> dict[str, str]:
+    """Return the identity of each completion that may be shared, by the completion's key."""
+    identities = {}
+    uncounted = set()
+    for decision in decisions:
+        provenance = decision.provenance
+        if provenance.completion and not (provenance.is_copy or provenance.is_undated):
+            identities[provenance.completion] = provenance.identity
+        if provenance.is_uncounted:
+            uncounted.add(provenance.identity)
+    kept_back = uncounted - {training.identity for training in earlier}  # only a recall takes back what was shared
+    return {key: identity for key, identity in identities.items() if identity not in kept_back}
+
+
+def _describe_completion(source: TrainingSource, link: RecordLink, record: LmsRecord, identity: str) -> SharedTraining:
+    """Return what this kind of link is told of a completion, without a competence."""
+    completion = record.completion
+    training = SharedTraining(
+        source=source.key,
+        identity=identity,
+        element_id=make_element_id(source.key, identity),
+        competence_id="",
+        competence_name="",
+        achieved_on=record.day.isoformat(),
+        certification=completion.certification_idnumber,
+        lms_expiry="",
+        completed_at=completion.local_time.isoformat(),
+        method=completion.method,
+        course=completion.course_idnumber,
+    )
+    if link.purpose == "placement":
+        return replace(training, certification="")
+    if link.purpose == "shared-site":
+        return replace(training, lms_expiry=format_optional_day(record.last_expiry))
+    return training
+
+
+def _choose_competences(
+    source: TrainingSource, record: LmsRecord, identity: str, earlier: Sequence[SharedTraining]
+) -> list[tuple[MappingRow, Definition]]:
+    """Return the competences that a completion is mapped to or was shared as, without recalled ones."""
+    certification, day = record.completion.certification_idnumber, record.day.isoformat()
+    shared_as = [item.competence_id for item in earlier if item.identity == identity]
+    shared_as += source.recalls.list_restored_competences(certification, day)
+    return [
+        (row, definition)
+        for row, definition in find_competences(certification, record.day, shared_as, source.catalogue)
+        if not source.recalls.covers_completion(certification, day, definition.competence_id, identity)
+    ]
+
+
+def _as_competence(training: SharedTraining, definition: Definition, expires_on: date | None) -> SharedTraining:
+    return replace(
+        training,
+        element_id=make_element_id(training.source, training.identity, definition.competence_id),
+        competence_id=definition.competence_id,
+        competence_name=definition.competence_name,
+        expires_on=format_optional_day(expires_on),
+    )
 
 
 def find_competences(
@@ -131,12 +163,15 @@ def find_competences(
         if definition is not None
     }
     for competence_id in earlier_ids:
-        if definition := catalogue.definitions.get(competence_id):
-            family, default = (
-                version_family(definition),
-                MappingRow(competence_id=competence_id, certification=certification),
-            )
-            targets[family] = (targets[family][0] if family in targets else default, definition)
+        definition = catalogue.definitions.get(competence_id)
+        if definition is None:
+            continue
+        family = version_family(definition)
+        if family in targets:
+            row, _ = targets[family]
+        else:
+            row = MappingRow(competence_id=competence_id, certification=certification)
+        targets[family] = (row, definition)
     return list(targets.values())
 
 

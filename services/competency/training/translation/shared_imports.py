@@ -7,6 +7,7 @@ corrections, and are never shared again.
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import date
+from operator import attrgetter
 
 import msgspec
 from msgspec.structs import replace
@@ -63,8 +64,11 @@ def read_imports(
     """Return the shared training from records that this one links to, once for each competence that it stands for."""
     imports: dict[str, Import] = {}
     for fact in facts:
-        training = msgspec.convert(fact.data, SharedTraining) if fact.entity == ENTITY else None
-        if training is None or (link := person.links.find(training.source)) is None:
+        if fact.entity != ENTITY:
+            continue
+        training = msgspec.convert(fact.data, SharedTraining)
+        link = person.links.find(training.source)
+        if link is None:
             continue
         if training.competence_id:
             definition = _find_definition(training, link, catalogue) or _make_foreign_definition(training, link)
@@ -126,25 +130,37 @@ def decide_for_esr(
     before: PreviousDecisions,
 ) -> list[Decision]:
     """Return the decisions that send imports to ESR: the newest of each competence, and those already sent."""
-    parsed = [pair for pair in parsed if pair[0].definition.competence_id in context.catalogue.definitions]
-    counting = [pair for pair in parsed if pair[1].is_accepted and context.is_plausible_date(pair[1].day)]
-    newest = {version_family(item.definition): item.day for item, _ in sorted(counting, key=lambda pair: pair[0].day)}
+    catalogue = context.catalogue
+    defined = [(item, achieved) for item, achieved in parsed if item.definition.competence_id in catalogue.definitions]
+    counting = [item for item, achieved in defined if achieved.is_accepted and context.is_plausible_date(achieved.day)]
+    newest = {version_family(item.definition): item.day for item in sorted(counting, key=attrgetter("day"))}
     decisions = []
-    for item, achieved in parsed:
-        family, previous = version_family(item.definition), before.get(("lms", item.training.element_id))
+    for item, achieved in defined:
+        family = version_family(item.definition)
+        previous = before.get(("lms", item.training.element_id))
         is_due = achieved.is_accepted and item.day == newest.get(family) and _is_for_esr(item, context)
-        outgoing = _build_completion(item, achieved, previous)
         if previous is not None and previous.was_sent and (is_due or previous.verdict == "to_esr"):
-            version = _choose_version(item, previous, in_esr, context)
-            if version is not item.definition:
-                as_version = Import(item.fact, item.training, item.link, version)
-                expiry = _to_achievement(as_version, context).expiry
-                outgoing = _build_completion(as_version, replace(achieved, expiry=expiry), previous)
-            outgoing = track_versions(_doubt_expiry(outgoing, item, achieved, context.catalogue), previous, context)
-            decisions.append(check_esr_copy(outgoing, previous, in_esr.get(family, ()), context.day))
-        elif is_due and not find_reason_not_to_send(item.day, in_esr.get(family, ()), context.catalogue)[0]:
-            decisions.append(_doubt_expiry(outgoing, item, achieved, context.catalogue))
+            decisions.append(_follow_sent(item, achieved, previous, in_esr, context))
+        elif is_due and not find_reason_not_to_send(item.day, in_esr.get(family, ()), catalogue):
+            outgoing = _build_completion(item, achieved, previous)
+            decisions.append(_doubt_expiry(outgoing, item, achieved, catalogue))
     return decisions
+
+
+def _follow_sent(
+    item: Import, achieved: Achievement, sent: Decision, in_esr: EsrAchievements, context: PersonContext
+) -> Decision:
+    """Return the decision for an import that has been sent to ESR before."""
+    version = _choose_version(item, sent, in_esr, context)
+    if version is item.definition:
+        outgoing = _build_completion(item, achieved, sent)
+    else:
+        as_version = Import(item.fact, item.training, item.link, version)
+        expiry = _to_achievement(as_version, context).expiry
+        outgoing = _build_completion(as_version, replace(achieved, expiry=expiry), sent)
+    outgoing = _doubt_expiry(outgoing, item, achieved, context.catalogue)
+    outgoing = track_versions(outgoing, sent, context)
+    return check_esr_copy(outgoing, sent, in_esr.get(version_family(item.definition), ()), context.day)
 
 
 def _doubt_expiry(outgoing: Decision, item: Import, achieved: Achievement, catalogue: Catalogue) -> Decision:
@@ -177,9 +193,10 @@ def _choose_version(item: Import, sent: Decision, in_esr: EsrAchievements, conte
     if sent_as is None or version_family(sent_as) != family:
         return item.definition
     if may_change_version(sent, item.day, sent_as, in_esr, context):
-        names = {row.certification for row in catalogue.mapping_set.mappings}
-        mapped = [found for name in names for _, found in catalogue.competences_for(name, item.day) if found]
-        versions = [found for found in mapped if version_family(found) == family]
+        versions = []
+        for certification in {row.certification for row in catalogue.mapping_set.mappings}:
+            mapped = catalogue.competences_for(certification, item.day)
+            versions += [found for _, found in mapped if found and version_family(found) == family]
         return _pick_version(versions, item.day) or sent_as
     has_lost_mapping = item.link.purpose != "duplicate" and not catalogue.rows_for(sent_as)
     return sent_as if sent.provenance.refusal or has_lost_mapping else item.definition
@@ -199,7 +216,7 @@ def _find_definition(training: SharedTraining, link: RecordLink, catalogue: Cata
 
 
 def _pick_version(versions: Iterable[Definition], day: date) -> Definition | None:
-    return max(versions, key=lambda item: (item.covers(day), item.date_from, item.competence_id), default=None)
+    return max(versions, key=lambda item: item.rank_as_version(day), default=None)
 
 
 def _make_foreign_definition(training: SharedTraining, link: RecordLink) -> Definition:
@@ -242,7 +259,8 @@ def _to_achievement(item: Import, context: PersonContext) -> Achievement:
         accepted = [
             (row, determine_validity(item.day, achieved.expiry, item.definition, row, catalogue)) for row in rows
         ]
-    accepted = accepted if training.is_accepted else ()
+    if not training.is_accepted:
+        accepted = ()
     achieved = replace(achieved, rows=rows, accepted=accepted, is_copy=False, is_outdated_copy=False)
     return apply_recalls(achieved, context)
 

@@ -8,10 +8,13 @@ that ESR refused, when it follows its mapping to another version of the competen
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from datetime import date, timedelta
+from operator import attrgetter
+from typing import NamedTuple
 
 import msgspec
 from msgspec.structs import replace
 
+from services.competency.training.renewal.periods import format_optional_day
 from services.competency.training.translation.achievements import PersonContext
 from services.competency.training.translation.catalogue import Catalogue, Definition, version_family
 from services.competency.training.translation.decision import Decision, PreviousDecisions
@@ -41,6 +44,14 @@ class EsrAchievement(msgspec.Struct, frozen=True, gc=False):
 
 EsrAchievements = Mapping[tuple[str, ...], Sequence[EsrAchievement]]
 """A person's ESR achievements by ``version_family``."""
+
+
+class Reason(NamedTuple):
+    """Why a completion is not sent: a decision's ``why`` and ``reason``."""
+
+    code: str
+    sentence: str
+
 
 _Target = tuple[MappingRow | None, Definition | None]
 """A mapping and its competence. Without a mapping, the completion was sent under one that has since ended."""
@@ -88,7 +99,8 @@ def decide_completion(
 
 
 def _describe_other_spellings(name: str, catalogue: Catalogue) -> tuple[str, str] | None:
-    if not (names := catalogue.find_other_spellings(name)):
+    names = catalogue.find_other_spellings(name)
+    if not names:
         return None
     message = (
         f"The completion of {name} is not sent to ESR, because the mappings have only {' and '.join(names)}. Add a "
@@ -147,7 +159,7 @@ def may_change_version(
     """
     if definition is None or not context.is_refused(sent):
         return False
-    return not find_reason_not_to_send(day, in_esr.get(version_family(definition), ()), context.catalogue)[0]
+    return not find_reason_not_to_send(day, in_esr.get(version_family(definition), ()), context.catalogue)
 
 
 def track_versions(outgoing: Decision, sent: Decision, context: PersonContext) -> Decision:
@@ -175,8 +187,7 @@ def _decide_competence(
         provenance = replace(base.provenance, is_mapped=True, ignores_case=False, earlier_days=tuple(sorted(days)))
         base = replace(base, provenance=provenance)
     if definition is None:
-        need = row.competence_reference if row else previous.competence_id if previous else ""
-        return replace(base, verdict="parked_competence", need=need)
+        return replace(base, verdict="parked_competence", need=_name_missing_competence(row, previous))
     outgoing = replace(
         base,
         verdict="to_esr",
@@ -192,29 +203,60 @@ def _decide_competence(
         outgoing = replace(outgoing, expires_on=sent.expires_on, reason=sent.reason, provenance=provenance)
     else:
         rule = row or MappingRow(competence_id=definition.competence_id, certification=base.certification)
-        extension = _find_sent_extension(record, sent)
-        expiry = catalogue.expiry(rule, definition, record.day, extension or completion.expires_on)
-        warnings = find_expiry_warnings(record.day, expiry, definition, rule, catalogue, from_lms=True)
-        expires_on = expiry.day.isoformat() if expiry.day else ""
-        is_own = not base.provenance.is_copy
-        outgoing = replace(outgoing, expires_on=expires_on, reason=expiry.reason, warnings=warnings if is_own else ())
-        marks = {"lms_expiry": extension.isoformat()} if extension else {"ignores_extension": is_own}
-        mistyped = (
-            describe_mistyped_expiry(record.day, expiry, definition, rule, catalogue) if outgoing.warnings else ""
-        )
-        conflict = outgoing.provenance.conflict or ((ConflictCode.IMPOSSIBLE_DATE, mistyped) if mistyped else None)
-        outgoing = replace(outgoing, provenance=replace(outgoing.provenance, conflict=conflict, **marks))
+        outgoing = _add_expiry(outgoing, record, rule, definition, sent, catalogue)
     achievements = in_esr.get(version_family(definition), ())
     if sent is not None:  # ESR's record may be the one that we sent
         return check_esr_copy(track_versions(outgoing, sent, context), sent, achievements, context.day)
-    if base.provenance.is_copy:
+    return _decide_unsent(outgoing, record.day, achievements, context)
+
+
+def _name_missing_competence(row: MappingRow | None, previous: Decision | None) -> str:
+    if row:
+        return row.competence_reference
+    if previous:
+        return previous.competence_id
+    return ""
+
+
+def _add_expiry(
+    outgoing: Decision,
+    record: LmsRecord,
+    row: MappingRow,
+    definition: Definition,
+    sent: Decision | None,
+    catalogue: Catalogue,
+) -> Decision:
+    """Return the decision with its mapping's expiry, and any doubts about that."""
+    provenance = outgoing.provenance
+    extension = _find_sent_extension(record, sent)
+    if extension:
+        provenance = replace(provenance, lms_expiry=extension.isoformat())
+    else:
+        provenance = replace(provenance, ignores_extension=not provenance.is_copy)
+    expiry = catalogue.expiry(row, definition, record.day, extension or record.completion.expires_on)
+    warnings: tuple[str, ...] = ()
+    if not provenance.is_copy:
+        warnings = find_expiry_warnings(record.day, expiry, definition, row, catalogue, from_lms=True)
+    if warnings and not provenance.conflict:
+        mistyped = describe_mistyped_expiry(record.day, expiry, definition, row, catalogue)
+        if mistyped:
+            provenance = replace(provenance, conflict=(ConflictCode.IMPOSSIBLE_DATE, mistyped))
+    expires_on = format_optional_day(expiry.day)
+    return replace(outgoing, expires_on=expires_on, reason=expiry.reason, warnings=warnings, provenance=provenance)
+
+
+def _decide_unsent(outgoing: Decision, day: date, in_esr: Sequence[EsrAchievement], context: PersonContext) -> Decision:
+    """Decide whether a completion that has never been sent goes to ESR."""
+    if outgoing.provenance.is_copy:
         return replace(
             outgoing, verdict="held_by_esr", why="brought", reason="the bridge copied it from ESR to the LMS"
         )
-    if not context.person.links.is_current_for(record.day):
+    if not context.person.links.is_current_for(day):
         return replace(outgoing, verdict="not_for_esr", why="other_record", reason="another record is the current one")
-    code, reason = find_reason_not_to_send(record.day, achievements, catalogue)
-    return replace(outgoing, verdict="held_by_esr", why=code, reason=reason) if code else outgoing
+    reason = find_reason_not_to_send(day, in_esr, context.catalogue)
+    if reason:
+        return replace(outgoing, verdict="held_by_esr", why=reason.code, reason=reason.sentence)
+    return outgoing
 
 
 def _find_sent_extension(record: LmsRecord, sent: Decision | None) -> date | None:
@@ -238,34 +280,40 @@ def check_esr_copy(outgoing: Decision, sent: Decision, in_esr: Sequence[EsrAchie
     is_outdated = any(item.day > day for item in in_esr) or (expires is not None and expires < today)
     conflict = None
     if was_shown and not is_shown and not is_outdated:
-        newest = max(in_esr, key=lambda item: item.day, default=None)
-        shown = f"only {newest.day}, valid until {newest.until or 'further notice'}" if newest else "no such training"
-        message = (
-            f"The completion on {day} was sent to ESR, but ESR now shows {shown}. The LMS still has it, so it counts "
-            "for compliance. Correct or remove it in the LMS, or enter it in ESR again."
-        )
-        conflict = (ConflictCode.CHANGED_IN_ESR, message)
+        conflict = (ConflictCode.CHANGED_IN_ESR, _describe_change_in_esr(day, in_esr))
     provenance = replace(
         outgoing.provenance, seen_in_esr=is_shown or was_shown, conflict=outgoing.provenance.conflict or conflict
     )
     return replace(outgoing, provenance=provenance)
 
 
-def find_reason_not_to_send(day: date, in_esr: Sequence[EsrAchievement], catalogue: Catalogue) -> tuple[str, str]:
-    """Return the code and reason for not sending a completion to ESR. Both are empty if it should be sent."""
+def _describe_change_in_esr(day: date, in_esr: Sequence[EsrAchievement]) -> str:
+    shown = "no such training"
+    if in_esr:
+        newest = max(in_esr, key=attrgetter("day"))
+        shown = f"only {newest.day}, valid until {newest.until or 'further notice'}"
+    return (
+        f"The completion on {day} was sent to ESR, but ESR now shows {shown}. The LMS still has it, so it counts "
+        "for compliance. Correct or remove it in the LMS, or enter it in ESR again."
+    )
+
+
+def find_reason_not_to_send(day: date, in_esr: Sequence[EsrAchievement], catalogue: Catalogue) -> Reason | None:
+    """Return the reason for not sending a completion to ESR, or None if it should be sent."""
     dates = catalogue.mapping_set.dates
     tolerance = timedelta(days=dates.same_within_days)
     for achievement in in_esr:
         if abs(achievement.day - day) <= tolerance:
-            return "same", f"ESR already has it, achieved on {achievement.day}"
-    if dates.when_they_differ == "lms":
-        return "", ""
-    newest = max(in_esr, key=lambda achievement: achievement.day, default=None)
-    if newest is not None and newest.day > day:
-        return "newer_in_esr", f"ESR has a newer achievement on {newest.day}"
-    if dates.when_they_differ == "esr" and newest is not None and newest.covers(day):
-        return "kept_by_esr", f"ESR's achievement on {newest.day} is valid until {newest.until or 'it is ended in ESR'}"
-    return "", ""
+            return Reason("same", f"ESR already has it, achieved on {achievement.day}")
+    if dates.when_they_differ == "lms" or not in_esr:
+        return None
+    newest = max(in_esr, key=attrgetter("day"))
+    if newest.day > day:
+        return Reason("newer_in_esr", f"ESR has a newer achievement on {newest.day}")
+    if dates.when_they_differ == "esr" and newest.covers(day):
+        until = newest.until or "it is ended in ESR"
+        return Reason("kept_by_esr", f"ESR's achievement on {newest.day} is valid until {until}")
+    return None
 
 
 def track_newer_records(decision: Decision, before: PreviousDecisions, newest_in_esr: Mapping[str, str]) -> Decision:
@@ -291,9 +339,12 @@ def deduplicate_for_esr(
     be a waiver never stands in for training.
     """
 
-    def order(decision: Decision) -> tuple[bool, bool, str]:
+    def is_new(decision: Decision) -> bool:
         previous = before.get(decision.identity)
-        return (previous is None or previous.verdict != "to_esr", decision.provenance.is_uncounted, decision.key)
+        return previous is None or previous.verdict != "to_esr"
+
+    def order(decision: Decision) -> tuple[bool, bool, str]:
+        return (is_new(decision), decision.provenance.is_uncounted, decision.key)
 
     tolerance = timedelta(days=catalogue.mapping_set.dates.same_within_days)
     sent_days: dict[tuple[str, ...], list[date]] = defaultdict(list)
@@ -305,7 +356,7 @@ def deduplicate_for_esr(
         day = date.fromisoformat(decision.achieved_on)
         family = version_family(catalogue.definitions[decision.competence_id])
         same = [other for other in sent_days[family] if abs(other - day) <= tolerance]
-        if same and order(decision)[0]:
+        if same and is_new(decision):
             reason = f"another completion already sends {same[0]} to ESR"
             results.append(replace(decision, verdict="held_by_esr", why="told", reason=reason))
             continue

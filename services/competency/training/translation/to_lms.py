@@ -72,7 +72,8 @@ def _finish(
             achieved.day, achieved.expiry, achieved.definition, row, context.catalogue, from_lms=False
         )
         decision = replace(decision, warnings=(*decision.warnings, *warnings))
-    if certified := achieved.unused_certification_day:
+    certified = achieved.unused_certification_day
+    if certified:
         warning = f"{RenewalCode.CERTIFIED_EARLIER} Certification Date is {certified}, but {achieved.day} counts."
         decision = replace(decision, warnings=(*decision.warnings, warning))
     return record_provenance(decision, achieved, validity, context)
@@ -103,10 +104,9 @@ def _decide_unmapped(decision: Decision, achieved: Achievement) -> Decision:
     if achieved.is_copy:
         reason = "the bridge sent it to ESR from the LMS"
         return replace(decision, verdict="mirror", completed_at=decision.achieved_on, reason=reason)
-    why, reason = (
-        ("not_accepted", "the trust does not accept it") if achieved.rows else ("unmapped", "no mapping covers it")
-    )
-    return replace(decision, why=why, reason=f"{reason}; {decision.reason}")
+    if achieved.rows:
+        return replace(decision, why="not_accepted", reason=f"the trust does not accept it; {decision.reason}")
+    return replace(decision, why="unmapped", reason=f"no mapping covers it; {decision.reason}")
 
 
 def _decide_certification(
@@ -117,7 +117,8 @@ def _decide_certification(
     was_published = before is not None and any(
         (copy.certification, copy.day) == (name, decision.achieved_on) for copy in before.provenance.copies
     )
-    if mirror := _find_mirror(decision, achieved, status, context, was_published=was_published):
+    mirror = _find_mirror(decision, achieved, status, context, was_published=was_published)
+    if mirror:
         return mirror
     verdict, why, reason = _choose_verdict(achieved, validity, status, context, others, name)
     if _is_ended(decision, achieved, before, context, is_renewed=why.startswith("newer")):
@@ -130,7 +131,8 @@ def _decide_certification(
     # The setting may change while a plan is reviewed. Someone who was unassigned later keeps their history.
     is_overtaken |= awaits_assignment and not status.reported
     if before is not None and _is_final(before, decision, validity) and not is_overtaken:
-        return _repeat(before, decision, achieved.expiry, status.expiry_of(achieved.day) if is_shown else None)
+        lms_expiry = status.expiry_of(achieved.day) if is_shown else None
+        return _repeat(before, decision, achieved.expiry, lms_expiry)
     if verdict == "certification" and awaits_assignment:
         verdict, why, reason = "evidence", "not_assigned", "the person is not assigned to the certification"
     if verdict != "certification":
@@ -166,7 +168,9 @@ def _find_mirror(
     if achieved.is_copy and (decision.competence_id, achieved.day) in context.shared_days:
         reason = "the bridge sent it to ESR from another of the person's records"
         return replace(decision, verdict="mirror", completed_at=decision.achieved_on, reason=reason)
-    if day := _matching_day(achieved.day, status.own_days if was_published else status.days, context):
+    other_days = status.own_days if was_published else status.days
+    day = _matching_day(achieved.day, other_days, context)
+    if day:
         return replace(
             decision,
             verdict="mirror",
@@ -217,8 +221,9 @@ def _repeat(before: Decision, decision: Decision, esr_expiry: Expiry, lms_expiry
         RenewalCode.EXCEEDS_PERIOD,
         RenewalCode.ENDS_BEFORE_START,
         RenewalCode.CERTIFIED_EARLIER,
-        *([RenewalCode.DATES_DIFFER] if lms_expiry else []),
     )
+    if lms_expiry:
+        outdated += (RenewalCode.DATES_DIFFER,)
     warnings = [warning for warning in before.warnings if not warning.startswith(outdated)]
     return replace(
         decision,
@@ -253,7 +258,8 @@ def _choose_verdict(
     if newest_in_lms > achieved.day:
         return "older", "newer_in_lms", f"the LMS has a newer completion on {newest_in_lms}"
     # Newer training that ESR has ended does not displace older training that is still valid.
-    newest_in_esr = (others.newest_in_esr if context.has_expired(validity) else others.newest_valid_in_esr).get(name)
+    rivals = others.newest_in_esr if context.has_expired(validity) else others.newest_valid_in_esr
+    newest_in_esr = rivals.get(name)
     if newest_in_esr is not None and newest_in_esr > achieved.day:
         return "older", "newer_in_esr", f"ESR has a newer achievement on {newest_in_esr}"
     return "certification", "", ""

@@ -26,17 +26,36 @@ def determine_validity(
     day: date, shown: Expiry, definition: Definition, row: MappingRow | None, catalogue: Catalogue
 ) -> Expiry:
     """Return the last valid day of an ESR achievement for which ESR shows ``shown``, under one mapping or none."""
-    validity = shown
-    local = _trust_period(day, row, catalogue) if row is not None and row.expiry == "local" else None
-    if find_contradiction(day, shown, definition, local, catalogue):
-        period = catalogue.esr_expiry(definition, day)
-        validity = Expiry(period.day, f"{period.reason}, although ESR shows {shown.day}")
-    limit = local or (_trust_period(day, row, catalogue) if row is not None else None)
-    if row is None or limit is None or limit.day is None:
+    if row is None:
+        return _correct_expiry(day, shown, definition, None, catalogue)
+    limit = _trust_period(day, row, catalogue)
+    local = limit if row.expiry == "local" else None
+    validity = _correct_expiry(day, shown, definition, local, catalogue)
+    if limit is None or limit.day is None:
         return validity
-    renewal = catalogue.renewal_for(row.certification) if local is None else None
-    allowance = EARLY_RENEWAL_DAYS if renewal and renewal.method is not RenewalMethod.COMPLETION else 0
-    return limit if validity.day is None or (validity.day - limit.day).days > allowance else validity
+    if validity.day is None or (validity.day - limit.day).days > _find_allowance(row, catalogue):
+        return limit
+    return validity
+
+
+def _correct_expiry(
+    day: date, shown: Expiry, definition: Definition, own_period: Expiry | None, catalogue: Catalogue
+) -> Expiry:
+    """Return what ESR shows, or the end of its renewal period if that contradicts it."""
+    period = find_contradiction(day, shown, definition, own_period, catalogue)
+    if period is None:
+        return shown
+    return Expiry(period.day, f"{period.reason}, although ESR shows {shown.day}")
+
+
+def _find_allowance(row: MappingRow, catalogue: Catalogue) -> int:
+    """Return the days by which training may outlast the trust's period, because the LMS keeps anniversaries."""
+    if row.expiry == "local":
+        return 0
+    renewal = catalogue.renewal_for(row.certification)
+    if renewal is None or renewal.method is RenewalMethod.COMPLETION:
+        return 0
+    return EARLY_RENEWAL_DAYS
 
 
 def find_expiry_warnings(
@@ -45,8 +64,9 @@ def find_expiry_warnings(
     """Return a warning if an expiry contradicts its dates. The LMS's own expiry may follow the LMS's own period."""
     if shown.day is not None and shown.day < day:
         return (f"{RenewalCode.ENDS_BEFORE_START} It was achieved on {day}, but {shown.reason}. It does not count.",)
-    has_own_period = row is not None and (from_lms or row.expiry == "local")
-    own_period = _trust_period(day, row, catalogue) if row is not None and has_own_period else None
+    own_period = None
+    if row is not None and (from_lms or row.expiry == "local"):
+        own_period = _trust_period(day, row, catalogue)
     period = find_contradiction(day, shown, definition, own_period, catalogue)
     if period is None:
         return ()
