@@ -88,14 +88,20 @@ async def _load_pack(context: Context, vpd: str, query: contract.PackQuery) -> c
         scope = to_scope(query, day)
         stored = await month_ends.load_month_ends(connection, vpd, day, day)
         history = await load_history(connection, vpd, scope, today)
-    figures = await (asyncio.to_thread(stored[0].decode) if stored else _count_so_far(context, vpd, day))
+    basis, stored_on = choose_basis(day, today), None
+    if stored:
+        basis, stored_on = "stored", stored[0].stored_on
+        figures = await asyncio.to_thread(stored[0].decode)
+    else:
+        figures = await _count_so_far(context, vpd, day)
+    trust_name = trust.name if trust and trust.name else f"Trust {vpd}"
     return await asyncio.to_thread(
         build_pack,
-        (trust.name if trust else "") or f"Trust {vpd}",
+        trust_name,
         figures,
         scope,
-        "stored" if stored else choose_basis(day, today),
-        stored[0].stored_on if stored else None,
+        basis,
+        stored_on,
         months=history.months,
         starters=history.starters,
         chart_notes=history.notes,

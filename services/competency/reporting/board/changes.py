@@ -7,7 +7,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
-from typing import Final
+from typing import Final, NamedTuple
 
 from services.competency.reporting.requirements.audiences import list_conditions
 from services.competency.reporting.requirements.subjects import SubjectCatalogue
@@ -23,8 +23,33 @@ MIN_UNEXPLAINED_SHARE: Final = 0.25
 MIN_UNEXPLAINED_COUNT: Final = 20
 """With the same settings, a smaller change to a level is taken for people changing jobs."""
 
-_Part = tuple[str, str]
-"""A subject and its level, which is empty if any level will do."""
+
+class _Part(NamedTuple):
+    """A subject and its level, which is empty if any level will do."""
+
+    subject: str
+    level: str = ""
+
+    @property
+    def key(self) -> str:
+        """The key by which reports name it."""
+        return make_level_key(self.subject, self.level) if self.level else self.subject
+
+
+@dataclass(slots=True)
+class _ChartChange:
+    """The requirements that a chart gained and lost, and all that it had in each month."""
+
+    gained: float = 0
+    lost: float = 0
+    old_size: int = 0
+    new_size: int = 0
+
+    @property
+    def is_sizeable(self) -> bool:
+        """Whether the chart now measures something else."""
+        threshold = MIN_CHANGED_SHARE * max(self.old_size, self.new_size)
+        return 0 < threshold <= max(self.gained, self.lost)
 
 
 @dataclass(slots=True)
@@ -53,9 +78,9 @@ class Coverage:
         self._groups = groups
         self._names = names
         levels = set[str]().union(*(group.levels for group in groups))
-        self._parts = {key: split_level_key(key.removesuffix(":any")) for key in levels}
+        self._parts = {key: _Part(*split_level_key(key.removesuffix(":any"))) for key in levels}
         with_levels = {subject for subject, _ in self._parts.values()}
-        self._parts |= {key: (key, "") for key in totals.keys() - levels - with_levels - {OVERALL}}
+        self._parts |= {key: _Part(key) for key in totals.keys() - levels - with_levels - {OVERALL}}
         self.sizes = {part: totals[key].required for key, part in self._parts.items()}
 
     @cached_property
@@ -67,7 +92,7 @@ class Coverage:
             left_out = total.left_out_absent + total.left_out_starters
             team.people += total.people + left_out + total.without_requirements
             for key, counts in group.split_by_level().items():
-                part = self._parts.get(key) or (self._names.get(key, key), "")
+                part = self._parts.get(key) or _Part(self._names.get(key, key))
                 team.counted[part] += counts.required
                 team.left_out[part] += left_out
         return teams
@@ -77,27 +102,27 @@ def find_changed_charts(before: Coverage, after: Coverage, definitions: Mapping[
     """Return the keys of the charts of which a sizeable share has changed."""
     edits = _SettingsEdits(before.settings, after.settings, definitions)
     is_detailed = before.has_levels and after.has_levels
-    old, new = (Counter(month.sizes) if is_detailed else _add_levels(month.sizes) for month in (before, after))
-    gained, lost, old_sizes, new_sizes = (defaultdict[str, float](float) for _ in range(4))
+    if is_detailed:
+        old, new = Counter(before.sizes), Counter(after.sizes)
+    else:
+        old, new = _add_levels(before.sizes), _add_levels(after.sizes)
+    charts: dict[str, _ChartChange] = defaultdict(_ChartChange)
     for part in {*old, *new}:
-        size, difference = max(old[part], new[part]), new[part] - old[part]
-        key = make_level_key(*part) if part[1] else part[0]
+        size = max(old[part], new[part])
+        difference = new[part] - old[part]
         is_large = abs(difference) >= max(MIN_UNEXPLAINED_COUNT, MIN_UNEXPLAINED_SHARE * size)
         changes: list[float] = []
-        if edits.redefines(part) or (key in before.keys) != (key in after.keys):
+        if edits.redefines(part) or (part.key in before.keys) != (part.key in after.keys):
             changes = [new[part], -old[part]]
         elif edits.affects(part) or is_large:
             changes = list(_compare_teams(before, after, part, edits)) if is_detailed else [difference]
-        for chart in (OVERALL, part[0], make_level_key(part[0], part[1] or "any")):
-            gained[chart] += sum(change for change in changes if change > 0)
-            lost[chart] -= sum(change for change in changes if change < 0)
-            old_sizes[chart] += old[part]
-            new_sizes[chart] += new[part]
-    return {
-        chart
-        for chart in gained
-        if 0 < MIN_CHANGED_SHARE * max(old_sizes[chart], new_sizes[chart]) <= max(gained[chart], lost[chart])
-    }
+        for key in (OVERALL, part.subject, make_level_key(part.subject, part.level or "any")):
+            chart = charts[key]
+            chart.gained += sum(change for change in changes if change > 0)
+            chart.lost -= sum(change for change in changes if change < 0)
+            chart.old_size += old[part]
+            chart.new_size += new[part]
+    return {key for key, chart in charts.items() if chart.is_sizeable}
 
 
 class _SettingsEdits:
@@ -116,17 +141,17 @@ class _SettingsEdits:
             old, new = _index_rules(before, definitions), _index_rules(after, definitions)
             for part in {*old, *new}:
                 if old[part] != new[part]:
-                    self._subjects.add(part[0])
+                    self._subjects.add(part.subject)
                 if old[part] and new[part] and old[part].keys().isdisjoint(new[part]):
                     self._redefined.add(part)
 
     def affects(self, part: _Part) -> bool:
         """Whether other people may be counted for it."""
-        return self.has_other_exclusions or self._has_other_sources or part[0] in self._subjects
+        return self.has_other_exclusions or self._has_other_sources or part.subject in self._subjects
 
     def redefines(self, part: _Part) -> bool:
         """Whether other training meets it, which no count shows."""
-        return part in self._redefined or (self._has_other_ranking and bool(part[1]))
+        return part in self._redefined or (self._has_other_ranking and bool(part.level))
 
 
 def _index_rules(
@@ -134,27 +159,31 @@ def _index_rules(
 ) -> dict[_Part, dict[str, set[object]]]:
     """Return the audiences of each topic of each part."""
     audiences: dict[_Part, dict[str, set[object]]] = defaultdict(lambda: defaultdict(set))
+    if settings.esr_requirements == "only":
+        return audiences
     catalogue = SubjectCatalogue(settings, definitions)
-    for rule in () if settings.esr_requirements == "only" else settings.effective_rules:
+    for rule in settings.effective_rules:
         target = catalogue.resolve_rule(rule)
-        audiences[target.subject, target.level][target.topic].add(frozenset(map(frozenset, list_conditions(rule))))
+        audience = frozenset(frozenset(traits) for traits in list_conditions(rule))
+        audiences[_Part(target.subject, target.level)][target.topic].add(audience)
     return audiences
 
 
 def _list_ways(settings: ComplianceSettings) -> set[tuple[_Part, object]]:
     """Return the trust's own ways to meet each part."""
-    return {
-        ((subject.key, level.casefold()), (frozenset(entry.all_of), frozenset(entry.any_of)))
-        for subject in settings.subjects
-        for entry in subject.levels
-        for level in ("", entry.level, *entry.includes)
-    }
+    ways: set[tuple[_Part, object]] = set()
+    for subject in settings.subjects:
+        for entry in subject.levels:
+            competences = (frozenset(entry.all_of), frozenset(entry.any_of))
+            for level in ("", entry.level, *entry.includes):
+                ways.add((_Part(subject.key, level.casefold()), competences))
+    return ways
 
 
 def _add_levels(sizes: Mapping[_Part, int]) -> Counter[_Part]:
     totals = Counter[_Part]()
     for (subject, _), size in sizes.items():
-        totals[subject, ""] += size
+        totals[_Part(subject)] += size
     return totals
 
 

@@ -2,7 +2,7 @@
 
 import re
 from collections import defaultdict
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from datetime import date, datetime
 from typing import Final
 
@@ -52,23 +52,18 @@ async def add_import(
     if not request.keep_zeros:
         errors += _check_zeros(rows, keys, earlier)
     kept = {} if request.replace else earlier
-    months, only_levels = dict(kept), _find_only_levels(requirements)
+    months = dict(kept)
+    only_levels = _find_only_levels(requirements)
     for row in rows:
         percents = {keys[name]: percent for name, percent in row.percents.items() if name in keys}
         percents = _fill_subjects(percents, only_levels)
-        day, is_changed = find_month_end(row.month), row.requirements_changed
-        if old := kept.get(day):
-            if any(old.percents.get(key, percent) != percent for key, percent in percents.items()):
-                errors.append(
-                    f"{_locate(row)}: {day:%B %Y} was imported before with other figures. To correct them, replace all "
-                    "imported figures"
-                )
-            percents, is_changed = old.percents | percents, is_changed or old.requirements_changed
+        day = find_month_end(row.month)
         source = row.source or request.source
-        if old:
-            is_named = percents == old.percents or source in old.source
-            source = old.source if is_named else f"{old.source}; {source}"[:MAX_SOURCE_CHARACTERS]
-        months[day] = ImportedMonth(day=day, source=source, requirements_changed=is_changed, percents=percents)
+        month = ImportedMonth(day=day, source=source, requirements_changed=row.requirements_changed, percents=percents)
+        if day in kept:
+            errors += _check_agreement(row, kept[day], month)
+            month = _merge_months(kept[day], month)
+        months[day] = month
     if errors:
         raise refuse_import(errors)
     number = await load_last_number(connection, vpd)
@@ -84,11 +79,31 @@ async def add_import(
     )
 
 
+def _check_agreement(row: ImportRow, old: ImportedMonth, new: ImportedMonth) -> Iterator[str]:
+    if any(old.percents.get(key, percent) != percent for key, percent in new.percents.items()):
+        yield (
+            f"{_locate(row)}: {new.day:%B %Y} was imported before with other figures. To correct them, replace all "
+            "imported figures"
+        )
+
+
+def _merge_months(old: ImportedMonth, new: ImportedMonth) -> ImportedMonth:
+    """Add figures to an imported month. Their source is named only if it adds some."""
+    percents = old.percents | new.percents
+    source = old.source
+    if percents != old.percents and new.source not in source:
+        source = f"{source}; {new.source}"[:MAX_SOURCE_CHARACTERS]
+    is_changed = new.requirements_changed or old.requirements_changed
+    return ImportedMonth(day=new.day, source=source, requirements_changed=is_changed, percents=percents)
+
+
 def resolve_headings(headings: Collection[str], requirements: Requirements) -> tuple[dict[str, str], list[str]]:
     """Return the key of the subject or level that each heading names, and an error for any other."""
     titles = requirements.subjects.titles | list_subject_titles(requirements)
     known = _index_competences(requirements, titles)
-    known |= {_fold(name): key for key, title in titles.items() for name in (format_competence_name(title), title, key)}
+    for subject, title in titles.items():
+        for name in (format_competence_name(title), title, subject):
+            known[_fold(name)] = subject
     known |= dict.fromkeys(map(_fold, OVERALL_HEADINGS), OVERALL)
     keys: dict[str, str] = {}
     errors = []
@@ -119,12 +134,16 @@ def _index_competences(requirements: Requirements, titles: Collection[str]) -> d
     """Return the key of what each competence meets by itself, under each way to write its names."""
     meets: dict[str, set[str]] = defaultdict(set)
     for item in requirements.subjects.qualifications:
-        for competence_id in item.parts[0] if len(item.parts) == 1 else ():
+        if len(item.parts) != 1:
+            continue
+        for competence_id in item.parts[0]:
             meets[competence_id].add(make_level_key(item.skill.subject, item.skill.level))
     known = {}
     for competence_id, definition in requirements.definitions.items():
         keys = {definition.competence_name} if definition.competence_name in titles else meets[competence_id]
-        for name in definition.names if len(keys) == 1 else ():
+        if len(keys) != 1:
+            continue
+        for name in definition.names:
             known[_fold(name)] = known[_fold(shorten_competence_name(name))] = min(keys)
     return known
 
@@ -139,8 +158,11 @@ def _find_only_levels(requirements: Requirements) -> dict[str, str]:
     """Return the subject of each level that is all of it: the only one required, or else the only one defined."""
     levels: dict[str, set[str]] = defaultdict(set)
     for target in requirements.targets:
-        meeting = {item.skill.level for item in requirements.subjects.list_qualifications(target)}
-        levels[target.subject] |= {target.level} if target.level else meeting or {"1"}
+        if target.level:
+            levels[target.subject].add(target.level)
+        else:
+            meeting = {item.skill.level for item in requirements.subjects.list_qualifications(target)}
+            levels[target.subject] |= meeting or {"1"}
     return {make_level_key(subject, min(names)): subject for subject, names in levels.items() if len(names) == 1}
 
 
@@ -152,8 +174,13 @@ def _fill_subjects(percents: dict[str, float], only_levels: Mapping[str, str]) -
 def _find_level(heading: str, known: Mapping[str, str], subjects: Collection[str]) -> str | None:
     """Read a level that nobody needs today, which the trust may have reported or may require later."""
     match = _LEVEL_HEADING.fullmatch(heading)
-    subject = known.get(_fold(match[1])) if match else None
-    return make_level_key(subject, match[2]) if match and subject and subject in subjects else None
+    if match is None:
+        return None
+    name, level = match.groups()
+    subject = known.get(_fold(name))
+    if not subject or subject not in subjects:
+        return None
+    return make_level_key(subject, level)
 
 
 def _fold(heading: str) -> str:

@@ -22,9 +22,11 @@ class MonthFacts(NamedTuple):
 
 def describe_months(months: Sequence[MonthFacts], day: date) -> Iterator[str]:
     """Yield the notes for the chart of a report on ``day``, whose own month has its caveats."""
-    if lacking := [f"{month.day:%B %Y}" for month in months if month.is_incomplete and month.day != day]:
+    lacking = [f"{month.day:%B %Y}" for month in months if month.is_incomplete and month.day != day]
+    if lacking:
         yield f"Closed with some data missing or in doubt, as its own pack says: {', '.join(lacking)}."
-    if assumed := [month.day for month in months if month.is_assumed]:
+    assumed = [month.day for month in months if month.is_assumed]
+    if assumed:
         count = format_count(len(assumed), "month")
         yield f"The requirements were assumed in {count}, of which the last is {assumed[-1]:%B %Y}."
 

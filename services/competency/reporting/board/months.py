@@ -17,6 +17,7 @@ from services.competency.reporting.statistics.figures import (
     StarterCounts,
     add_counts,
     compute_percent,
+    compute_share,
     select_groups,
 )
 from services.competency.reporting.statistics.scope import ComplianceScope
@@ -72,7 +73,7 @@ def total_starters(figures: Figures, scope: ComplianceScope, day: date) -> Start
         starters=total.starters,
         with_requirements=total.with_requirements,
         fully_trained=total.fully_trained,
-        percent=compute_percent(total.fully_trained, total.with_requirements) if total.with_requirements else None,
+        percent=compute_share(total.fully_trained, total.with_requirements),
         records_transferred=total.records_transferred,
         repeated=total.repeated,
         hours_saved=round(total.minutes_saved / 60, 1) if total.minutes_saved or not total.without_duration else None,

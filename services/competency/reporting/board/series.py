@@ -49,17 +49,11 @@ class Month:
 
 def build_series(months: Sequence[Month], key: str, name: str, target: float) -> ChartSeries:
     """Return the chart of one subject or level, or the overall one. New limits start where requirements changed."""
-    periods: list[list[Month]] = [[]]
-    for month in months:
-        if periods[-1] and month.has_changed(key):
-            periods.append([])
-        if key in month.figures:
-            periods[-1].append(month)
     points: list[ChartPoint] = []
     variation: Variation = "unknown"
     assurance: Assurance = "unknown"
     statement, is_provisional = "No month has been stored or imported yet.", True
-    for period in filter(None, periods):
+    for period in _split_periods(months, key):
         process = analyse_process([month.figures[key].percent for month in period])
         points += [
             _build_point(month, key, process, signal, starts_limits=bool(points) and month is period[0])
@@ -79,6 +73,17 @@ def build_series(months: Sequence[Month], key: str, name: str, target: float) ->
         is_provisional=is_provisional,
         statement=statement,
     )
+
+
+def _split_periods(months: Sequence[Month], key: str) -> list[list[Month]]:
+    """Return the months that have a figure, divided wherever the series starts to measure something else."""
+    periods: list[list[Month]] = [[]]
+    for month in months:
+        if month.has_changed(key):
+            periods.append([])
+        if key in month.figures:
+            periods[-1].append(month)
+    return [period for period in periods if period]
 
 
 def _build_point(month: Month, key: str, process: Process, signal: Signal | None, *, starts_limits: bool) -> ChartPoint:
@@ -103,21 +108,40 @@ def _interpret(
     process: Process, points: Sequence[ChartPoint], target: float, *, has_changed: bool
 ) -> tuple[Variation, Assurance, str]:
     """Say what the latest point shows, and whether the process can be expected to meet the target."""
-    count, since = len(process.signals), " since the requirements changed" * has_changed
+    count = len(process.signals)
+    since = " since the requirements changed" if has_changed else ""
     if count == 1:
         return "unknown", "unknown", f"There is only one month{since}, so there are no limits yet."
+    sentences = []
+    if count < MIN_FIRM_POINTS:
+        sentences.append(f"Provisional limits, from only {format_count(count, 'month')}{since}.")
     variation: Variation = "common_cause"
-    are_met = [point.meets(target) for point in points]
-    assurance: Assurance = "met" if all(are_met) else "by_chance" if any(are_met) else "missed"
-    words = f"The figure has been the same every month{since}."
-    if process.lower is not None and process.upper is not None:
-        assurance = "met" if target < process.lower else "missed" if target > process.upper else "by_chance"
-        words = "No significant change: the latest month is within the usual variation."
-    if signal := process.signals[-1]:
+    signal = process.signals[-1]
+    if signal:
         variation = _name_signal(signal)
-        words = f"{variation.capitalize()}: the latest month is {_RULES[signal.rule][signal.is_up]}."
-    caution = f"Provisional limits, from only {format_count(count, 'month')}{since}. " * (count < MIN_FIRM_POINTS)
-    outlook = _ASSURANCES[assurance]
-    if assurance == ("missed" if are_met[-1] else "met"):  # the limits describe a process that has just changed
-        outlook = f"The target was consistently {assurance} before, but not in the latest month."
-    return variation, assurance, f"{caution}{words} {outlook}"
+        sentences.append(f"{variation.capitalize()}: the latest month is {_RULES[signal.rule][signal.is_up]}.")
+    elif process.lower is None:
+        sentences.append(f"The figure has been the same every month{since}.")
+    else:
+        sentences.append("No significant change: the latest month is within the usual variation.")
+    assurance = _judge_assurance(process, points, target)
+    opposite_of_latest = "missed" if points[-1].meets(target) else "met"
+    if assurance == opposite_of_latest:  # the limits describe a process that has just changed
+        sentences.append(f"The target was consistently {assurance} before, but not in the latest month.")
+    else:
+        sentences.append(_ASSURANCES[assurance])
+    return variation, assurance, " ".join(sentences)
+
+
+def _judge_assurance(process: Process, points: Sequence[ChartPoint], target: float) -> Assurance:
+    """Compare the target with the limits, or with the points if there are no limits."""
+    if process.lower is None or process.upper is None:
+        are_met = [point.meets(target) for point in points]
+        is_always_met, is_never_met = all(are_met), not any(are_met)
+    else:
+        is_always_met, is_never_met = target < process.lower, target > process.upper
+    if is_always_met:
+        return "met"
+    if is_never_met:
+        return "missed"
+    return "by_chance"

@@ -52,10 +52,10 @@ def analyse_process(values: Sequence[float]) -> Process:
 
     sides = [_sign(value - centre) for value in values]
     steps = [_sign(second - first) for first, second in pairwise(values)]
-    trending = {index for start in _find_runs(steps, RUN_LENGTH - 1) for index in range(start, start + RUN_LENGTH)}
-    shifted = {index for start in _find_runs(sides, RUN_LENGTH) for index in range(start, start + RUN_LENGTH)}
-    triples = [range(start, start + 3) for start in _find_runs(sides, 3) if sum(is_near[start : start + 3]) >= 2]
-    clustered = {index for triple in triples for index in triple if is_near[index]}
+    trending = _list_points(_find_runs(steps, RUN_LENGTH - 1), RUN_LENGTH)
+    shifted = _list_points(_find_runs(sides, RUN_LENGTH), RUN_LENGTH)
+    triples = [start for start in _find_runs(sides, 3) if sum(is_near[start : start + 3]) >= 2]
+    clustered = {index for index in _list_points(triples, 3) if is_near[index]}
 
     def find_signal(index: int) -> Signal | None:
         if not lower <= values[index] <= upper:
@@ -64,7 +64,9 @@ def analyse_process(values: Sequence[float]) -> Process:
             return Signal("trend", steps[index if index + 1 in trending else index - 1] > 0)
         if index in clustered:
             return Signal("two_of_three", sides[index] > 0)
-        return Signal("shift", sides[index] > 0) if index in shifted else None
+        if index in shifted:
+            return Signal("shift", sides[index] > 0)
+        return None
 
     return Process(centre, lower, upper, [find_signal(index) for index in range(len(values))])
 
@@ -84,3 +86,11 @@ def _find_runs(signs: Sequence[int], length: int) -> list[int]:
 
 def _sign(value: float) -> int:
     return (value > 0) - (value < 0)
+
+
+def _list_points(starts: Sequence[int], length: int) -> set[int]:
+    """Return the indexes in the runs that begin at ``starts``."""
+    indexes: set[int] = set()
+    for start in starts:
+        indexes.update(range(start, start + length))
+    return indexes

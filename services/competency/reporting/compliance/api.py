@@ -34,8 +34,13 @@ _SPREADSHEETS: Final[dict[int, Json]] = {200: {"content": {MEDIA_TYPES["csv"]: {
 
 def to_scope(query: contract.PeopleFilter, day: date) -> ComplianceScope:
     """Return a request's scope. ``day`` applies unless it has its own."""
-    within = None if query.within is None else {key.strip() for key in query.within.split(",")} - {""}
-    day, subject = (query.day or day, query.subject) if isinstance(query, contract.ComplianceFilter) else (day, None)
+    within = None
+    if query.within is not None:
+        within = {key.strip() for key in query.within.split(",")} - {""}
+    subject = None
+    if isinstance(query, contract.ComplianceFilter):
+        day = query.day or day
+        subject = query.subject
     return ComplianceScope(day, query.organisation, query.staff_group, subject, query.direct, within)
 
 

@@ -1,8 +1,7 @@
 """Exports compliance reports as CSV and XLSX. No I/O."""
 
 from collections.abc import Iterable, Sequence
-from itertools import chain
-from operator import attrgetter, itemgetter
+from operator import itemgetter
 from typing import Any, Final, Literal, TypeVar
 
 from services.competency.reporting.requirements.status import STATUSES
@@ -45,7 +44,9 @@ def to_table(report: Report) -> Table:
         return columns, _pick(_add_total(report.rows, report.total), columns)
     if isinstance(report, ComplianceMatrix):
         return _tabulate_matrix(report)
-    return _tabulate_people_matrix(report) if isinstance(report, PeopleMatrix) else _tabulate_list(report)
+    if isinstance(report, PeopleMatrix):
+        return _tabulate_people_matrix(report)
+    return _tabulate_list(report)
 
 
 def as_csv(report: Report) -> str:
@@ -76,13 +77,12 @@ def _add_total(rows: Sequence[_Row], total: _Row) -> list[_Row]:
 def _tabulate_matrix(report: ComplianceMatrix) -> Table:
     rows = _add_total(report.rows, report.total)
     columns = ("key", "name", "people", "absent_people", "required", "valid", "percent")
-    return (
-        [*columns, *(f"{subject.name}, %" for subject in report.subjects)],
-        [
-            [*first, *(cell.percent if cell else None for cell in row.cells)]
-            for first, row in zip(_pick(rows, columns), rows, strict=True)
-        ],
-    )
+    headings = [*columns, *(f"{subject.name}, %" for subject in report.subjects)]
+    lines = []
+    for first, row in zip(_pick(rows, columns), rows, strict=True):
+        percents = [cell.percent if cell else None for cell in row.cells]
+        lines.append([*first, *percents])
+    return headings, lines
 
 
 def _tabulate_list(report: CompliancePeople) -> Table:
@@ -95,15 +95,16 @@ def _tabulate_list(report: CompliancePeople) -> Table:
 
 def _tabulate_people_matrix(report: PeopleMatrix) -> Table:
     shown = _drop_hidden(report, (*PERSON_COLUMNS, "absent", *CONTACT_COLUMNS))
-    per_subject = ("status", "expires_on")
-    read = attrgetter(*per_subject)
-    return (
-        [*shown, *(f"{subject.name}, {column}" for subject in report.subjects for column in per_subject)],
-        [
-            [*first, *chain.from_iterable(read(cell) if cell else (None, None) for cell in row.cells)]
-            for first, row in zip(_pick(report.rows, shown), report.rows, strict=True)
-        ],
-    )
+    headings = list(shown)
+    for subject in report.subjects:
+        headings += [f"{subject.name}, status", f"{subject.name}, expires_on"]
+    lines = []
+    for first, row in zip(_pick(report.rows, shown), report.rows, strict=True):
+        line = list(first)
+        for cell in row.cells:
+            line += (cell.status, cell.expires_on) if cell else (None, None)
+        lines.append(line)
+    return headings, lines
 
 
 def _drop_hidden(report: CompliancePeople | PeopleMatrix, columns: Sequence[str]) -> list[str]:
@@ -119,6 +120,8 @@ def _pick(rows: Sequence[ResponseModel], columns: Sequence[str]) -> list[tuple[A
         if not rows or column not in rows[0].model_fields_set:
             return [None] * len(rows)
         cells = map(itemgetter(column), values)
-        return ("yes" if cell else "no" for cell in cells) if column == "absent" else cells
+        if column == "absent":
+            return ("yes" if cell else "no" for cell in cells)
+        return cells
 
     return list(zip(*map(read, columns), strict=True))

@@ -1,7 +1,7 @@
 """Loads what compliance is worked out from (requirements, people and training), and counts a day's figures."""
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from datetime import date
 from typing import NamedTuple
 
@@ -87,12 +87,18 @@ async def build_requirements(
 
     With ``person_ids`` it is faster, and is right only for those records.
     """
-    required = recorded.esr_requirements if recorded else await store.load_esr_requirements(connection, vpd)
+    required: Iterable[EsrRequirement]
+    if recorded:
+        required, organisations, mappings = recorded.esr_requirements, recorded.organisations, recorded.mappings
+    else:
+        required = await store.load_esr_requirements(connection, vpd)
+        organisations = await store.load_organisations(connection, vpd)
+        mappings = None
     definitions = await load_definitions(connection, vpd)
-    organisations = recorded.organisations if recorded else await store.load_organisations(connection, vpd)
     names = await store.load_unit_names(connection, vpd, settings.rules, day)
-    mappings = recorded.mappings if recorded else None
-    lms = await load_lms_requirements(connection, vpd, day, person_ids, mappings) if settings.uses_lms else None
+    lms = None
+    if settings.uses_lms:
+        lms = await load_lms_requirements(connection, vpd, day, person_ids, mappings)
     exemptions = await load_exemptions(connection, vpd, day)
     return Requirements(settings, required, definitions, day, organisations, names, lms=lms, exemptions=exemptions)
 

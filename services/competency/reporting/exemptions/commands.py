@@ -12,7 +12,7 @@ from services.competency.reporting.exemptions.store import (
     load_exemption_rows,
     shorten_exemption,
 )
-from services.competency.reporting.requirements.staff import Individual
+from services.competency.reporting.requirements.staff import Individual, index_by_record
 from services.competency.reporting.statistics.figures import list_subject_titles
 from services.competency.training.store import people as store
 from shared.common.clock import Clock
@@ -64,10 +64,13 @@ async def end_exemption(connection: AsyncConnection, vpd: str, number: int, who:
 
 async def list_exemptions(connection: AsyncConnection, vpd: str, query: ExemptionQuery, today: date) -> list[Exemption]:
     """Return exemptions in order of their last day. Raises DecisionError for an unknown person."""
-    person = None if query.person_id is None else await _find_person(connection, vpd, query.person_id)
-    rows = await load_exemption_rows(connection, vpd, person, date.min if query.ended else today)
+    person = None
+    if query.person_id is not None:
+        person = await _find_person(connection, vpd, query.person_id)
+    since = date.min if query.ended else today
+    rows = await load_exemption_rows(connection, vpd, person, since)
     people = await load_individuals(connection, vpd, {row.person_id for row in rows})
-    by_record = {key: individual for individual in people for key in individual.person_ids}
+    by_record = index_by_record(people)
     # 0.3.0 does not know this table, so someone whom it erased may still have a row.
     known = [row for row in rows if row.person_id in by_record]
     return [_describe(row, by_record[row.person_id], today, reveal=query.reveal) for row in known]
@@ -93,7 +96,9 @@ def _find_state(starts_on: date, ends_on: date, today: date) -> ExemptionState:
         return "cancelled"
     if ends_on < today:
         return "ended"
-    return "scheduled" if today < starts_on else "active"
+    if today < starts_on:
+        return "scheduled"
+    return "active"
 
 
 def _describe(row: ExemptionRow, person: Individual, today: date, *, reveal: bool = False) -> Exemption:

@@ -20,6 +20,7 @@ from services.competency.reporting.lms_differences.steps import (
 )
 from services.competency.reporting.lms_differences.store import Completion, load_decided
 from services.competency.reporting.lms_differences.workforce import Workforce
+from services.competency.reporting.statistics.notes import copy_header
 from services.competency.reporting.statistics.scope import ComplianceScope
 from services.competency.training.store.mapping_versions import load_mappings_on
 from shared.common.clock import LONDON, Clock, format_day
@@ -49,7 +50,7 @@ async def _compare(
     bridge = make_figure(workforce.total.required, workforce.total.valid)
     read_at = await load_read_at(connection, vpd)
     report = contract.LmsComparison(
-        **vars(workforce.description), read_at=read_at, lms=None, bridge=bridge, steps=[], total=0, rows=[]
+        **copy_header(workforce.description), read_at=read_at, lms=None, bridge=bridge, steps=[], total=0, rows=[]
     )
     if read_at is None:
         report.notes.append("The LMS's assignments have not been read, so there is nothing to compare.")

@@ -56,10 +56,10 @@ class CauseFinder:
         self._uses_lms = requirements.settings.uses_lms
         self._catalogue = Catalogue(requirements.definitions, mappings)
         self._targets = map_certifications(mappings, requirements.subjects, day)
-        self._competences = {
-            name: {key for target in targets for key in requirements.build_requirement(target).competence_ids}
-            for name, targets in self._targets.items()
-        }
+        self._competences: dict[str, set[str]] = {}
+        for name, targets in self._targets.items():
+            meeting = [requirements.build_requirement(target).competence_ids for target in targets]
+            self._competences[name] = set[str]().union(*meeting)
         self._giving_competence = {
             row.certification for row in mappings.mappings if row.to_esr and self._catalogue.definition_for(row)
         }
@@ -98,8 +98,10 @@ class CauseFinder:
             elif is_valid != assignment.is_certified:
                 competences = need.competence_ids
                 own = [held for held in assessment.holdings if held.competence_id in competences]
-                cause = self._explain_gain(assignment, own) if is_valid else self._explain_loss(assignment, own)
-                yield Difference(cause, 0, 1 if is_valid else -1, person, assignment, need, until)
+                if is_valid:
+                    yield Difference(self._explain_gain(assignment, own), 0, 1, person, assignment, need, until)
+                else:
+                    yield Difference(self._explain_loss(assignment, own), 0, -1, person, assignment, need, until)
 
     def _pair(
         self, needs: Sequence[Requirement], assignments: Sequence[LmsAssignment]

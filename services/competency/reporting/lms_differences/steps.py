@@ -10,9 +10,9 @@ from services.competency.reporting.lms_assignments.history import LmsAccount, Lm
 from services.competency.reporting.lms_differences.causes import CauseFinder, Difference, subtract_assignments
 from services.competency.reporting.lms_differences.workforce import Workforce
 from services.competency.reporting.requirements.staff import Individual
-from services.competency.reporting.statistics.figures import compute_percent
+from services.competency.reporting.requirements.status import to_shown_expiry
+from services.competency.reporting.statistics.figures import compute_share
 from services.competency.reporting.statistics.scope import ComplianceScope
-from services.competency.training.translation.holdings import NEVER_EXPIRES
 from shared.config.mappings import MappingSet
 from shared.contracts.reporting.lms_comparison import CAUSES, Cause, ComparedFigure, ComparisonRow, ComparisonStep
 
@@ -143,9 +143,7 @@ def _list_verdicts(assignments: Iterable[LmsAssignment]) -> list[bool]:
 
 def make_figure(required: int, valid: int) -> ComparedFigure:
     """Return a figure with its percentage."""
-    return ComparedFigure(
-        required=required, valid=valid, percent=compute_percent(valid, required) if required else None
-    )
+    return ComparedFigure(required=required, valid=valid, percent=compute_share(valid, required))
 
 
 def _to_row(difference: Difference, *, reveal: bool) -> ComparisonRow:
@@ -164,5 +162,5 @@ def _to_row(difference: Difference, *, reveal: bool) -> ComparisonRow:
         valid=difference.valid,
         due_on=assignment.due_on,
         lms_expires_on=assignment.expires_on,
-        expires_on=None if difference.valid_until == NEVER_EXPIRES else difference.valid_until,
+        expires_on=to_shown_expiry(difference.valid_until),
     )

@@ -112,5 +112,6 @@ class MonthCloser:
 
 async def publish_cut_off(uow: UnitOfWork, vpd: str) -> None:
     """Tell ``ingest`` the next month end at which to pause, which also ends a pause at an earlier one."""
-    if day := await open_months.find_next_cut_off(uow.connection, vpd):
+    day = await open_months.find_next_cut_off(uow.connection, vpd)
+    if day:
         uow.emit(CutOffSet(vpd=vpd, cause=NO_CAUSE, day=day.isoformat()), day.isoformat())

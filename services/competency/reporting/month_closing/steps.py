@@ -64,19 +64,27 @@ class MonthStep:
     async def _record(self, applied: SourcesApplied) -> bool:
         month = self._month
         gaps = await self._list_gaps(applied, waits.ESR_SOURCES) + await self._list_rule_doubts()
-        if blocking := self._select_blocking(gaps):
+        blocking = self._select_blocking(gaps)
+        if blocking:
             if month.is_cut_off or waits.APPLYING in blocking or not waits.has_esr_file(applied, month.day):
                 return await self._wait(blocking)
             await open_months.update_month(self._connection, month, is_cut_off=True)  # a later file may correct it
             return True
         if await self._is_loading(applied):
             return await self._wait([waits.APPLYING])
+        return await self._take_snapshot(applied, gaps)
+
+    async def _take_snapshot(self, applied: SourcesApplied, gaps: Sequence[Gap]) -> bool:
+        """Ask for the month's staff, and record ESR's data once all of them have arrived."""
+        month = self._month
         snapshot = month.snapshot
         if snapshot is None or snapshot.feed_file_no != applied.feed_file_no:
             return await self._request_staff(applied)
         if await inputs.count_listed(self._connection, month) != snapshot.total:
             is_lost = self._now >= snapshot.requested_at + REQUEST_TIMEOUT
-            return await (self._request_staff(applied) if is_lost else self._wait([waits.LISTING_STAFF]))
+            if is_lost:
+                return await self._request_staff(applied)
+            return await self._wait([waits.LISTING_STAFF])
         await counting.record_training(self._connection, month)
         required = await load_esr_requirements(self._connection, month.vpd)
         snapshot = replace(
@@ -100,7 +108,8 @@ class MonthStep:
         month = self._month
         terms = await load_terms(self._connection, self._config, month, self._now.date())
         gaps = await self._list_gaps(applied, waits.LMS_SOURCES) + await self._list_lms_doubts(terms)
-        if blocking := self._select_blocking(gaps):
+        blocking = self._select_blocking(gaps)
+        if blocking:
             return await self._wait(blocking)
         if await self._is_loading(applied):
             return await self._wait([waits.APPLYING])

@@ -11,7 +11,7 @@ from services.competency.reporting.month_closing.statements import describe_entr
 from services.competency.reporting.month_closing.store import ledger, open_months
 from services.competency.reporting.month_closing.store.open_months import OpenMonth
 from services.competency.reporting.month_closing.waits import DOUBTS_LAPSE_AFTER, REJECTED
-from services.competency.reporting.statistics.figures import add_counts, compute_percent
+from services.competency.reporting.statistics.figures import add_counts, compute_share
 from shared.common.clock import LONDON, format_day
 from shared.contracts.reporting.months import MonthEntry, MonthState, MonthStatus
 
@@ -44,21 +44,19 @@ async def list_months(connection: AsyncConnection, vpd: str, first: date, last: 
 def _describe_month(
     day: date, stored: MonthEnd | None, entries: list[MonthEntry], waiting: OpenMonth | None
 ) -> MonthStatus:
-    state: MonthState = "left_out" if entries else "provisional"
     percent = None
     notes = describe_entries(day, entries, has_figures=True)
     if stored:
         figures = stored.decode()
         total = add_counts(group.total for group in figures.groups)
-        state = "in_doubt" if entries and entries[-1].action == "recounted" else "closed"
-        percent = compute_percent(total.valid, total.required) if total.required else None
+        percent = compute_share(total.valid, total.required)
         notes += figures.lacks
     if waiting:
         notes += [*waiting.waits, *_advise(waiting)]
     return MonthStatus(
         day=day,
         name=f"{day:%B %Y}",
-        state="counting" if waiting and waiting.order else state,
+        state=_find_state(stored, entries, waiting),
         percent=percent,
         notes=notes,
         entries=entries,
@@ -71,3 +69,15 @@ def _advise(month: OpenMonth) -> Iterator[str]:
     if month.waiting_since and month.order is None:
         lapses_on = month.waiting_since.astimezone(LONDON).date() + DOUBTS_LAPSE_AFTER
         yield f"From {format_day(lapses_on)}, it waits only for ESR's file and a read of the LMS."
+
+
+def _find_state(stored: MonthEnd | None, entries: list[MonthEntry], waiting: OpenMonth | None) -> MonthState:
+    if waiting and waiting.order:
+        return "counting"
+    if stored and entries and entries[-1].action == "recounted":
+        return "in_doubt"
+    if stored:
+        return "closed"
+    if entries:
+        return "left_out"
+    return "provisional"

@@ -80,7 +80,8 @@ def list_gaps(applied: SourcesApplied, sources: Collection[Source], day: date, s
         if mark.rejected_files:
             files = format_count(mark.rejected_files, "file")
             gaps.append(Gap("doubt", f"{files} {_SENDERS[mark.source]} {REJECTED}"))
-        if failed := _count_failed(mark, day):
+        failed = _count_failed(mark, day)
+        if failed:
             sentence = f"{format_count(failed, 'record')} {_SENDERS[mark.source]} could not be processed."
             gaps.append(Gap("doubt" if failed >= MIN_FAILED_SHARE * staff else "note", sentence))
     return gaps

@@ -48,11 +48,17 @@ def update_findings(
 def _list_new_findings(before: Census | None, unapproved: Census, after: Census, now: datetime) -> Iterator[Finding]:
     for message in after.unusable:
         yield Finding(IssueKind.REQUIREMENT_UNUSABLE, compute_checksum(message), message, now)
-    for key in after.empty_files:
-        if before is None or key not in before.empty_files:
-            yield Finding(IssueKind.REQUIREMENTS_EMPTY, key, "", now, before.day if before else None)
     if before is None:
-        return
+        for key in after.empty_files:
+            yield Finding(IssueKind.REQUIREMENTS_EMPTY, key, "", now)
+    else:
+        for key in after.empty_files:
+            if key not in before.empty_files:
+                yield Finding(IssueKind.REQUIREMENTS_EMPTY, key, "", now, before.day)
+        yield from _list_unapproved_changes(before, unapproved, now)
+
+
+def _list_unapproved_changes(before: Census, unapproved: Census, now: datetime) -> Iterator[Finding]:
     first_day = before.day if before.undated == unapproved.undated else None
     if before.rules != unapproved.rules:
         first_day = now.date()

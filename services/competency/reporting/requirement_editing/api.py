@@ -26,7 +26,9 @@ def add_requirement_routes(router: APIRouter, reader: TrustReader, commands: Req
     async def get_requirements(vpd: Vpd) -> contract.RequirementVersions:
         """Show the active requirements, the scheduled version and the draft."""
         shown = await commands.show(vpd)
-        draft = contract.RequirementsDraft(**vars(shown.draft)) if shown.draft else None
+        draft = None
+        if shown.draft:
+            draft = contract.RequirementsDraft.model_validate(shown.draft, from_attributes=True)
         return contract.RequirementVersions(
             version=shown.version, in_force=shown.in_force, later=shown.later, draft=draft, checksum=shown.checksum
         )

@@ -25,10 +25,8 @@ def measure_rules(requirements: Requirements, population: Population) -> list[Ru
     }
     effects = []
     for number, rule in enumerate(requirements.settings.effective_rules, start=1):
-        target, people = (
-            requirements.subjects.resolve_rule(rule),
-            set.intersection(*map(population.find, list_conditions(rule))),
-        )
+        target = requirements.subjects.resolve_rule(rule)
+        people = set.intersection(*map(population.find, list_conditions(rule)))
         requirement = requirements.by_target.get(target) or requirements.build_requirement(target)
         covered = sum(requirement not in needed[index] for index in people - replaced)
         effect = RuleEffect(
@@ -69,22 +67,31 @@ def find_warnings(
 
 
 def _check_replaced(effects: Sequence[RuleEffect]) -> Iterator[RuleWarning]:
-    if replaced := [effect for effect in effects if effect.replaced_by_esr]:
-        most = max(effect.replaced_by_esr for effect in replaced)
-        people = ("up to " if len(replaced) > 1 else "") + format_count(most, "person", "people")
-        message = f"ESR's requirements replace {format_count(len(replaced), 'rule')} for {people}."
-        yield RuleWarning(RequirementCode.QW03, message, tuple(effect.number for effect in replaced))
+    replaced = [effect for effect in effects if effect.replaced_by_esr]
+    if not replaced:
+        return
+    most = max(effect.replaced_by_esr for effect in replaced)
+    people = format_count(most, "person", "people")
+    if len(replaced) > 1:
+        people = f"up to {people}"
+    message = f"ESR's requirements replace {format_count(len(replaced), 'rule')} for {people}."
+    yield RuleWarning(RequirementCode.QW03, message, tuple(effect.number for effect in replaced))
+
+
+def _list_unmatched(rule: ComplianceRule, population: Population) -> Iterator[str]:
+    """Name the values in a rule that match nobody, in those lists whose facts are known."""
+    for field in AUDIENCE_FIELDS:
+        if field in population.missing_facts:
+            continue
+        for value in getattr(rule, field):
+            if not population.find(list_value_traits(field, value)):
+                yield f"'{value}' in {field.replace('_', ' ')}"
 
 
 def _check_audience(
     rule: ComplianceRule, effect: RuleEffect, population: Population
 ) -> Iterator[tuple[RequirementCode, str]]:
-    unmatched = ", ".join(
-        f"'{value}' in {field.replace('_', ' ')}"
-        for field in AUDIENCE_FIELDS
-        for value in getattr(rule, field)
-        if field not in population.missing_facts and not population.find(list_value_traits(field, value))
-    )
+    unmatched = ", ".join(_list_unmatched(rule, population))
     missing = list_rule_facts(rule) & population.missing_facts
     if missing:
         reach = "misses people" if effect.people else "applies to nobody"

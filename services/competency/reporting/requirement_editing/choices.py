@@ -30,27 +30,25 @@ def list_choices(requirements: Requirements, population: Population) -> Requirem
         "non_staff": [(kind, kind.capitalize(), 0) for kind in get_args(NonStaffKind)],
     }
     definitions = sorted(requirements.definitions.values(), key=lambda item: (item.competence_name, item.competence_id))
+    outside_cstf = [
+        TrainingChoice(label=item.competence_name, rule={"competence_id": item.competence_id})
+        for item in definitions
+        if item.skill is None
+    ]
     return RequirementChoices(
-        training=[
-            *_list_subject_choices(requirements),
-            *(
-                TrainingChoice(label=item.competence_name, rule={"competence_id": item.competence_id})
-                for item in definitions
-                if item.skill is None
-            ),
-        ],
+        training=[*_list_subject_choices(requirements), *outside_cstf],
         subjects=requirements.subjects.titles,
         competences={item.competence_id: item.competence_name for item in definitions},
-        audiences={
-            field: [
-                AudienceChoice(
-                    value=value, label=label, depth=depth, people=len(population.find(list_value_traits(field, value)))
-                )
-                for value, label, depth in items
-            ]
-            for field, items in values.items()
-        },
+        audiences={field: _count_audiences(field, items, population) for field, items in values.items()},
     )
+
+
+def _count_audiences(field: str, values: Iterable[_Value], population: Population) -> list[AudienceChoice]:
+    choices = []
+    for value, label, depth in values:
+        people = population.find(list_value_traits(field, value))
+        choices.append(AudienceChoice(value=value, label=label, depth=depth, people=len(people)))
+    return choices
 
 
 def _list_subject_choices(requirements: Requirements) -> Iterator[TrainingChoice]:

@@ -44,13 +44,13 @@ def compare_requirements(
             total.valid += sum(assessed.values())
         if old != new:
             people += 1
-            changes.update(
-                (title, change) for title in old | new for change in _classify(old.get(title), new.get(title))
-            )
-    by_requirement = [
-        RequirementChange(requirement=title, **{change: changes[title, change] for change in _CHANGES})
-        for title in sorted({title for title, _ in changes})
-    ]
+            for title in old | new:
+                for change in _classify(old.get(title), new.get(title)):
+                    changes[title, change] += 1
+    by_requirement = []
+    for title in sorted({title for title, _ in changes}):
+        counts = {change: changes[title, change] for change in _CHANGES}
+        by_requirement.append(RequirementChange(requirement=title, **counts))
     warnings = {"Now": describe_source(before).warning, "With the draft": describe_source(after).warning}
     notes = [f"{label}: {warning}" for label, warning in warnings.items() if warning]
     return RequirementComparison(people, *totals, by_requirement, notes)

@@ -1,6 +1,7 @@
 """Who a requirement applies to, as traits. No I/O."""
 
 from collections.abc import Iterable, Iterator
+from itertools import chain
 from typing import Final
 
 from services.competency.reporting.requirements.organisations import OrganisationTree
@@ -29,17 +30,26 @@ def list_value_traits(field: str, value: str) -> list[str]:
 
 def list_conditions(rule: ComplianceRule) -> list[list[str]]:
     """Return who a rule applies to: people who have at least one trait from each of these lists."""
-    lists = [
-        [trait for value in getattr(rule, field) for trait in list_value_traits(field, value)]
-        for field in AUDIENCE_FIELDS
-        if getattr(rule, field)
-    ]
-    return lists if rule.match == "all" and lists else [[trait for traits in lists for trait in traits] or [EVERYONE]]
+    conditions = []
+    for field in AUDIENCE_FIELDS:
+        traits = []
+        for value in getattr(rule, field):
+            traits += list_value_traits(field, value)
+        if traits:
+            conditions.append(traits)
+    if not conditions:
+        return [[EVERYONE]]
+    if rule.match == "all":
+        return conditions
+    return [list(chain.from_iterable(conditions))]
 
 
 def list_named_traits(rules: Iterable[ComplianceRule]) -> set[str]:
     """Return every trait that the rules select people by."""
-    return {trait for rule in rules for traits in list_conditions(rule) for trait in traits}
+    named: set[str] = set()
+    for rule in rules:
+        named.update(*list_conditions(rule))
+    return named
 
 
 class TraitExpander:

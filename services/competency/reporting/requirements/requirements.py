@@ -5,11 +5,11 @@ and from the trust's rules and the LMS's assignments. An exemption lifts one, wh
 """
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from datetime import date
-from itertools import count
-from typing import Final
+from itertools import count, permutations
+from typing import Final, NamedTuple
 
 import msgspec
 
@@ -118,6 +118,13 @@ class PersonalNeeds(msgspec.Struct, frozen=True, gc=False):
     exempt: tuple[Requirement, ...] = ()
 
 
+class _ResolvedRule(NamedTuple):
+    """What a rule requires of the people who have a trait from each of its conditions."""
+
+    target: Target
+    conditions: list[list[str]]
+
+
 class Requirements:
     """A trust's requirements on a date."""
 
@@ -141,18 +148,13 @@ class Requirements:
         self.expander = TraitExpander(self.organisations, names)
         self.from_esr = [requirement for requirement in required if settings.uses_esr and requirement.applies_on(day)]
         self.rules = () if settings.esr_requirements == "only" else settings.effective_rules
-        ruled = [(self.subjects.resolve_rule(rule), list_conditions(rule)) for rule in self.rules]
-        simple = [TraitRequirement(trait, target) for target, lists in ruled if len(lists) == 1 for trait in lists[0]]
-        self.needs = sorted({*self._list_esr_needs(), *simple})
+        ruled = [_ResolvedRule(self.subjects.resolve_rule(rule), list_conditions(rule)) for rule in self.rules]
+        self.needs = sorted({*self._list_esr_needs(), *_list_simple_needs(ruled)})
         self.lms = lms if lms and settings.uses_lms else LmsRequirements()
         self.is_lms_unread = settings.uses_lms and not self.lms.is_read
-        mapped = map_certifications(self.lms.mappings, self.subjects, day)
-        self._assigned_through: dict[Target, list[str]] = {}
-        for certification in self.lms.due_dates:
-            for target in mapped.get(certification, ()):
-                self._assigned_through.setdefault(target, []).append(certification)
+        self._assigned_through = self._index_certifications(day)
         self.targets = sorted(
-            {need.target for need in self.needs} | {target for target, _ in ruled} | self._assigned_through.keys()
+            {need.target for need in self.needs} | {rule.target for rule in ruled} | self._assigned_through.keys()
         )
         self._subjects_with_levels = {target.subject for target in self.targets if target.level}
         self.by_target = {target: self.build_requirement(target) for target in self.targets}
@@ -163,15 +165,8 @@ class Requirements:
         bits = {target: bit for bit, target in enumerate(self.targets)}
         for need in self.needs:
             self._masks[need.trait] |= 1 << (bits[need.target] + need.by_esr * len(bits))
-        # A rule that needs a match in several lists has a further bit for each list.
         self._compound_rules: list[tuple[int, int]] = []
-        free_bits = count(2 * len(bits))
-        for target, lists in (entry for entry in ruled if len(entry[1]) > 1):
-            list_bits = [1 << next(free_bits) for _ in lists]
-            self._compound_rules.append((sum(list_bits), 1 << bits[target]))
-            for list_bit, traits in zip(list_bits, lists, strict=True):
-                for trait in traits:
-                    self._masks[trait] |= list_bit
+        self._add_compound_rules([rule for rule in ruled if len(rule.conditions) > 1], bits)
         self._target_bits = (1 << 2 * len(bits)) - 1
         self._expanded_masks: dict[str, int] = {}
         self._by_mask: dict[int, tuple[Requirement, ...]] = {}
@@ -245,6 +240,27 @@ class Requirements:
             competence_ids=frozenset(competence for parts in options for part in parts for competence in part),
         )
 
+    def _add_compound_rules(self, rules: Iterable[_ResolvedRule], bits: Mapping[Target, int]) -> None:
+        """Give each condition of these rules a further bit. A rule applies to those who have all of its bits."""
+        free_bits = count(2 * len(bits))
+        for rule in rules:
+            all_conditions = 0
+            for traits in rule.conditions:
+                condition_bit = 1 << next(free_bits)
+                all_conditions |= condition_bit
+                for trait in traits:
+                    self._masks[trait] |= condition_bit
+            self._compound_rules.append((all_conditions, 1 << bits[rule.target]))
+
+    def _index_certifications(self, day: date) -> dict[Target, list[str]]:
+        """Return the assigned certifications that stand for each target."""
+        mapped = map_certifications(self.lms.mappings, self.subjects, day)
+        certifications: dict[Target, list[str]] = {}
+        for certification in self.lms.due_dates:
+            for target in mapped.get(certification, ()):
+                certifications.setdefault(target, []).append(certification)
+        return certifications
+
     def _index_assignments(self, bits: Mapping[Target, int]) -> dict[str, int]:
         masks: dict[str, int] = defaultdict(int)
         for target, certifications in self._assigned_through.items():
@@ -290,9 +306,8 @@ class Requirements:
         """
         pairs = {
             (general, specific)
-            for general in self.targets
-            for specific in self.targets
-            if general != specific and general.subject == specific.subject and self.subjects.implies(specific, general)
+            for general, specific in permutations(self.targets, 2)
+            if general.subject == specific.subject and self.subjects.implies(specific, general)
         }
         implied: dict[Target, list[Target]] = defaultdict(list)
         for general, specific in pairs:
@@ -307,3 +322,11 @@ class Requirements:
             for requirement in self.from_esr
             if requirement.audience_trait
         ]
+
+
+def _list_simple_needs(rules: Iterable[_ResolvedRule]) -> Iterator[TraitRequirement]:
+    """Yield the needs from rules with one condition, for which a single trait is enough."""
+    for rule in rules:
+        if len(rule.conditions) == 1:
+            for trait in rule.conditions[0]:
+                yield TraitRequirement(trait, rule.target)

@@ -10,6 +10,7 @@ from typing import Final
 
 import msgspec
 
+from services.competency.training.renewal.periods import parse_optional_day
 from shared.events import Job, OtherPost, Person
 
 EVERYONE: Final = "everyone:"
@@ -60,6 +61,15 @@ def make_trait(kind: str, value: str) -> str:
     return f"{kind}:{value.strip().casefold()}"
 
 
+def index_by_record(individuals: Iterable[Individual]) -> dict[str, Individual]:
+    """Return each person under the person ID of each of their records."""
+    by_record = {}
+    for individual in individuals:
+        for person_id in individual.person_ids:
+            by_record[person_id] = individual
+    return by_record
+
+
 def to_staff(person: Person) -> Staff:
     """Convert a person from the ``people`` service into a compliance record.
 
@@ -67,7 +77,6 @@ def to_staff(person: Person) -> Staff:
     Non-staff have only the trait of their kind, so only rules that name it apply to them.
     """
     is_applicant = person.state == "applicant"
-    start = (is_applicant and person.projected_hire_date) or person.hire_date
     organisations = (person.organisation_id, *(job.organisation_id for job in person.jobs))
     return Staff(
         person_id=person.person_id,
@@ -85,7 +94,7 @@ def to_staff(person: Person) -> Staff:
         manager_person_id=person.manager_person_id,
         job_role=person.job_role,
         is_absent=all(job.paused for job in person.jobs) if person.jobs else person.paused,
-        starts_on=date.fromisoformat(start) if start and not _is_earlier_employment(person, start) else None,
+        starts_on=_find_start(person),
         organisation_ids=_unique(key for key in organisations if key),
         expected_traits=_unique(_employee_traits(person)) if is_applicant else (),
     )
@@ -103,24 +112,39 @@ def combine_records(records: Iterable[Individual]) -> list[Individual]:
 
 
 def _combine(records: Sequence[Individual]) -> Individual:
-    ordered = sorted(
-        records,
-        key=lambda item: (not item.traits, not item.expected_traits, item.person_id != item.human, item.person_id),
-    )
-    active = [record for record in ordered if record.traits or record.expected_traits] or ordered[:1]
+    ordered = sorted(records, key=_rank_record)
+    current = ordered[0]
+    traits: list[str] = []
+    expected_traits: list[str] = []
+    organisation_ids: list[str] = []
+    for record in ordered:
+        traits += record.traits
+        expected_traits += record.expected_traits
+        if record is current or record.traits or record.expected_traits:
+            organisation_ids += record.organisation_ids
     return msgspec.structs.replace(
-        ordered[0],
+        current,
         person_ids=tuple(record.person_id for record in ordered),
-        traits=_unique(trait for record in ordered for trait in record.traits),
-        expected_traits=_unique(trait for record in ordered for trait in record.expected_traits),
-        organisation_ids=_unique(key for record in active for key in record.organisation_ids),
-        is_absent=ordered[0].is_absent and all(record.is_absent for record in ordered if record.traits),
+        traits=_unique(traits),
+        expected_traits=_unique(expected_traits),
+        organisation_ids=_unique(organisation_ids),
+        is_absent=current.is_absent and all(record.is_absent for record in ordered if record.traits),
     )
 
 
-def _is_earlier_employment(person: Person, start: str) -> bool:
-    """Whether the date belongs to the employment that a returning applicant has already left."""
-    return person.state == "applicant" and not person.projected_hire_date and start <= person.termination_date
+def _rank_record(record: Individual) -> tuple[bool, bool, bool, str]:
+    """Put a record with a post first, then an applicant's, then the primary one."""
+    return (not record.traits, not record.expected_traits, record.person_id != record.human, record.person_id)
+
+
+def _find_start(person: Person) -> date | None:
+    """Return the hire date, or the day on which an applicant is expected."""
+    if person.state == "applicant":
+        if person.projected_hire_date:
+            return date.fromisoformat(person.projected_hire_date)
+        if person.hire_date <= person.termination_date:  # of an employment that they have already left
+            return None
+    return parse_optional_day(person.hire_date)
 
 
 def _current_traits(person: Person) -> tuple[str, ...]:

@@ -37,4 +37,13 @@ def status_on(day: date, expires: date | None) -> Status:
         return "expired"
     if expires == NEVER_EXPIRES or days_left > 90:
         return "compliant"
-    return "due_30" if days_left <= 30 else "due_60" if days_left <= 60 else "due_90"
+    if days_left > 60:
+        return "due_90"
+    if days_left > 30:
+        return "due_60"
+    return "due_30"
+
+
+def to_shown_expiry(valid_until: date | None) -> date | None:
+    """Return an expiry as reports give it, where None also stands for training that never expires."""
+    return None if valid_until == NEVER_EXPIRES else valid_until

@@ -4,7 +4,7 @@ The CSTF's come from the names of ESR's competences. A trust adds its own in ``s
 """
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 
 from services.competency.reporting.requirements.targets import Target, meets_target
@@ -34,9 +34,9 @@ class SubjectCatalogue:
         self._by_name = {name: definition for definition in self._ordered for name in definition.names}
         self.titles = dict(SUBJECT_TITLES)
         self.qualifications = [
-            Qualification(skill, (frozenset({definition.competence_id}),))
+            Qualification(definition.skill, (frozenset({definition.competence_id}),))
             for definition in self._ordered
-            if (skill := definition.skill)
+            if definition.skill
         ]
         self._included: dict[tuple[str, str], set[str]] = defaultdict(set)
         for subject in settings.subjects:
@@ -50,7 +50,8 @@ class SubjectCatalogue:
     def find_versions(self, reference: str) -> frozenset[str]:
         """Return the IDs of a competence given by ID or name. For the CSTF, that is every version of it."""
         definition = self._definitions.get(reference)
-        if skill := parse_core_skill(definition.competence_name if definition else reference):
+        skill = definition.skill if definition else parse_core_skill(reference)
+        if skill:
             return frozenset(
                 item.competence_id for item in self._ordered if item.skill and item.skill.kind == skill.kind
             )
@@ -67,18 +68,30 @@ class SubjectCatalogue:
     def resolve_competence(self, competence_id: str, name: str) -> Target:
         """Return the target. A CSTF competence maps to its subject, level and topic, so any version meets it."""
         definition = self._definitions.get(competence_id) if competence_id else self._by_name.get(name)
-        name = definition.competence_name if definition else name
-        if skill := parse_core_skill(name):
+        known_id = competence_id
+        if definition:
+            name, known_id = definition.competence_name, definition.competence_id
+        skill = parse_core_skill(name)
+        if skill:
             return Target(*skill.kind)
-        return Target(name or competence_id, competence_id=definition.competence_id if definition else competence_id)
+        return Target(name or competence_id, competence_id=known_id)
 
     def list_options(self, target: Target) -> tuple[Parts, ...]:
         """Return the ways to meet a target with competences that ESR has defined, including ended versions."""
         if target.competence_id:
-            return ((frozenset({target.competence_id}),),) if target.competence_id in self._definitions else ()
-        options = [item.parts for item in self.list_qualifications(target) if all(item.parts)]
-        singles = frozenset[str]().union(*(parts[0] for parts in options if len(parts) == 1))
-        return (*([(singles,)] if singles else []), *(parts for parts in options if len(parts) > 1))
+            if target.competence_id not in self._definitions:
+                return ()
+            return ((frozenset({target.competence_id}),),)
+        enough_alone: set[str] = set()
+        options = []
+        for item in self.list_qualifications(target):
+            if len(item.parts) == 1:
+                enough_alone |= item.parts[0]
+            elif item.parts and all(item.parts):
+                options.append(item.parts)
+        if enough_alone:
+            options.insert(0, (frozenset(enough_alone),))
+        return tuple(options)
 
     def list_qualifications(self, target: Target) -> list[Qualification]:
         """Return the qualifications that meet a target."""
@@ -101,11 +114,15 @@ class SubjectCatalogue:
     def _iter_included_levels(self, skill: CoreSkill) -> Iterator[str]:
         seen, pending = set[str](), [skill.level]
         while pending:
-            if (level := pending.pop()) not in seen:
+            level = pending.pop()
+            if level not in seen:
                 seen.add(level)
                 pending += self._included.get((skill.subject, level), ())
                 yield level
 
     def _resolve_parts(self, entry: SubjectLevel) -> Parts:
-        groups: Iterable[Iterable[str]] = [*([reference] for reference in entry.all_of), entry.any_of]
-        return tuple(frozenset[str]().union(*map(self.find_versions, group)) for group in groups if group)
+        parts = [self.find_versions(reference) for reference in entry.all_of]
+        if entry.any_of:
+            alternatives = [self.find_versions(reference) for reference in entry.any_of]
+            parts.append(frozenset[str]().union(*alternatives))
+        return tuple(parts)

@@ -8,6 +8,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.competency.reporting.compliance.loading import load_requirements
 from services.competency.reporting.compliance.store.individuals import load_individuals
 from services.competency.reporting.requirements.post_gaps import find_post_gaps
+from services.competency.reporting.requirements.staff import index_by_record
 from services.competency.reporting.starters import views
 from services.competency.reporting.starters.loading import assess_starts, load_starts
 from services.competency.reporting.statistics.notes import describe_source
@@ -46,9 +47,10 @@ async def _build_report(
     listed = ordered[request.offset : request.offset + request.limit]
     everyone = await load_individuals(connection, vpd, details=request.reveal)
     managers = None
+    shown_facts = []
     if request.reveal:
-        managers = {key: person for person in everyone for key in person.person_ids}
-    shown_facts = ["managers"] if request.reveal else []
+        managers = index_by_record(everyone)
+        shown_facts.append("managers")
     has_durations = bool(requirements.settings.duration_minutes)
     return contract.StartersReport(
         today=today,

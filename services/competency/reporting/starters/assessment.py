@@ -41,22 +41,23 @@ class Durations:
 
     def __init__(self, requirements: Requirements) -> None:
         self._durations = requirements.settings.duration_minutes
-        self._competence_minutes = {
-            key: minutes
-            for name, minutes in self._durations.items()
-            for key in requirements.subjects.find_versions(name)
-        }
+        self._competence_minutes: dict[str, int] = {}
+        for name, minutes in self._durations.items():
+            for competence_id in requirements.subjects.find_versions(name):
+                self._competence_minutes[competence_id] = minutes
 
     def estimate_minutes(self, requirement: Requirement, held: Mapping[str, date]) -> int | None:
         """Return the durations of the competences that meet a requirement if all have one, or else its subject's."""
         known = self._competence_minutes
         timed = known.keys() & held.keys()
-        totals = [
-            sum(min(known[key] for key in part & timed) for part in parts)
-            for parts in requirement.options
-            if timed and all(part & timed for part in parts)
-        ]
-        return min(totals) if totals else self._durations.get(requirement.subject)
+        totals = []
+        for parts in requirement.options:
+            if timed and all(part & timed for part in parts):
+                total = 0
+                for part in parts:
+                    total += min(known[key] for key in part & timed)
+                totals.append(total)
+        return min(totals, default=self._durations.get(requirement.subject))
 
 
 class StarterAssessor:
@@ -85,7 +86,9 @@ class StarterAssessor:
                 is_saved = len(not_repeated) == len(transferred) or requirement.valid_until(not_repeated)
                 minutes = self._durations.estimate_minutes(requirement, not_repeated) if is_saved else 0
                 needs.append(Need(requirement, is_transferred=True, saved_minutes=minutes))
-            elif (until := requirement.valid_until(held)) and until >= day:
+                continue
+            until = requirement.valid_until(held)
+            if until and until >= day:
                 needs.append(Need(requirement))
             else:
                 gap = self._explain_gap(requirement, brought, has_expired=until is not None)

@@ -58,22 +58,21 @@ async def assess_starts(
     holdings = await load_holdings(connection, vpd, {start.person.human for start in starts})
     keys = sorted({key for start in starts for key in start.person.person_ids})
     decisions = await load_decisions(connection, vpd, keys)
-    parked = [
-        start
-        for start in starts
-        if any(item.verdict == "parked_person" for item in decisions.get(start.person.person_id, ()))
-    ]
+    parked = [start for start in starts if _awaits_person(decisions.get(start.person.person_id, ()))]
     for start, (decided, held) in zip(parked, await _forecast(connection, vpd, config, parked, today), strict=True):
         decisions[start.person.person_id] = decided
         holdings.setdefault(start.person.human, []).extend(held)
-    return [
-        assessor.assess(
-            start,
-            [decision for key in start.person.person_ids for decision in decisions.get(key, ())],
-            holdings.get(start.person.human, ()),
-        )
-        for start in starts
-    ]
+    assessments = []
+    for start in starts:
+        own: list[Decision] = []
+        for person_id in start.person.person_ids:
+            own += decisions.get(person_id, ())
+        assessments.append(assessor.assess(start, own, holdings.get(start.person.human, ())))
+    return assessments
+
+
+def _awaits_person(decisions: Sequence[Decision]) -> bool:
+    return any(decision.verdict == "parked_person" for decision in decisions)
 
 
 async def _forecast(

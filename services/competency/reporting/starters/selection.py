@@ -68,7 +68,9 @@ def select_starts(
         elif person.starts_on is not None:
             starts[person.human, person.starts_on] = Start(person, is_expected=is_applicant)
     dated = [start for (_, day), start in starts.items() if day and first <= day <= last]
-    return sorted(dated, key=_order), sorted(undated, key=_order) if last >= today else []
+    if last < today:
+        undated = []
+    return sorted(dated, key=_order), sorted(undated, key=_order)
 
 
 def _convert(others: Iterable[OtherStart], by_record: Mapping[str, Individual], today: date) -> Iterator[Start]:
@@ -79,14 +81,12 @@ def _convert(others: Iterable[OtherStart], by_record: Mapping[str, Individual], 
         is_expected = other.hire_date > today
         if known and is_here and staff.person_id != known.person_id and (known.starts_on or today) <= other.hire_date:
             continue  # a further record of someone who was already here
-        person = Individual(
-            **msgspec.structs.asdict(staff)
-            | {
-                "human": known.human if known else staff.human,
-                "person_ids": tuple(dict.fromkeys((staff.person_id, *(known.person_ids if known else ())))),
-                "expected_traits": known.expected_traits if known else (),
-            }
-        )
+        fields = msgspec.structs.asdict(staff)
+        fields.update(person_ids=(staff.person_id,), expected_traits=())
+        if known:
+            person_ids = tuple(dict.fromkeys((staff.person_id, *known.person_ids)))
+            fields.update(human=known.human, person_ids=person_ids, expected_traits=known.expected_traits)
+        person = Individual(**fields)
         yield Start(person, is_expected, other.has_left, other.is_placement)
 
 

@@ -6,9 +6,10 @@ from datetime import date
 
 from services.competency.reporting.requirements.requirements import Requirement
 from services.competency.reporting.requirements.staff import Individual
+from services.competency.reporting.requirements.status import to_shown_expiry
 from services.competency.reporting.starters.assessment import Assessment, Need
-from services.competency.reporting.statistics.figures import StarterCounts, StarterGroup
-from services.competency.training.translation.holdings import NEVER_EXPIRES
+from services.competency.reporting.starters.brought import Brought
+from services.competency.reporting.statistics.figures import StarterCounts, StarterGroup, compute_share
 from shared.contracts.reporting.starters import (
     BLOCKED_ACCOUNTS,
     AccountStatus,
@@ -30,7 +31,9 @@ def sort_by_attention(
     def rank(item: Assessment) -> int:
         if item.start.find_account(accounts) in BLOCKED_ACCOUNTS:
             return 0
-        return 1 if not item.start.has_left and any(need.gap and not need.done_on for need in item.needs) else 2
+        if _list_to_book(item):
+            return 1
+        return 2
 
     return sorted(assessments, key=rank)
 
@@ -43,12 +46,9 @@ def to_starter(
     personal = {}
     if managers is not None:
         manager = managers.get(person.manager_person_id)
-        personal = {
-            "name": person.name,
-            "email": person.email,
-            "manager_name": manager.name if manager else "",
-            "manager_email": manager.email if manager else "",
-        }
+        personal = {"name": person.name, "email": person.email, "manager_name": "", "manager_email": ""}
+        if manager:
+            personal |= {"manager_name": manager.name, "manager_email": manager.email}
     return Starter(
         person_id=person.person_id,
         **personal,
@@ -78,7 +78,7 @@ def _list_brought(assessment: Assessment) -> list[BroughtTraining]:
         BroughtTraining(
             title=shorten_competence_name(item.name),
             achieved_on=item.achieved_on,
-            expires_on=None if item.valid_until == NEVER_EXPIRES else item.valid_until,
+            expires_on=to_shown_expiry(item.valid_until),
             result="not_required" if item.result == "accepted" and item.competence_id not in required else item.result,
             repeated_on=item.repeated_on,
         )
@@ -98,19 +98,24 @@ def compute_figures(
 ) -> StarterFigures:
     """Return the headline figures."""
     starts = [assessment.start for assessment in assessments]
-    required = [assessment.needs for assessment in assessments if assessment.needs]
-    trained = sum(all(need.gap is None for need in needs) for needs in required)
-    brought = [item for assessment in assessments for item in assessment.brought]
+    brought: list[Brought] = []
+    needs: list[Need] = []
+    with_requirements = trained = 0
+    for assessment in assessments:
+        brought += assessment.brought
+        needs += assessment.needs
+        if assessment.needs:
+            with_requirements += 1
+            trained += all(need.gap is None for need in assessment.needs)
     results = Counter(item.result for item in brought)
-    needs = [need for needs in required for need in needs]
     return StarterFigures(
         starters=len(starts),
         to_start=sum(start.is_expected for start in starts),
         left=sum(start.has_left for start in starts),
         post_unknown=sum(not start.traits for start in starts),
-        with_requirements=len(required),
+        with_requirements=with_requirements,
         fully_trained=trained,
-        percent=round(100 * trained / len(required), 1) if required else None,
+        percent=compute_share(trained, with_requirements),
         records_transferred=results["accepted"],
         records_not_accepted=results["not_accepted"],
         records_expired=results["expired"],
@@ -147,39 +152,41 @@ def _count_group(assessments: Sequence[Assessment]) -> StarterCounts:
 def total_subjects(assessments: Sequence[Assessment]) -> list[SubjectTotal]:
     """Return the totals for each requirement, in order of title."""
     by_requirement: dict[Requirement, list[Need]] = defaultdict(list)
+    to_book = Counter[Requirement]()
     for assessment in assessments:
+        to_book.update(_list_to_book(assessment))
         for need in assessment.needs:
             by_requirement[need.requirement].append(need)
-    to_book = Counter(requirement for assessment in assessments for requirement in _list_to_book(assessment))
-    return [
-        SubjectTotal(
-            subject=requirement.subject,
-            title=requirement.title,
-            required=len(needs),
-            met=sum(need.gap is None for need in needs),
-            needed=sum(need.gap is not None for need in needs),
-            to_book=to_book[requirement],
-            transferred=sum(need.is_transferred for need in needs),
-            hours_saved=_sum_hours(needs) or (None if any(need.saved_minutes is None for need in needs) else 0.0),
-        )
-        for requirement, needs in sorted(by_requirement.items(), key=lambda item: item[0].title.casefold())
-    ]
+    totals = [_total_subject(requirement, needs, to_book[requirement]) for requirement, needs in by_requirement.items()]
+    return sorted(totals, key=lambda total: total.title.casefold())
+
+
+def _total_subject(requirement: Requirement, needs: Sequence[Need], to_book: int) -> SubjectTotal:
+    hours_saved: float | None = _sum_hours(needs)
+    if not hours_saved and any(need.saved_minutes is None for need in needs):
+        hours_saved = None
+    return SubjectTotal(
+        subject=requirement.subject,
+        title=requirement.title,
+        required=len(needs),
+        met=sum(need.gap is None for need in needs),
+        needed=sum(need.gap is not None for need in needs),
+        to_book=to_book,
+        transferred=sum(need.is_transferred for need in needs),
+        hours_saved=hours_saved,
+    )
 
 
 def total_days(assessments: Sequence[Assessment]) -> list[DayTotal]:
     """Return the totals for each start date, in the order of the assessments."""
-    by_day: dict[date, list[Assessment]] = defaultdict(list)
+    starters = Counter[date]()
+    to_book: dict[date, Counter[str]] = defaultdict(Counter)
     for assessment in assessments:
-        if day := assessment.start.person.starts_on:
-            by_day[day].append(assessment)
-    return [
-        DayTotal(
-            day=day,
-            starters=len(group),
-            to_book=dict(Counter(required.title for item in group for required in _list_to_book(item))),
-        )
-        for day, group in by_day.items()
-    ]
+        day = assessment.start.person.starts_on
+        if day:
+            starters[day] += 1
+            to_book[day].update(requirement.title for requirement in _list_to_book(assessment))
+    return [DayTotal(day=day, starters=count, to_book=dict(to_book[day])) for day, count in starters.items()]
 
 
 def _list_to_book(assessment: Assessment) -> list[Requirement]:

@@ -133,7 +133,8 @@ class Figures(msgspec.Struct, frozen=True):
         caveats = list(self.lacks)
         if not self.has_levels:
             caveats.append("This month was stored before the bridge counted levels, so it shows whole subjects.")
-            caveats += ["It was counted from the staff of the day on which it was stored."] * is_late
+            if is_late:
+                caveats.append("It was counted from the staff of the day on which it was stored.")
         if self.silent_since:
             caveats.append(f"ESR's last file was dated {format_day(self.silent_since)}, so later changes are missing.")
         if self.estimated_people:
@@ -169,6 +170,11 @@ def compute_percent(valid: int, required: int) -> float:
     return round(100 * valid / required, 1) if required else 100.0
 
 
+def compute_share(part: int, whole: int) -> float | None:
+    """Return a percentage, or None if there is nothing to take it of."""
+    return compute_percent(part, whole) if whole else None
+
+
 def select_groups(figures: Figures, tree: OrganisationTree, scope: ComplianceScope) -> list[Group]:
     """Return the groups in scope, reduced to the scope's subject if it has one."""
     groups = [
@@ -176,15 +182,18 @@ def select_groups(figures: Figures, tree: OrganisationTree, scope: ComplianceSco
         for group in figures.groups
         if scope.includes(tree, group.organisation_id, group.organisation_ids, group.staff_group)
     ]
-    if (subject := scope.subject) is None:
+    if scope.subject is None:
         return groups
-    return [reduced for group in groups if (reduced := _reduce_to_subject(group, subject))]
+    reduced = [_reduce_to_subject(group, scope.subject) for group in groups]
+    return [group for group in reduced if group]
 
 
 def _reduce_to_subject(group: Group, key: str) -> Group | None:
-    if counts := group.subjects.get(key):
+    if key in group.subjects:
+        counts = group.subjects[key]
         levels = {level: item for level, item in group.levels.items() if split_level_key(level)[0] == key}
-    elif counts := group.levels.get(key):
+    elif key in group.levels:
+        counts = group.levels[key]
         levels = {key: counts}
     else:
         return None

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Mapping
 from datetime import date
-from typing import Final, Literal
+from typing import Final, Literal, TypedDict
 
 import msgspec
 
@@ -34,7 +34,40 @@ _SOURCES: Final = {
 
 def choose_basis(day: date, today: date) -> Basis:
     """Return the basis of figures that are worked out from current data."""
-    return "current" if day == today else "recalculated" if day < today else "forecast"
+    if day < today:
+        return "recalculated"
+    if day > today:
+        return "forecast"
+    return "current"
+
+
+class ReportHeader(TypedDict):
+    """The fields of ``ComplianceReport``, as arguments for a report that extends it."""
+
+    day: date
+    basis: str
+    stored_on: date | None
+    rules: contract.ReportRules | None
+    notes: list[str]
+    organisation_path: list[contract.Heading]
+    subject_name: str
+    covers: str
+    post_gaps: PostGaps
+
+
+def copy_header(report: contract.ComplianceReport) -> ReportHeader:
+    """Return the fields that every report has, in a form that the type checker can match with a constructor."""
+    return ReportHeader(
+        day=report.day,
+        basis=report.basis,
+        stored_on=report.stored_on,
+        rules=report.rules,
+        notes=report.notes,
+        organisation_path=report.organisation_path,
+        subject_name=report.subject_name,
+        covers=report.covers,
+        post_gaps=report.post_gaps,
+    )
 
 
 def describe_source(requirements: Requirements) -> SourceStatus:
@@ -61,20 +94,17 @@ def describe_report(
     organisations = [contract.Heading(key=key, name=tree.name(key) or key) for key in path]
     subject_name = subject_titles.get(scope.subject or "", scope.subject or "")
     people = {name: getattr(total, name) for name in ("absent_people", "left_out_absent", "left_out_starters")}
+    notes = [_describe_basis(basis, stored_on), *_describe_scope(scope, tree, subject_name)]
+    if scope.subject is not None and scope.subject not in subject_titles:
+        notes.append("Nobody needs this subject. Check its key.")
+    notes += _describe_rules(rules, total, gaps)
+    notes += _describe_targets(rules, subject_titles)
     report = contract.ComplianceReport(
         day=scope.day,
         basis=basis,
         stored_on=stored_on,
         rules=contract.ReportRules(**msgspec.structs.asdict(rules), **people, exempt=total.exempt),
-        notes=[
-            f"Month-end figures, stored on {format_day(stored_on)}. Only an approver can change them."
-            if stored_on
-            else _BASES[basis],
-            *_describe_scope(scope, tree, subject_name),
-            *["Nobody needs this subject. Check its key."] * (scope.subject not in (None, *subject_titles)),
-            *_describe_rules(rules, total, gaps),
-            *_describe_targets(rules, subject_titles),
-        ],
+        notes=notes,
         organisation_path=organisations,
         subject_name=subject_name,
         covers=_name_people(scope, tree),
@@ -87,13 +117,23 @@ def describe_report(
     return report
 
 
+def _describe_basis(basis: Basis, stored_on: date | None) -> str:
+    if stored_on:
+        return f"Month-end figures, stored on {format_day(stored_on)}. Only an approver can change them."
+    return _BASES[basis]
+
+
 def _name_people(scope: ComplianceScope, tree: OrganisationTree) -> str:
     """Return whose figures a report has, for its heading; empty for the whole trust's."""
     parts = []
     if scope.staff_group is not None:
         parts.append(scope.staff_group or "People with no staff group")
-    if (key := scope.organisation) is not None:
-        parts.append((tree.name(key) or key or "People with no organisation") + " (itself)" * scope.direct)
+    key = scope.organisation
+    if key is not None:
+        name = tree.name(key) or key or "People with no organisation"
+        if scope.direct:
+            name += " (itself)"
+        parts.append(name)
     if scope.within is not None and not (key and tree.is_within([key], scope.within)):
         parts.append(", ".join(sorted(tree.name(key) or key for key in scope.within)) or "No organisation")
     return " in ".join(parts)
@@ -101,9 +141,12 @@ def _name_people(scope: ComplianceScope, tree: OrganisationTree) -> str:
 
 def _describe_scope(scope: ComplianceScope, tree: OrganisationTree, subject_name: str) -> Iterator[str]:
     filters = []
-    if (key := scope.organisation) is not None:
-        beneath = f" {'without' if scope.direct else 'with'} those beneath it" if key and tree.children(key) else ""
-        filters.append(f"organisation {tree.name(key) or key or 'none'}{beneath}")
+    key = scope.organisation
+    if key is not None:
+        name = tree.name(key) or key or "none"
+        if key and tree.children(key):
+            name += " without those beneath it" if scope.direct else " with those beneath it"
+        filters.append(f"organisation {name}")
     if scope.staff_group is not None:
         filters.append(f"staff group {scope.staff_group or 'none'}")
     if scope.subject is not None:

@@ -4,13 +4,14 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from datetime import date
 from functools import cache, cached_property
+from itertools import chain
 from operator import attrgetter, itemgetter
 
 from services.competency.reporting.requirements.organisations import OrganisationTree
 from services.competency.reporting.requirements.post_gaps import find_post_gaps
 from services.competency.reporting.requirements.requirements import Requirement, Requirements
-from services.competency.reporting.requirements.staff import Individual
-from services.competency.reporting.requirements.status import STATUS_FILTERS, status_on
+from services.competency.reporting.requirements.staff import Individual, index_by_record
+from services.competency.reporting.requirements.status import STATUS_FILTERS, status_on, to_shown_expiry
 from services.competency.reporting.statistics.expiries import ExpiryTable
 from services.competency.reporting.statistics.figures import (
     Counts,
@@ -18,10 +19,9 @@ from services.competency.reporting.statistics.figures import (
     list_organisations,
     list_subject_titles,
 )
-from services.competency.reporting.statistics.notes import Basis, describe_report
+from services.competency.reporting.statistics.notes import Basis, copy_header, describe_report
 from services.competency.reporting.statistics.scope import ComplianceScope, Member, select_members
 from services.competency.reporting.statistics.tables import list_columns
-from services.competency.training.translation.holdings import NEVER_EXPIRES
 from shared.common.json_types import Json
 from shared.contracts.choices import ComplianceStatus
 from shared.contracts.reporting.compliance import (
@@ -51,10 +51,8 @@ class PeopleTables:
         self._reveal = reveal
         self._titles = list_subject_titles(requirements)
         members = select_members(individuals, requirements, scope)
-        self.members = sorted(
-            (member for member in members if member.needs and member.exclusion is None),
-            key=lambda member: self._sort_key(member.individual),
-        )
+        counted = [member for member in members if member.needs and member.exclusion is None]
+        self.members = sorted(counted, key=self._sort_key)
         """The people who count, in the order of the matrix."""
         people = Counts(
             absent_people=sum(member.individual.is_absent for member in self.members),
@@ -81,19 +79,27 @@ class PeopleTables:
         describe, shown = cache(self._describe_status), matches[page]
         people = {person.person_id: person for _, person, _, _ in shown}
         fields = {key: self._describe_person(person) for key, person in people.items()}
-        rows = [
-            PersonRequirement(**fields[person.person_id], **vars(describe(need, until)), subject=need.subject)
-            for _, person, need, until in shown
-        ]
-        if self._requirements.settings.uses_lms:
-            for row, (_, person, need, _) in zip(rows, shown, strict=True):
+        uses_lms = self._requirements.settings.uses_lms
+        rows = []
+        for _, person, need, until in shown:
+            cell = describe(need, until)
+            row = PersonRequirement(
+                **fields[person.person_id],
+                status=cell.status,
+                expires_on=cell.expires_on,
+                requirement=cell.requirement,
+                subject=need.subject,
+            )
+            if uses_lms:
                 row.due_on = self._requirements.find_due_date(person, need.target)
-        return CompliancePeople(**vars(self._description), status=status, total=len(matches), rows=rows)
+            rows.append(row)
+        return CompliancePeople(**copy_header(self._description), status=status, total=len(matches), rows=rows)
 
     def build_matrix(self, expiries: ExpiryTable, page: slice, *, levels: bool = False) -> PeopleMatrix:
         """Return a row for each person, with ``cells``: one for each of ``subjects``, None where it is not required."""
         get_column = attrgetter("level" if levels else "subject")
-        needed = {get_column(need) for needs in {member.needs for member in self.members} for need in needs}
+        combinations = {member.needs for member in self.members}
+        needed = {get_column(need) for need in chain.from_iterable(combinations)}
         subjects = list_columns(needed, self._titles)
         rows, describe = [], cache(self._describe_status)
         for member, dates in _evaluate(self.members[page], expiries):
@@ -102,15 +108,16 @@ class PeopleTables:
             worst = {get_column(need): describe(need, until) for need, until in dated}
             cells = [worst.get(subject.key) for subject in subjects]
             rows.append(PeopleMatrixRow(**self._describe_person(member.individual), cells=cells))
-        return PeopleMatrix(**vars(self._description), subjects=subjects, total=len(self.members), rows=rows)
+        return PeopleMatrix(**copy_header(self._description), subjects=subjects, total=len(self.members), rows=rows)
 
-    def _sort_key(self, person: Individual) -> tuple[str, ...]:
+    def _sort_key(self, member: Member) -> tuple[str, ...]:
         """Sort by organisation, then by surname if names are shown."""
+        person = member.individual
         name = person.name.casefold() if self._reveal else ""
         return person.organisation_name.casefold(), name.rpartition(" ")[2], name, person.person_id
 
     def _describe_status(self, need: Requirement, until: date | None) -> RequirementStatus:
-        expires_on = None if until == NEVER_EXPIRES else until
+        expires_on = to_shown_expiry(until)
         return RequirementStatus(status=status_on(self._day, until), expires_on=expires_on, requirement=need.title)
 
     def _describe_person(self, person: Individual) -> Json:
@@ -126,13 +133,14 @@ class PeopleTables:
         }
         if self._reveal:
             manager = self._by_person_id.get(person.manager_person_id)
-            row |= {"name": person.name, "email": person.email}
-            row |= {"manager": manager.name if manager else "", "manager_email": manager.email if manager else ""}
+            row |= {"name": person.name, "email": person.email, "manager": "", "manager_email": ""}
+            if manager:
+                row |= {"manager": manager.name, "manager_email": manager.email}
         return row
 
     @cached_property
     def _by_person_id(self) -> dict[str, Individual]:
-        return {key: individual for individual in self._individuals for key in individual.person_ids}
+        return index_by_record(self._individuals)
 
 
 def _evaluate(members: Sequence[Member], expiries: ExpiryTable) -> Iterator[tuple[Member, tuple[date | None, ...]]]:

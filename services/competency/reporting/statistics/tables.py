@@ -15,7 +15,7 @@ from services.competency.reporting.statistics.figures import (
     compute_percent,
     select_groups,
 )
-from services.competency.reporting.statistics.notes import Basis, describe_report
+from services.competency.reporting.statistics.notes import Basis, copy_header, describe_report
 from services.competency.reporting.statistics.scope import ComplianceScope
 from shared.contracts.choices import ComplianceGrouping, MatrixGrouping
 from shared.contracts.reporting.compliance import (
@@ -59,9 +59,14 @@ def _find_level(tree: OrganisationTree, scope: ComplianceScope) -> _DivisionLeve
         return _DivisionLevel(tree, set(tree.ancestors(scope.organisation)))
     if scope.within is None:
         return _DivisionLevel(tree, _find_trunk(tree))
-    tops = [key for key in set(scope.within) if not any(above in scope.within for above in tree.ancestors(key)[1:])]
-    skipped = 0 if len(tops) == 1 else 1
-    return _DivisionLevel(tree, {above for key in tops for above in tree.ancestors(key)[skipped:]})
+    within = set(scope.within)
+    tops = [key for key in within if within.isdisjoint(tree.ancestors(key)[1:])]
+    if len(tops) == 1:
+        return _DivisionLevel(tree, set(tree.ancestors(tops[0])))
+    parents: set[str] = set()
+    for key in tops:
+        parents.update(tree.ancestors(key)[1:])
+    return _DivisionLevel(tree, parents)
 
 
 def _find_trunk(tree: OrganisationTree) -> set[str]:
@@ -85,7 +90,7 @@ class FigureTables:
         self._titles = figures.subject_titles
         self._tree = OrganisationTree(figures.organisations)
         self._groups = select_groups(figures, self._tree, scope)
-        self.total = add_counts(group.total for group in self._groups)
+        self.total = _add_totals(self._groups)
         self._gaps = PostGaps.model_validate(figures.post_gaps)
         self.description = describe_report(
             scope,
@@ -109,9 +114,9 @@ class FigureTables:
             by_subject = add_by_subject(self._groups, levels=by == "level")
             rows = [_to_row({"key": key, "name": self._titles[key]}, counts) for key, counts in by_subject.items()]
         elif by != "trust":
-            rows = [_to_row(label, add_counts(group.total for group in groups)) for label, groups in self._split(by)]
+            rows = [_to_row(label, _add_totals(groups)) for label, groups in self._split(by)]
         total = self._correct_empty(_to_row({"key": "", "name": ""}, self.total))
-        return ComplianceStatistics(**vars(self.description), by=by, rows=_sort(rows), total=total)
+        return ComplianceStatistics(**copy_header(self.description), by=by, rows=_sort(rows), total=total)
 
     def build_matrix(self, by: MatrixGrouping, *, levels: bool = False) -> ComplianceMatrix:
         """Return the statistics with ``cells``: one for each of ``subjects``, None where it is not required."""
@@ -121,10 +126,10 @@ class FigureTables:
         def to_matrix_row(label: _Label, groups: Sequence[Group]) -> MatrixRow:
             by_subject = totals if groups is self._groups else add_by_subject(groups, levels=levels)
             cells = [_to_cell(by_subject.get(subject.key)) for subject in subjects]
-            return MatrixRow(**_to_row(label, add_counts(group.total for group in groups)).to_json(), cells=cells)
+            return MatrixRow(**_to_row(label, _add_totals(groups)).to_json(), cells=cells)
 
         return ComplianceMatrix(
-            **vars(self.description),
+            **copy_header(self.description),
             by=by,
             subjects=subjects,
             rows=_sort(to_matrix_row(label, groups) for label, groups in self._split(by)),
@@ -142,8 +147,13 @@ class FigureTables:
         level = _find_level(self._tree, self._scope)
         rows: dict[str, list[Group]] = defaultdict(list)
         for group in self._groups:
-            key = group.staff_group if by == "staff-group" else group.organisation_id
-            rows[level.find_row(key) if by == "division" else key].append(group)
+            if by == "staff-group":
+                key = group.staff_group
+            elif by == "division":
+                key = level.find_row(group.organisation_id)
+            else:
+                key = group.organisation_id
+            rows[key].append(group)
         if GROUPING_FACTS[by] in self._gaps.missing and not any(rows):
             return []  # one row without a name would only repeat the total
         if by == "staff-group":
@@ -158,9 +168,11 @@ class FigureTables:
         # A manager's people can have their main assignment elsewhere. Their few results are not that ward's figure.
         is_partial = self._scope.within is not None and not self._tree.is_within([key], self._scope.within)
         name = self._tree.name(key) or key
+        if is_partial:
+            name = f"{name or 'No organisation'} (only your people)"
         return {
             "key": key,
-            "name": f"{name or 'No organisation'} (only your people)" if is_partial else name,
+            "name": name,
             "rolls_up": has_children and rolls_up,
             "direct": has_children and not rolls_up,
         }
@@ -168,18 +180,18 @@ class FigureTables:
 
 def list_columns(subjects: Iterable[str], titles: Mapping[str, str]) -> list[Heading]:
     """Return a matrix's columns in order of title."""
-    return [
-        Heading(key=key, name=titles[key]) for key in sorted(subjects, key=lambda key: (titles[key].casefold(), key))
-    ]
+    return sorted((Heading(key=key, name=titles[key]) for key in subjects), key=_order_by_name)
 
 
 def add_by_subject(groups: Iterable[Group], *, levels: bool) -> dict[str, Counts]:
     """Return the counts of each subject that anyone needs, or of each of its levels."""
     parts: dict[str, list[Counts]] = defaultdict(list)
     for group in groups:
-        for subject, counts in (group.split_by_level() if levels else group.subjects).items():
+        by_subject = group.split_by_level() if levels else group.subjects
+        for subject, counts in by_subject.items():
             parts[subject].append(counts)
-    return {subject: total for subject, counts in parts.items() if (total := add_counts(counts)).required}
+    totals = {subject: add_counts(counts) for subject, counts in parts.items()}
+    return {subject: total for subject, total in totals.items() if total.required}
 
 
 def _to_row(label: _Label, counts: Counts) -> ComplianceRow:
@@ -206,4 +218,12 @@ def _to_cell(counts: Counts | None) -> MatrixCell | None:
 
 
 def _sort(rows: Iterable[_Row]) -> list[_Row]:
-    return sorted((row for row in rows if row.required), key=lambda row: (row.name.casefold(), row.key))
+    return sorted((row for row in rows if row.required), key=_order_by_name)
+
+
+def _order_by_name(item: Heading | ComplianceRow) -> tuple[str, str]:
+    return (item.name.casefold(), item.key)
+
+
+def _add_totals(groups: Iterable[Group]) -> Counts:
+    return add_counts(group.total for group in groups)

@@ -1,7 +1,8 @@
 """HTTP API of a person's training record. It reads only that person's rows and the trust's rules."""
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from datetime import date
+from itertools import chain
 
 import msgspec
 from fastapi import APIRouter
@@ -13,7 +14,6 @@ from services.competency.reporting.requirements.staff import Individual
 from services.competency.reporting.statistics.notes import describe_source
 from services.competency.reporting.training_record.rows import RecordInputs, build_rows
 from services.competency.reporting.training_record.trainings import PersonDecision, group_trainings
-from services.competency.schema import SCHEMA
 from services.competency.training.store import mapping_versions as versions
 from services.competency.training.store import people as store
 from services.competency.training.store.lms_certifications import load_certifications
@@ -46,9 +46,10 @@ async def _load_record(
 ) -> contract.TrainingRecord:
     # Training can arrive before its person, who then has no requirements yet.
     individual = next(iter(await load_individuals(connection, vpd, [person_id])), None)
-    is_expected = bool(individual and individual.expected_traits and not individual.traits)
-    # A starter is assessed on their first day, as in the starters' list.
-    assessed_on = max(day, individual.starts_on or day) if individual and is_expected else day
+    is_expected, assessed_on = False, day
+    if individual and individual.expected_traits and not individual.traits:
+        # A starter is assessed on their first day, as in the starters' list.
+        is_expected, assessed_on = True, max(day, individual.starts_on or day)
     person_ids = individual.person_ids if individual else (person_id,)
     requirements = await load_requirements(connection, vpd, config, assessed_on, person_ids)
     catalogue = Catalogue(
@@ -65,7 +66,7 @@ async def _load_record(
         assessed_on,
         group_trainings(decisions, own_holdings, catalogue, day),
         latest_expiries(own_holdings, day),
-        latest_expiries([holding for held in holdings.values() for holding in held], day),
+        latest_expiries(chain.from_iterable(holdings.values()), day),
     )
     person = individual or Individual(person_id, person_id, traits=())
     personal = requirements.for_person(person)
@@ -83,11 +84,18 @@ async def _load_decisions(connection: AsyncConnection, vpd: str, person_ids: Seq
     stored = await store.load_decisions(connection, keys)
     decisions = [(key[1], entry.decision) for key in keys for _, entry in sorted(stored.get(key, {}).items())]
     parked = {item.key for _, item in decisions if item.source == "esr" and item.verdict.startswith("parked")}
-    facts = await FactStore(SCHEMA).load_live(connection, keys) if parked else {}
-    elements = {
-        fact.key: msgspec.convert(fact.data, Element)
-        for person_facts in facts.values()
-        for fact in person_facts
-        if fact.entity == "competency_element" and fact.key in parked
-    }
+    elements = await _load_elements(connection, keys, parked)
     return [PersonDecision(person_id, decision, elements.get(decision.key)) for person_id, decision in decisions]
+
+
+async def _load_elements(
+    connection: AsyncConnection, people: Sequence[store.PersonKey], element_ids: Collection[str]
+) -> dict[str, Element]:
+    if not element_ids:
+        return {}
+    facts = await FactStore(store.SCHEMA).load_live(connection, people)
+    return {
+        fact.key: msgspec.convert(fact.data, Element)
+        for fact in chain.from_iterable(facts.values())
+        if fact.entity == "competency_element" and fact.key in element_ids
+    }

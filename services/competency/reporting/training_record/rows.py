@@ -78,10 +78,12 @@ def _build_required_row(requirement: Requirement, own: Sequence[PlacedTraining],
 
 def _build_other_row(items: Sequence[PlacedTraining], inputs: RecordInputs) -> SubjectRow:
     counting = _pick_longest_lasting(items)
-    valid_until = _parse_expiry(counting[0]) if counting else None
+    title, valid_until = items[0].training.title, None
+    if counting:
+        title, valid_until = counting[0].title, _parse_expiry(counting[0])
     definitions = {item.definition.competence_id: item.definition for item in items if item.definition}
     return SubjectRow(
-        title=(counting[0] if counting else items[0].training).title,
+        title=title,
         is_required=False,
         status=status_on(inputs.day, valid_until),
         expires_on=_format_expiry(valid_until),
@@ -98,7 +100,9 @@ def _find_decisive_competences(requirement: Requirement, expiries: Mapping[str, 
     """Return the fewest held competences that give the requirement its expiry, or all of them if it is not met."""
     held = {key: expiries[key] for key in requirement.competence_ids if key in expiries}
     valid_until = requirement.valid_until(held)
-    for key in sorted(held, key=lambda key: (held[key], key)) if valid_until else ():
+    if valid_until is None:
+        return set(held)
+    for key in sorted(held, key=lambda key: (held[key], key)):
         rest = {other: expiry for other, expiry in held.items() if other != key}
         if requirement.valid_until(rest) == valid_until:
             held = rest
@@ -108,23 +112,20 @@ def _find_decisive_competences(requirement: Requirement, expiries: Mapping[str, 
 def _list_missing_parts(requirement: Requirement, inputs: RecordInputs) -> list[str]:
     """Return what is still needed for the way of meeting a requirement that the person has come furthest with."""
     valid = {key for key, expiry in inputs.expiries.items() if expiry >= inputs.day}
-    begun = [
-        [part for part in parts if not part & valid]
-        for parts in requirement.options
-        if any(part & valid for part in parts)
-    ]
+    begun = []
+    for parts in requirement.options:
+        missing = [part for part in parts if not part & valid]
+        if len(missing) < len(parts):
+            begun.append(missing)
     names = {key: definition.competence_name for key, definition in inputs.catalogue.definitions.items()}
     return [shorten_competence_name(names[max(part)]) for part in min(begun, key=len, default=[])]
 
 
 def _list_other_levels(requirement: Requirement, own: Sequence[PlacedTraining], inputs: RecordInputs) -> list[Training]:
-    in_subject = {
-        key
-        for qualification in inputs.requirements.subjects.qualifications
-        if qualification.skill.subject == requirement.subject
-        for part in qualification.parts
-        for key in part
-    }
+    in_subject: set[str] = set()
+    for qualification in inputs.requirements.subjects.qualifications:
+        if qualification.skill.subject == requirement.subject:
+            in_subject.update(*qualification.parts)
     others = (
         item
         for item in inputs.trainings
@@ -146,10 +147,12 @@ def _list_not_counting(items: Iterable[PlacedTraining]) -> list[Training]:
 
 
 def _list_references(definitions: Collection[Definition], catalogue: Catalogue) -> Json:
-    return {
-        "competences": sorted({name for item in definitions for name in (item.competence_id, item.competence_name)}),
-        "certifications": sorted({row.certification for item in definitions for row in catalogue.rows_for(item)}),
-    }
+    competences: set[str] = set()
+    certifications: set[str] = set()
+    for definition in definitions:
+        competences |= {definition.competence_id, definition.competence_name}
+        certifications |= {row.certification for row in catalogue.rows_for(definition)}
+    return {"competences": sorted(competences), "certifications": sorted(certifications)}
 
 
 def _parse_expiry(training: Training) -> date:

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from datetime import date
 from typing import Literal
 
+from services.competency.training.renewal.periods import format_optional_day
 from services.competency.training.translation.acceptance import determine_origin
 from services.competency.training.translation.catalogue import Catalogue, Definition, version_family
 from services.competency.training.translation.decision import Decision
@@ -29,7 +30,7 @@ class PersonDecision:
     def day(self) -> str:
         """The ISO day of the training; empty if it is not known."""
         parked_day = self.element.date_from if self.element else None
-        return self.decision.achieved_on or self.decision.provenance.day or (str(parked_day) if parked_day else "")
+        return self.decision.achieved_on or self.decision.provenance.day or format_optional_day(parked_day)
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,16 +53,23 @@ def group_trainings(
             key = (version_family(definition) if definition else ("", name), item.day)
             groups[key].append(item)
             described.setdefault(key, (definition, name))
-    held: dict[tuple[Family, str], Holding] = {}
-    for holding in sorted(holdings, key=lambda holding: holding.expires_on or date.max):
-        if definition := catalogue.definitions.get(holding.competence_id):
-            held[version_family(definition), holding.achieved_on.isoformat()] = holding
+    held = _index_holdings(holdings, catalogue)
     placed = []
     for key, members in groups.items():
         definition, name = described[key]
         training = _build_training(shorten_competence_name(name), members, held.get(key), catalogue, today)
         placed.append(PlacedTraining(training, key[0], definition))
     return sorted(placed, key=lambda item: (item.training.achieved_on, item.training.title), reverse=True)
+
+
+def _index_holdings(holdings: Iterable[Holding], catalogue: Catalogue) -> dict[tuple[Family, str], Holding]:
+    """Return the holding that lasts longest for each family and ISO day."""
+    held = {}
+    for holding in sorted(holdings, key=lambda holding: holding.expires_on or date.max):
+        definition = catalogue.definitions.get(holding.competence_id)
+        if definition:
+            held[version_family(definition), holding.achieved_on.isoformat()] = holding
+    return held
 
 
 def _drop_bookkeeping(decisions: Sequence[PersonDecision]) -> Iterator[PersonDecision]:
@@ -86,47 +94,55 @@ def _identify(item: PersonDecision, catalogue: Catalogue) -> list[tuple[Definiti
     decision = item.decision
     if decision.competence_name:
         return [(catalogue.find(decision.competence_id, decision.competence_name), decision.competence_name)]
-    if element := item.element:
+    element = item.element
+    if element:
         named = catalogue.find(element.competence_id, "") or catalogue.find("", element.competency_name)
         return [(named, element.competency_name)]
     # The key of a completion is account|certification|time, and a parked one has nothing else.
     certification = decision.certification or "".join(decision.key.split("|")[1:2])
-    mapped = {
-        version_family(definition): definition
-        for row in catalogue.mapping_set.mappings
-        if row.certification == certification and (definition := catalogue.definition_for(row))
-    }
+    definitions = [
+        catalogue.definition_for(row) for row in catalogue.mapping_set.mappings if row.certification == certification
+    ]
+    mapped = {version_family(definition): definition for definition in definitions if definition}
+    if mapped:
+        return [(definition, definition.competence_name) for definition in mapped.values()]
     listed = (catalogue.listed or {}).get(certification)
     name = listed.name if listed and listed.name else certification
-    return [(definition, definition.competence_name) for definition in mapped.values()] or [(None, name)]
+    return [(None, name)]
 
 
 def _build_training(
     title: str, members: Sequence[PersonDecision], holding: Holding | None, catalogue: Catalogue, today: date
 ) -> Training:
     decisions = [item.decision for item in members]
-    expires_on = max(decision.valid_until or decision.provenance.lms_expiry for decision in decisions)
-    if holding is not None:
-        expires_on = holding.expires_on.isoformat() if holding.expires_on else ""
-    state: TrainingState = "counts" if holding else _explain_uncounted(decisions, expires_on, catalogue)
+    achieved_on = members[0].day
+    if holding is None:
+        expires_on = max(decision.valid_until or decision.provenance.lms_expiry for decision in decisions)
+        state = _explain_uncounted(decisions, expires_on, catalogue)
+    else:
+        expires_on = format_optional_day(holding.expires_on)
+        state = "future" if achieved_on > today.isoformat() else "counts"
     return Training(
         title=title,
-        achieved_on=members[0].day,
+        achieved_on=achieved_on,
         expires_on=expires_on,
-        state="future" if state == "counts" and members[0].day > today.isoformat() else state,
+        state=state,
         origin=_determine_origin(decisions),
-        decisions=[
-            RecordDecision(
-                person_id=item.person_id,
-                source=item.decision.source,
-                key=item.decision.key,
-                verdict=item.decision.verdict,
-                why=item.decision.why,
-                is_shared=bool(item.decision.provenance.shared_from),
-                conflict=str((item.decision.provenance.conflict or ("",))[0]),
-            )
-            for item in members
-        ],
+        decisions=[_describe_decision(item) for item in members],
+    )
+
+
+def _describe_decision(item: PersonDecision) -> RecordDecision:
+    decision = item.decision
+    conflict_code, _ = decision.provenance.conflict or ("", "")
+    return RecordDecision(
+        person_id=item.person_id,
+        source=decision.source,
+        key=decision.key,
+        verdict=decision.verdict,
+        why=decision.why,
+        is_shared=bool(decision.provenance.shared_from),
+        conflict=str(conflict_code),
     )
 
 
@@ -142,9 +158,10 @@ _STATES: Mapping[str, TrainingState] = {
 
 
 def _explain_uncounted(decisions: Sequence[Decision], expires_on: str, catalogue: Catalogue) -> TrainingState:
-    codes = {code for decision in decisions for code in (decision.verdict, decision.why)}
-    if state := next((state for code, state in _STATES.items() if code in codes), None):
-        return state
+    codes = {decision.verdict for decision in decisions} | {decision.why for decision in decisions}
+    for code, state in _STATES.items():
+        if code in codes:
+            return state
     originals = [item for item in decisions if item.verdict != "removed" and not item.provenance.is_copy]
     if not originals:  # at most the LMS's copy is left, and a copy never counts by itself
         return "removed_in_esr"

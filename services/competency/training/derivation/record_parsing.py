@@ -2,6 +2,7 @@
 
 from datetime import date
 
+from services.competency.training.renewal.periods import format_optional_day
 from services.competency.training.translation.domain import Completion, Definition, Element, ReportRow
 from services.competency.training.translation.renamed_elements import DELETION_ENTITY
 from shared import records
@@ -112,7 +113,7 @@ def _parse_person_id(vpd: str, user_idnumber: str) -> str:
 
 def _name_slice(row: ReportRow) -> str:
     """Return what tells a report row from the others of its person and certification."""
-    name = row.completed_at.isoformat() if row.completed_at else ""
+    name = format_optional_day(row.completed_at)
     # A history row can repeat the current completion while its renewal window is open, and must not overwrite it.
     if row.status in ("history", "removed"):
         name = f"{row.status} {name}"

@@ -12,6 +12,7 @@ from typing import Final, Literal
 
 import msgspec
 
+from services.competency.training.renewal.periods import format_optional_day
 from services.competency.training.translation.catalogue import Catalogue
 from services.competency.training.translation.training_records import Element
 
@@ -101,4 +102,4 @@ def _find_difference(completion: ConfirmedCompletion, elements: Sequence[Element
 
 
 def _format_date(day: date | None) -> str:
-    return day.isoformat() if day else ""
+    return format_optional_day(day)

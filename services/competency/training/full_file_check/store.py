@@ -34,7 +34,8 @@ class PendingComparison:
 
 async def save_superseded(connection: AsyncConnection, received: Sequence[RecordSuperseded]) -> None:
     """Leave these records out of later comparisons."""
-    if rows := sorted({(event.vpd, event.person_id, event.reference) for event in received}):
+    rows = sorted({(event.vpd, event.person_id, event.reference) for event in received})
+    if rows:
         await connection.execute(insert(SUPERSEDED_RECORDS).values(rows).on_conflict_do_nothing())
 
 

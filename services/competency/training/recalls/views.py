@@ -39,7 +39,7 @@ class RecallViews:
             for name in row.lists:
                 lists[name].append(row)
         return RecallDetails(
-            **vars(recall),
+            **recall.model_dump(),
             checksum=compute_checksum(number, entries),
             is_clear=bool(recall.approved) and not (recall.waiting or lists["outstanding"]),
             counts={name: len(members) for name, members in lists.items()},
@@ -64,7 +64,8 @@ class RecallViews:
         rest = [entry for entry in entries if entry.state == "waiting" and entry.key > query.after]
         rows = await self._describe(vpd, recall, rest[: query.limit], reveal=query.reveal)
         cursor = rows[-1].key if len(rest) > query.limit else ""
-        return HoldDetails(**vars(_as_hold(recall, entries)), changes=[_as_change(row) for row in rows], next=cursor)
+        hold = _as_hold(recall, entries)
+        return HoldDetails(**hold.model_dump(), changes=[_as_change(row) for row in rows], next=cursor)
 
     async def _describe(
         self, vpd: str, recall: Recall, entries: Sequence[RecallEntry], *, reveal: bool

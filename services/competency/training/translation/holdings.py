@@ -21,6 +21,7 @@ from typing import Final
 
 import msgspec
 
+from services.competency.training.renewal.periods import parse_optional_day
 from services.competency.training.translation.catalogue import Catalogue
 from services.competency.training.translation.domain import Decision
 from services.competency.training.translation.recall_marks import NO_MARKS, RECALLED, RecallMarks
@@ -101,7 +102,7 @@ def _lms_holdings(decisions: Collection[Decision], catalogue: Catalogue, recalls
             if definition is None or (certification, completed_on, definition.competence_id) in uncounted:
                 continue
             if not recalls.covers_completion(certification, completed_on, definition.competence_id):
-                expiry = catalogue.expiry(row, definition, day, date.fromisoformat(lms_expiry) if lms_expiry else None)
+                expiry = catalogue.expiry(row, definition, day, parse_optional_day(lms_expiry))
                 if expiry.known:
                     yield Holding(definition.competence_id, day, expiry.day)
                 elif lms_expiry:  # the only validity that anyone can see

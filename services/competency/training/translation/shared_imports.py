@@ -12,6 +12,7 @@ from operator import attrgetter
 import msgspec
 from msgspec.structs import replace
 
+from services.competency.training.renewal.periods import format_optional_day, parse_optional_day
 from services.competency.training.translation.acceptance import PersonState
 from services.competency.training.translation.achievements import (
     Achievement,
@@ -233,10 +234,10 @@ def _apply_own_mappings(
     sent_as = [
         item.competence_id for item in before.values() if item.verdict == "to_esr" and item.key.startswith(prefix)
     ]
-    lms_expiry = date.fromisoformat(training.lms_expiry) if training.lms_expiry else None
+    lms_expiry = parse_optional_day(training.lms_expiry)
     for row, definition in find_competences(training.certification, day, sent_as, catalogue):
         expiry = catalogue.expiry(row, definition, day, lms_expiry).day
-        expires_on = expiry.isoformat() if expiry else ""
+        expires_on = format_optional_day(expiry)
         yield replace(training, element_id=prefix + definition.competence_id, expires_on=expires_on), definition
 
 
@@ -248,7 +249,7 @@ def _to_achievement(item: Import, context: PersonContext) -> Achievement:
         competency_name=item.definition.competence_name,
         competence_id=item.definition.competence_id,
         date_from=item.day,
-        date_to=date.fromisoformat(training.expires_on) if training.expires_on else None,
+        date_to=parse_optional_day(training.expires_on),
     )
     achieved = build_achievement(item.fact, element, item.definition, item.day, context)
     rows, accepted = achieved.rows, achieved.accepted
@@ -295,7 +296,7 @@ def _build_completion(item: Import, achieved: Achievement, previous: Decision | 
         competence_id=item.definition.competence_id,
         competence_name=item.definition.competence_name,
         achieved_on=training.achieved_on,
-        expires_on=achieved.expiry.day.isoformat() if achieved.expiry.day else "",
+        expires_on=format_optional_day(achieved.expiry.day),
         completed_at=training.completed_at,
         method=training.method,
         course=training.course,

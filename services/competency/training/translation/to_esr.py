@@ -14,7 +14,7 @@ from typing import NamedTuple
 import msgspec
 from msgspec.structs import replace
 
-from services.competency.training.renewal.periods import format_optional_day
+from services.competency.training.renewal.periods import format_optional_day, parse_optional_day
 from services.competency.training.translation.achievements import PersonContext
 from services.competency.training.translation.catalogue import Catalogue, Definition, version_family
 from services.competency.training.translation.decision import Decision, PreviousDecisions
@@ -71,7 +71,7 @@ def decide_completion(
         identity=identity,
         completion=completion.key,
         day=record.day.isoformat(),
-        lms_expiry=record.last_expiry.isoformat() if record.last_expiry else "",
+        lms_expiry=format_optional_day(record.last_expiry),
         is_undated=record.is_undated,
         completion_basis="" if is_copy else context.lineage.find_basis(record),
         is_mapped=is_mapped,
@@ -271,7 +271,7 @@ def _find_sent_extension(record: LmsRecord, sent: Decision | None) -> date | Non
 def check_esr_copy(outgoing: Decision, sent: Decision, in_esr: Sequence[EsrAchievement], today: date) -> Decision:
     """Note that ESR shows the record that was sent, or that someone has since deleted or changed it there."""
     day = date.fromisoformat(outgoing.achieved_on)
-    expires = date.fromisoformat(outgoing.expires_on) if outgoing.expires_on else None
+    expires = parse_optional_day(outgoing.expires_on)
     is_shown = any(
         item.day == day and not (item.until and expires and (expires - item.until).days > EARLY_RENEWAL_DAYS)
         for item in in_esr

@@ -11,6 +11,7 @@ from datetime import date, timedelta
 from msgspec.structs import replace
 
 from services.competency.training.renewal.esr_expiry import Expiry
+from services.competency.training.renewal.periods import format_optional_day
 from services.competency.training.renewal.renewal_warnings import RenewalCode
 from services.competency.training.translation.achievements import Achievement, PersonContext
 from services.competency.training.translation.certification_status import NO_STATUS, CertificationStatus
@@ -42,7 +43,7 @@ def decide_achievement(achieved: Achievement, context: PersonContext, others: Ce
         competence_id=achieved.definition.competence_id,
         competence_name=achieved.definition.competence_name,
         achieved_on=achieved.day.isoformat(),
-        expires_on=achieved.expiry.day.isoformat() if achieved.expiry.day else "",
+        expires_on=format_optional_day(achieved.expiry.day),
         reason=achieved.expiry.reason,
     )
     decided: list[Decision] = []
@@ -150,7 +151,7 @@ def _decide_new_copy(
     prediction = predict_upload(achieved.day, achieved.expiry, validity, status, renewal, context.day)
     if prediction.loss_code:
         return replace(decision, verdict="evidence", why=prediction.loss_code, reason=prediction.reason)
-    due = status.due_on.isoformat() if status.due_on else ""
+    due = format_optional_day(status.due_on)
     return replace(decision, verdict="certification", due_on=due, warnings=prediction.warnings)
 
 
@@ -209,7 +210,7 @@ def _is_final(before: Decision, decision: Decision, validity: Expiry) -> bool:
     if (before.certification, before.achieved_on) != (decision.certification, decision.achieved_on):
         return False
     if before.verdict == "evidence" and before.why in ("run_out", "window_open"):
-        valid_until = validity.day.isoformat() if validity.day else ""
+        valid_until = format_optional_day(validity.day)
         is_extended = bool(before.valid_until) and (not valid_until or valid_until > before.valid_until)
         return before.expires_on == decision.expires_on and not is_extended
     return before.verdict == "certification"

@@ -24,7 +24,8 @@ async def record_written(connection: AsyncConnection, written: Mapping[UploadKey
 
 async def mark_due(connection: AsyncConnection, vpds: Iterable[str], before: datetime) -> None:
     """Mark uploads written before ``before`` for checking, because these trusts' LMSs have since reported."""
-    if unique_vpds := sorted(set(vpds)):
+    unique_vpds = sorted(set(vpds))
+    if unique_vpds:
         await connection.execute(_MARK_DUE, {"vpd": unique_vpds, "before": before})
 
 

@@ -13,12 +13,14 @@ from services.competency.reporting.requirements.requirements import EsrRequireme
 from services.competency.reporting.requirements.staff import to_staff
 from services.competency.reporting.requirements.status import STATUS_FILTERS, STATUSES, status_on
 from services.competency.reporting.requirements.targets import Target, meets_target
+from services.competency.reporting.statistics.notes import ReportHeader
 from services.competency.training.translation.catalogue import Catalogue, Definition
 from services.competency.training.translation.domain import PersonState, decide
 from services.competency.training.translation.holdings import NEVER_EXPIRES, Holding, compute_holdings
 from services.people.domain import derive_person
 from shared.config.compliance import ComplianceRule, ComplianceSettings
 from shared.config.mappings import mappings_from_json
+from shared.contracts.reporting.compliance import ComplianceReport
 from shared.events import Job, Person
 from shared.facts import Fact, Version
 from shared.formats.cstf import SUBJECTS, CoreSkill
@@ -437,3 +439,7 @@ def test_assignment_category_comes_from_the_main_assignment() -> None:
 def test_invalid_rule_is_rejected(wrong: dict[str, Any]) -> None:
     with pytest.raises(ValidationError):
         ComplianceRule.model_validate(wrong)
+
+
+def test_reports_copy_every_common_field():
+    assert ReportHeader.__required_keys__ == set(ComplianceReport.model_fields)

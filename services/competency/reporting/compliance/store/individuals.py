@@ -9,7 +9,7 @@ from itertools import repeat
 from typing import Final
 
 import msgspec
-from sqlalchemy import select, text
+from sqlalchemy import TextClause, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.reporting.requirements.personal import ActiveExemption
@@ -31,7 +31,7 @@ async def load_individuals(
     Without ``details``, the fields that no count depends on (``_DETAILS``) are left empty.
     """
     params = await _build_filter_params(connection, vpd, humans)
-    result = await connection.execute(_STAFF[humans is not None, details], params)
+    result = await connection.execute(_build_staff_query(is_filtered=humans is not None, details=details), params)
     columns = {name: values or () for name, values in result.mappings().one().items()}
     for name in _STAFF_LISTS:
         columns[name] = [tuple(items.split(_SEPARATOR)) if items else () for items in columns[name]]
@@ -97,6 +97,18 @@ async def _build_filter_params(connection: AsyncConnection, vpd: str, person_ids
     return {"vpd": vpd, "humans": keys}
 
 
+@cache
+def _build_staff_query(*, is_filtered: bool, details: bool) -> TextClause:
+    """Select one row of arrays: 20,000 rows with lists in them take twice as long, mostly in garbage collection."""
+    columns = []
+    for name in Staff.__struct_fields__:
+        if name in _STAFF_LISTS:
+            columns.append(f"array_agg(array_to_string({_STAFF_LISTS[name]}, '{_SEPARATOR}')) AS {name}")
+        elif details or name not in _DETAILS:
+            columns.append(f"array_agg({name}) AS {name}")
+    return text(f"SELECT {', '.join(columns)} FROM competency.staff s WHERE {_FILTERS[is_filtered]}")
+
+
 _PRIMARY_RECORDS: Final = text("""
 SELECT human FROM competency.staff WHERE vpd = :vpd AND person_id = ANY(CAST(:people AS text[])) AND human <> person_id
 """)
@@ -117,23 +129,6 @@ _DETAILS: Final = frozenset(
     {"revision", "employee_number", "name", "position_name", "state", "email", "manager_person_id", "job_role"}
 )
 
-_STAFF_COLUMNS: Final = {
-    details: ", ".join(
-        f"array_agg(array_to_string({_STAFF_LISTS[name]}, '{_SEPARATOR}')) AS {name}"
-        if name in _STAFF_LISTS
-        else f"array_agg({name}) AS {name}"
-        for name in Staff.__struct_fields__
-        if details or name not in _DETAILS
-    )
-    for details in (False, True)
-}
-"""One row of arrays: 20,000 rows with lists in them take twice as long, mostly in garbage collection."""
-
-_STAFF: Final = {
-    (is_filtered, details): text(f"SELECT {columns} FROM competency.staff s WHERE {condition}")
-    for is_filtered, condition in _FILTERS.items()
-    for details, columns in _STAFF_COLUMNS.items()
-}
 
 _HOLDINGS: Final = {
     is_filtered: text(f"""
