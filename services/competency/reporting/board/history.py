@@ -76,7 +76,10 @@ async def load_history(connection: AsyncConnection, vpd: str, scope: ComplianceS
 
 
 def _find_first_day(day: date) -> date:
-    """A day within a month has the same chart, and so the same limits, as the month end before it."""
+    """Return the first day that a chart covers.
+
+    A day within a month has the same chart, and so the same limits, as the month end before it.
+    """
     first = date(max(day.year - CHART_YEARS, 2), day.month, 1)
     return first if day == find_month_end(day) else first - timedelta(days=1)
 

@@ -167,7 +167,7 @@ def _find_only_levels(requirements: Requirements) -> dict[str, str]:
 
 
 def _fill_subjects(percents: dict[str, float], only_levels: Mapping[str, str]) -> dict[str, float]:
-    """A subject with one level has one chart, which is the subject's, so give it that level's figure."""
+    """Give each subject with only one level that level's figure, because its one chart is the subject's."""
     return {only_levels[key]: percent for key, percent in percents.items() if key in only_levels} | percents
 
 
@@ -192,7 +192,10 @@ def _locate(row: ImportRow) -> str:
 
 
 def _check_twins(rows: Sequence[ImportRow], keys: Mapping[str, str]) -> list[str]:
-    """A subject may have another heading in another year, but only one figure in a month."""
+    """Find headings that give one subject different figures.
+
+    A subject may have another heading in another year, but only one figure in a month.
+    """
     errors = set()
     for row in rows:
         first: dict[str, str] = {}
@@ -206,7 +209,10 @@ def _check_twins(rows: Sequence[ImportRow], keys: Mapping[str, str]) -> list[str
 def _check_zeros(
     rows: Sequence[ImportRow], keys: Mapping[str, str], earlier: Mapping[date, ImportedMonth]
 ) -> list[str]:
-    """A formula gives 0 for a month without data, which would make every other month look like an improvement."""
+    """Find figures of 0% that were not accepted before.
+
+    A formula gives 0 for a month without data, which would make every other month look like an improvement.
+    """
     errors = []
     for row in rows:
         old = earlier.get(find_month_end(row.month))

@@ -17,7 +17,10 @@ MAX_ENTRIES: Final = 4
 
 
 class FigureCache:
-    """The whole trust's figures serve every grouping and filter, so a drill-down does not count again."""
+    """Keeps the most recently used figures.
+
+    The whole trust's figures serve every grouping and filter, so a drill-down does not count again.
+    """
 
     def __init__(self) -> None:
         self._entries: OrderedDict[object, tuple[object, Figures]] = OrderedDict()

@@ -137,7 +137,7 @@ def _list_assignments(accounts: Iterable[LmsAccount]) -> list[LmsAssignment]:
 
 
 def _list_verdicts(assignments: Iterable[LmsAssignment]) -> list[bool]:
-    """The LMS's figure leaves out suspended accounts."""
+    """Return whether each assignment is certified. The LMS's figure leaves out suspended accounts."""
     return [assignment.is_certified for assignment in assignments if not assignment.is_suspended]
 
 

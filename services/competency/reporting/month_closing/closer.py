@@ -33,7 +33,7 @@ class _Failure(NamedTuple):
 
 
 class MonthCloser:
-    """It is built again whenever the settings change."""
+    """Opens and closes months. It is built again whenever the settings change."""
 
     def __init__(self, work: UnitOfWorkFactory, config: BridgeConfig) -> None:
         self._work = work

@@ -45,7 +45,7 @@ async def keep(uow: UnitOfWork, vpd: str, request: KeepRequest, now: datetime) -
 
 
 async def _lock_month(connection: AsyncConnection, vpd: str, day: date, now: datetime) -> None:
-    """The month's row in ``open_months`` is its lock, so a decided month gets one for the transaction."""
+    """Lock a month. The month's row in ``open_months`` is its lock, so a decided month gets one for the transaction."""
     if day >= now.date():
         raise DecisionError(f"{day:%B %Y} has not ended. Check the month and year")
     while await open_months.lock_month(connection, vpd, day) is None:

@@ -145,7 +145,7 @@ class MonthStep:
         return None
 
     async def _finish_empty(self) -> bool:
-        """A count of nothing never replaces a figure."""
+        """Finish a month in which nothing was required. A count of nothing never replaces a figure."""
         month = self._month
         for stored in await month_ends.load_month_ends(self._connection, month.vpd, month.day, month.day):
             if month.order and month.order.purpose == "restate":
@@ -206,7 +206,10 @@ class MonthStep:
         return gaps
 
     async def _is_loading(self, applied: SourcesApplied) -> bool:
-        """The mark may have overtaken the events of the file that it reports."""
+        """Whether a file is still being applied here.
+
+        The mark may have overtaken the events of the file that it reports.
+        """
         if await inputs.is_behind(self._connection, self._month.vpd, applied.feed_file_no):
             return True
         return await month_ends.is_loading(self._connection, self._month.vpd)

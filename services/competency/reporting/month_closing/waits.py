@@ -103,7 +103,10 @@ def _describe_missing(mark: SourceMark, day: date) -> Gap:
 
 
 def _count_failed(mark: SourceMark, day: date) -> int:
-    """A file from the LMS is dated by its arrival, which may be some days after the training."""
+    """Count the failed records that may belong to the month.
+
+    A file from the LMS is dated by its arrival, which may be some days after the training.
+    """
     first = day.replace(day=1)
     last = day + ATTENTION_AFTER if mark.source in LMS_SOURCES else day
     return sum(count for key, count in mark.failed_records.items() if first <= date.fromisoformat(key) <= last)

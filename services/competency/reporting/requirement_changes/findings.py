@@ -84,7 +84,10 @@ def _find_lost_selectors(before: Census, after: Census) -> Iterator[str]:
 
 
 def _find_reused_names(before: Census, after: Census) -> Iterator[str]:
-    """Many positions share a title, so a name counts as reused only if all that had it have given it up."""
+    """Yield the names that now stand for another organisation or position.
+
+    Many positions share a title, so a name counts as reused only if all that had it have given it up.
+    """
     for key in before.names.keys() & after.names.keys():
         old, new = before.names[key], after.names[key]
         if new.current and new.renamed and new.current.isdisjoint(old.current | old.renamed):

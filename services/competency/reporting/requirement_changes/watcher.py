@@ -19,7 +19,7 @@ from shared.db.unit_of_work import UnitOfWorkFactory
 
 
 class RequirementWatcher:
-    """Stores its findings, so that a status report counts nothing."""
+    """Checks the requirements and stores its findings, so that a status report counts nothing."""
 
     def __init__(self, work: UnitOfWorkFactory, config: BridgeConfig) -> None:
         self._work = work

@@ -64,7 +64,10 @@ def _list_subject_choices(requirements: Requirements) -> Iterator[TrainingChoice
 
 
 def _spell(values: Iterable[str], spellings: Iterable[str]) -> list[_Value]:
-    """Traits are in lower case, so use ESR's spelling where someone's main assignment shows it."""
+    """Return the values with their labels.
+
+    Traits are in lower case, so use ESR's spelling where someone's main assignment shows it.
+    """
     spelled = {spelling.strip().casefold(): spelling.strip() for spelling in spellings}
     labels = [spelled.get(value) or value.title() for value in sorted(set(values)) if value]
     return [(label, label, 0) for label in labels]

@@ -67,7 +67,7 @@ def _assess(
 
 
 def _classify(was_valid: bool | None, is_valid: bool | None) -> tuple[str, ...]:
-    """None stands for not required."""
+    """Name the changes to one person's requirement. None stands for not required."""
     if was_valid == is_valid:
         return ()
     if was_valid is None:

@@ -25,7 +25,10 @@ class ExpiryTable:
     def __init__(
         self, individuals: Sequence[Individual], held: Iterable[tuple[str, Sequence[str], Sequence[int]]]
     ) -> None:
-        """``held`` has, for each competence, the person ID and the expiry's ``date.toordinal`` of every holding."""
+        """Build a column of expiries for each competence.
+
+        ``held`` has, for each competence, the person ID and the expiry's ``date.toordinal`` of every holding.
+        """
         # A column has an ordinal for each person, and a spare last place for people who are not in the table.
         # Arrays are faster to fill and read than a dictionary of dates for each competence.
         self._places = {key: place for place, person in enumerate(individuals) for key in person.person_ids}
@@ -52,7 +55,10 @@ class ExpiryTable:
         return list(map(self._to_date, _find_latest(by_option, len(places))))
 
     def _evaluate_option(self, parts: Parts, places: Sequence[int]) -> Iterable[int]:
-        """Training in several parts lasts until the first part expires."""
+        """Return each person's last valid day under one way to meet a requirement.
+
+        Training in several parts lasts until the first part expires.
+        """
         by_part = [self._evaluate_part(part, places) for part in parts]
         if len(by_part) == 1:
             return by_part[0]

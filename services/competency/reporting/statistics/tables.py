@@ -137,7 +137,10 @@ class FigureTables:
         )
 
     def _correct_empty(self, total: _Row) -> _Row:
-        """An LMS that is unread, unmapped or has assigned nothing must not look like full compliance."""
+        """Show 0% for a total of nothing, if requirements come from the LMS.
+
+        An LMS that is unread, unmapped or has assigned nothing must not look like full compliance.
+        """
         if self.description.requirements.uses_lms and not total.required:
             total.percent = 0.0
         return total

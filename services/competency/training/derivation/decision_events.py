@@ -180,7 +180,10 @@ def _build_completion_event(key: PersonKey, decision: Decision, revision: int) -
 
 
 def _describe_doubt(decision: Decision) -> str:
-    """An impossible date without a warning about the expiry is an edit that was not applied."""
+    """Say why a completion is in doubt.
+
+    An impossible date without a warning about the expiry is an edit that was not applied.
+    """
     doubts = []
     if decision.provenance.is_doubted:
         doubts.append(DOUBTS[decision.provenance.completion_basis])

@@ -209,7 +209,10 @@ def build_achievement(
 
 
 def _find_outlasting_expiry(achieved: Achievement, context: PersonContext) -> date | None:
-    """A record that was already short when it was written has ended early too. Periods that merely differ have not."""
+    """Return the LMS's expiry if *Date To* is far short of both that and ESR's own period.
+
+    A record that was already short when it was written has ended early too. Periods that merely differ have not.
+    """
     ends_on = achieved.element.date_to
     if ends_on is None or not context.lms_expiries:
         return None

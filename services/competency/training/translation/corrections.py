@@ -37,9 +37,10 @@ def apply_corrections(lms: LmsRecords, lineage: Lineage) -> None:
 
 
 def _is_same(record: LmsRecord, corrected: LmsRecord) -> bool:
-    """A report may show the corrected completion too, if reconciliation has written it to the LMS.
+    """Whether a record is the corrected completion, or a report's row for it.
 
-    One that the LMS reports as its own is the learner's work, and is for the LMS to correct.
+    A report shows it if reconciliation has written it to the LMS. One that the LMS reports as its own is the learner's
+    work, and is for the LMS to correct.
     """
     is_reported = not record.completion.reference and record.certification_day == corrected.certification_day
     return record is corrected or (is_reported and record.origin != "lms")

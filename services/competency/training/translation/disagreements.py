@@ -56,13 +56,13 @@ def _counts_in_esr(decision: Decision, today: date) -> bool:
 
 
 def _get_last_day(decision: Decision, *, has_own_period: bool) -> date:
-    """A trust that states its own period means to differ from ESR."""
+    """Return the last valid day by ESR's record. A trust that states its own period means to differ from ESR."""
     last_day = decision.valid_until if has_own_period else decision.expires_on
     return date.fromisoformat(last_day) if last_day else date.max
 
 
 def _find_last_day_in_lms(status: CertificationStatus, today: date) -> date | None:
-    """Return None if the LMS does not say."""
+    """Return the last valid day by the LMS's record, or None if it does not say."""
     if status.certified and status.row:
         return status.row.expires_on
     # Totara expires a certification during its last day.

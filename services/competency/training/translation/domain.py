@@ -148,7 +148,10 @@ def _find_newest_days(achievements: Iterable[Achievement]) -> dict[str, str]:
 
 
 def _stands_in_esr(item: Achievement, context: PersonContext) -> bool:
-    """A recalled achievement keeps no completion from ESR, except one that would be the very same record."""
+    """Whether an achievement counts when deciding what ESR already has.
+
+    A recalled achievement keeps no completion from ESR, except one that would be the very same record.
+    """
     return not item.is_recalled or context.was_completed_in_lms(item.definition.competence_id, item.day)
 
 

@@ -55,7 +55,10 @@ def _adopt_orphaned_copies(decisions: dict[tuple[str, str], Decision]) -> dict[t
 
 
 def _infer_for_achievement(decision: Decision, person: PersonState, saved_on: str) -> Provenance:
-    """A removed decision has lost its verdict, but its other fields still show what it was."""
+    """Infer an achievement's copy and its basis of acceptance.
+
+    A removed decision has lost its verdict, but its other fields still show what it was.
+    """
     is_evidence = decision.why in _EVIDENCE_CODES
     is_certification = bool(decision.certification) and not decision.why and not decision.completed_at
     name = decision.certification if is_certification else ""
@@ -69,7 +72,10 @@ def _infer_for_achievement(decision: Decision, person: PersonState, saved_on: st
 
 
 def _infer_for_completion(decision: Decision) -> Provenance:
-    """Only a completion that was sent, or recognised as a copy, is known to be one or the other."""
+    """Infer whether a completion is the LMS's own or a copy.
+
+    Only a completion that was sent, or recognised as a copy, is known to be one or the other.
+    """
     if not decision.was_sent and decision.why != "brought":
         return NO_PROVENANCE
     account, separator, rest = decision.key.partition(f"|{decision.certification}|")

@@ -43,7 +43,10 @@ def list_exports(source: TrainingSource, link: RecordLink, earlier: Sequence[Sha
 
 
 def _is_covered(training: SharedTraining, link: RecordLink) -> bool:
-    """A host reports what was done during a placement, and is told what is valid at some time in it."""
+    """Whether a link carries this training.
+
+    A host reports what was done during a placement, and is told what is valid at some time in it.
+    """
     if link.purpose != "placement":
         return True
     if link.end and training.achieved_on > link.end:

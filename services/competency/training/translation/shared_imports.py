@@ -165,7 +165,10 @@ def _follow_sent(
 
 
 def _doubt_expiry(outgoing: Decision, item: Import, achieved: Achievement, catalogue: Catalogue) -> Decision:
-    """An expiry that was mistyped in the LMS waits for approval on each of the person's records."""
+    """Add a conflict if the expiry looks mistyped.
+
+    An expiry that was mistyped in the LMS waits for approval on each of the person's records.
+    """
     rows = achieved.rows or catalogue.rows_for(item.definition)
     if not (item.training.completed_at and rows):
         return outgoing
@@ -204,7 +207,10 @@ def _choose_version(item: Import, sent: Decision, in_esr: EsrAchievements, conte
 
 
 def _find_definition(training: SharedTraining, link: RecordLink, catalogue: Catalogue) -> Definition | None:
-    """Competence IDs differ between trusts, and so may the versions of a national competence that each uses."""
+    """Return this trust's competence for shared training.
+
+    Competence IDs differ between trusts, and so may the versions of a national competence that each uses.
+    """
     if link.purpose == "duplicate":
         return catalogue.find(training.competence_id, training.competence_name)
     day, skill = date.fromisoformat(training.achieved_on), parse_core_skill(training.competence_name)
@@ -229,7 +235,7 @@ def _make_foreign_definition(training: SharedTraining, link: RecordLink) -> Defi
 def _apply_own_mappings(
     training: SharedTraining, catalogue: Catalogue, before: PreviousDecisions
 ) -> Iterator[tuple[SharedTraining, Definition]]:
-    """On a shared site, a completion also counts as whatever this trust maps its certification to."""
+    """Yield a completion from a shared site as each competence that this trust maps its certification to."""
     prefix, day = f"{make_element_id(training.source, training.identity)}-", date.fromisoformat(training.achieved_on)
     sent_as = [
         item.competence_id for item in before.values() if item.verdict == "to_esr" and item.key.startswith(prefix)

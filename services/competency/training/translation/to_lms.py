@@ -186,7 +186,10 @@ def _find_mirror(
 
 
 def _as_taken_back(decision: Decision, day: date) -> Decision:
-    """ESR shows a completion until it processes the withdrawal or correction. That must not recreate it in the LMS."""
+    """Return the decision for training that the LMS has withdrawn.
+
+    ESR shows a completion until it processes the withdrawal or correction. That must not recreate it in the LMS.
+    """
     reason = f"the LMS has withdrawn its completion on {day}"
     return replace(decision, verdict="mirror", why="taken_back", completed_at=day.isoformat(), reason=reason)
 

@@ -81,7 +81,10 @@ async def load_esr_requirements(connection: AsyncConnection, vpd: str) -> Iterab
 
 
 def _build_upsert(table: Table) -> TextClause:
-    """An equal revision is written too, so that a republished event fills columns that an upgrade has added."""
+    """Build an upsert in which the highest revision wins.
+
+    An equal revision is written too, so that a republished event fills columns that an upgrade has added.
+    """
     names = [column.name for column in table.columns]
     return text(f"""
 INSERT INTO {table} AS stored ({", ".join(names)})
