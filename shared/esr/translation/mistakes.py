@@ -40,7 +40,7 @@ def find_mistakes(profile: Profile) -> Iterator[Gap]:
 
 
 def find_unused_columns(profile: Profile, *, routed: bool) -> Iterator[Gap]:
-    """Yield each column from ESR that is read but means nothing, such as a misspelt fact or a mark for deletions."""
+    """Yield each column from ESR that is read but means nothing, such as a misspelt fact or a flag for deletions."""
     headers = {kind.header for kind in profile.kinds.values()}
     for layout, rules in profile.dialect.incoming.items():
         used_rules = [rule for rule in rules if rule.record in FROM_ESR and rule.is_routed == routed]
@@ -141,13 +141,16 @@ def _is_built_alike(source: Source, other: Source) -> bool:
 def _find_unmarked_withdrawals(profile: Profile) -> Iterator[Gap]:
     dialect = profile.dialect
     for load, withdrawal in product(dialect.list_outgoing(COMPLETION), dialect.list_outgoing(WITHDRAWAL)):
-        marks = _list_marks(withdrawal, "withdrawal")
-        if load.layout == withdrawal.layout and marks in (_list_marks(load, "new"), _list_marks(load, "correction")):
+        fixed = _list_fixed_values(withdrawal, "withdrawal")
+        if load.layout == withdrawal.layout and fixed in (
+            _list_fixed_values(load, "new"),
+            _list_fixed_values(load, "correction"),
+        ):
             text = f"a withdrawal in {load.layout} looks like training, which ESR would load"
             yield Gap("completions", text, "Give a column another word for the change withdrawal.")
 
 
-def _list_marks(rule: Rule, change: str) -> dict[str, str]:
+def _list_fixed_values(rule: Rule, change: str) -> dict[str, str]:
     """Return the columns that show a kind of change, whatever the training."""
     facts = {"change": change, "change_reason": change.upper()}
     with suppress(UnknownWordError):

@@ -29,7 +29,7 @@ from services.competency.reporting.statistics.scope import ComplianceScope
 from services.competency.training.store import people as store
 from services.competency.training.translation.decision import Decision
 from services.competency.training.translation.holdings import Holding, compute_holdings, latest_expiries
-from services.competency.training.translation.recall_marks import NO_MARKS
+from services.competency.training.translation.recall_rulings import NO_RULINGS
 from shared.contracts.reporting.starters import OtherStart
 from shared.events.month_ends import MonthPerson
 
@@ -84,7 +84,9 @@ async def _load_people(connection: AsyncConnection, month: OpenMonth, terms: Mon
             person = _POSTS.decode(row.posts)
             decided = join_training(_TRAINING.decode(row.training), current.get(row.person_id, ()))
             state = states.get((month.vpd, row.person_id))
-            people.holdings[row.person_id] = compute_holdings(catalogue, decided, state.recalls if state else NO_MARKS)
+            people.holdings[row.person_id] = compute_holdings(
+                catalogue, decided, state.recalls if state else NO_RULINGS
+            )
             if person.starts or not person.working or not "" < person.working.hire_date < first_day:
                 people.decisions[row.person_id] = list(decided.values())
             if person.working:

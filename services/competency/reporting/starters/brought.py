@@ -9,7 +9,7 @@ import msgspec
 from services.competency.training.translation.catalogue import Definition, version_family
 from services.competency.training.translation.decision import Decision
 from services.competency.training.translation.holdings import NEVER_EXPIRES, Holding
-from services.competency.training.translation.recall_marks import RECALLED
+from services.competency.training.translation.recall_rulings import RECALLED
 from shared.contracts.reporting.starters import INDUCTION_DAYS, RENEWAL_DAYS, TrainingResult
 
 _BEST_FIRST: Final[tuple[TrainingResult, ...]] = ("accepted", "not_accepted", "undated", "expired")

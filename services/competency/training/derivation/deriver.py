@@ -31,7 +31,7 @@ from services.competency.training.translation.history import TrainingHistory, li
 from services.competency.training.translation.holdings import Holding, compute_holdings
 from services.competency.training.translation.lms_records import read_lms_records
 from services.competency.training.translation.recall_effects import is_caused_by_recall
-from services.competency.training.translation.recall_marks import RecallMarks
+from services.competency.training.translation.recall_rulings import RecallRulings
 from services.competency.training.translation.shared_exports import TrainingSource
 from services.competency.training.translation.spelling import respell_certifications
 from shared.accounting import Fate
@@ -181,7 +181,7 @@ class _Publisher:
     key: PersonKey
     cause: Cause
     withdraws: bool
-    recalls: RecallMarks
+    recalls: RecallRulings
     changes: _Changes
 
     def publish(self, decision: Decision | None, before: Decision | None, revision: int, cause: Cause) -> None:

@@ -1,4 +1,4 @@
-"""Opens, decides and undoes recalls. A decision only changes marks and queues their people to be derived again."""
+"""Opens, decides and undoes recalls. A decision only changes rulings and queues their people for derivation."""
 
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from dataclasses import replace

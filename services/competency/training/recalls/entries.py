@@ -4,7 +4,7 @@ import hashlib
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
-from services.competency.training.translation.recall_marks import RecalledRecord
+from services.competency.training.translation.recall_rulings import RecalledRecord
 from shared.contracts.training.recalls import RecordState
 from shared.errors import DecisionError
 

@@ -17,7 +17,7 @@ from services.competency.training.translation.acceptance import PersonState
 from services.competency.training.translation.catalogue import Definition
 from services.competency.training.translation.decision import Decision
 from services.competency.training.translation.legacy import add_missing_provenance
-from services.competency.training.translation.recall_marks import RecalledRecord
+from services.competency.training.translation.recall_rulings import RecalledRecord
 from services.competency.versioning.store import MAPPINGS
 
 if TYPE_CHECKING:

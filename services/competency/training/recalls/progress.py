@@ -7,7 +7,7 @@ from datetime import date
 
 from services.competency.training.recalls.entries import RecallEntry
 from services.competency.training.translation.catalogue import Catalogue, version_family
-from services.competency.training.translation.recall_marks import RecalledRecord
+from services.competency.training.translation.recall_rulings import RecalledRecord
 from shared.contracts.training.recalls import Copies, EsrCopy, LmsCopy, Presence, RecallRow, RowList
 
 _STILL_COPIED = ("copy", "pending", "worklist")

@@ -9,7 +9,7 @@ from services.competency.training.translation.basis_policy import KEPT_BACK, was
 from services.competency.training.translation.catalogue import Catalogue
 from services.competency.training.translation.decision import Decision
 from services.competency.training.translation.provenance import LmsCopy
-from services.competency.training.translation.recall_marks import RECALLED, RecalledCopy, RecalledRecord
+from services.competency.training.translation.recall_rulings import RECALLED, RecalledCopy, RecalledRecord
 from shared.common.basis import Basis
 
 CompletionKey = tuple[str, str]

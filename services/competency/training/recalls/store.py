@@ -11,7 +11,7 @@ from sqlalchemy import func, insert, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.schema import DECISIONS, PEOPLE, RECALLED_RECORDS, RECALLS
-from services.competency.training.translation.recall_marks import RecalledRecord
+from services.competency.training.translation.recall_rulings import RecalledRecord
 from shared.db.bulk import build_bulk_insert, build_unnest, execute_bulk, to_json
 from shared.errors import DecisionError
 

@@ -15,7 +15,7 @@ from services.competency.training.store.lms_certifications import index_by_idnum
 from services.competency.training.translation.domain import Catalogue, Decision, Definition, PersonState
 from services.competency.training.translation.holdings import Holding
 from services.competency.training.translation.lms_records import REJECTED
-from services.competency.training.translation.recall_marks import NO_MARKS, RecallMark, RecallMarks
+from services.competency.training.translation.recall_rulings import NO_RULINGS, RecallRuling, RecallRulings
 from services.competency.training.translation.shared_training import NO_LINKS, PersonLinks
 from shared.config.mappings import MappingSet
 from shared.contracts.completions.confirmation_codes.remedies import get_remedy
@@ -71,10 +71,10 @@ def _to_state(
     links: object,
     shared_with: Sequence[str] | None,
     awaits_file: bool,
-    marks: object,
+    rulings: object,
 ) -> PersonState:
     parsed = msgspec.convert(links, PersonLinks) if links else NO_LINKS
-    recalls = RecallMarks(msgspec.convert(marks, tuple[RecallMark, ...])) if marks else NO_MARKS
+    recalls = RecallRulings(msgspec.convert(rulings, tuple[RecallRuling, ...])) if rulings else NO_RULINGS
     return PersonState(state, hire_date, file_no, parsed, tuple(shared_with or ()), awaits_file, recalls)
 
 
@@ -189,7 +189,7 @@ async def save_decisions(connection: AsyncConnection, changed: Sequence[tuple[Pe
 
 
 async def mark_recalls_derived(connection: AsyncConnection, people: Collection[PersonKey]) -> None:
-    """Note that these people's decisions now follow their marks. The caller must hold their locks."""
+    """Note that these people's decisions now follow their rulings. The caller must hold their locks."""
     await execute_bulk(connection, _MARK_DERIVED, ("vpd", "person_id"), sorted(people))
 
 
@@ -251,14 +251,14 @@ AWAITS_FILE: Final = (
 )
 """SQL condition: the linked record ``p`` may be about to get, from its own ESR, the training that it would be sent."""
 
-_MARKS: Final = """(SELECT jsonb_agg(jsonb_build_array(r.record, r.state = 'undone', r.is_due))
+_RULINGS: Final = """(SELECT jsonb_agg(jsonb_build_array(r.record, r.state = 'undone', r.is_due))
     FILTER (WHERE r.state IN ('approved', 'undone'))
     FROM competency.recalled_records r WHERE (r.vpd, r.person_id) = (p.vpd, p.person_id))"""
 
 _PEOPLE: Final = (
     "SELECT p.vpd, p.person_id, p.state, "
     "CASE WHEN p.state = 'applicant' THEN GREATEST(p.hire_date, p.projected_hire_date) ELSE p.hire_date END, "
-    f"p.file_no, p.links, p.shared_with, {AWAITS_FILE}, {_MARKS} "
+    f"p.file_no, p.links, p.shared_with, {AWAITS_FILE}, {_RULINGS} "
     f"FROM (SELECT * FROM {_KEYS} ORDER BY 1, 2) t CROSS JOIN LATERAL ("
     "SELECT * FROM competency.people p WHERE (p.vpd, p.person_id) = (t.vpd, t.person_id) {lock}) p"
 )

@@ -11,7 +11,7 @@ from typing import Final
 import msgspec
 
 from services.competency.training.renewal.periods import parse_optional_day
-from services.competency.training.translation.recall_marks import NO_MARKS, RecallMarks
+from services.competency.training.translation.recall_rulings import NO_RULINGS, RecallRulings
 from services.competency.training.translation.shared_training import NO_LINKS, PersonLinks
 from shared.config.mappings import Acceptance, TrainingSource
 
@@ -29,7 +29,7 @@ class PersonState(msgspec.Struct, frozen=True, gc=False):
     """The keys of the records that hold this one's training."""
     awaits_file: bool = False
     """For a linked record, whether that file may still have achievements to come."""
-    recalls: RecallMarks = NO_MARKS
+    recalls: RecallRulings = NO_RULINGS
 
 
 class AcceptanceBasis(msgspec.Struct, frozen=True, array_like=True, gc=False):

@@ -61,7 +61,7 @@ class PersonContext:
     def is_recalled(self, record: LmsRecord, competence_id: str = "") -> bool:
         """Whether a completion is false, or wrongly stands for this competence."""
         recalls = self.person.recalls
-        if not recalls.marks:
+        if not recalls.rulings:
             return False
         certification, identity = record.completion.certification_idnumber, self.identities[record.completion.key]
         return recalls.covers_completion(certification, record.day.isoformat(), competence_id, identity)
@@ -227,7 +227,7 @@ def _find_outlasting_expiry(achieved: Achievement, context: PersonContext) -> da
 def apply_recalls(achieved: Achievement, context: PersonContext) -> Achievement:
     """Take away an achievement's recalled mappings. After an undo, give them back even if they have ended."""
     recalls, definition = context.person.recalls, achieved.definition
-    if not recalls.marks:
+    if not recalls.rulings:
         return achieved
     training = (achieved.element.competency_element_id, definition.competence_id, achieved.day.isoformat())
     if recalls.covers_achievement(*training):

@@ -127,7 +127,7 @@ def _find_retired(
     """Return the copies that must leave the LMS. A day on which the LMS has a completion of its own stays."""
     current = _leave_out_history(copies, achieved)
     wrong = {copy for copy in current if _is_wrong(copy, decision)}
-    if context.person.recalls.marks:
+    if context.person.recalls.rulings:
         wrong |= {copy for copy in copies if _is_recalled(copy, achieved, context)}
     if not wrong:
         return ()

@@ -24,7 +24,7 @@ import msgspec
 from services.competency.training.renewal.periods import parse_optional_day
 from services.competency.training.translation.catalogue import Catalogue
 from services.competency.training.translation.domain import Decision
-from services.competency.training.translation.recall_marks import NO_MARKS, RECALLED, RecallMarks
+from services.competency.training.translation.recall_rulings import NO_RULINGS, RECALLED, RecallRulings
 
 NEVER_EXPIRES: Final = date.max
 """The expiry date of training that does not expire."""
@@ -41,7 +41,7 @@ class Holding(msgspec.Struct, frozen=True, order=True, gc=False):
 
 
 def compute_holdings(
-    catalogue: Catalogue, decided: Mapping[tuple[str, str], Decision], recalls: RecallMarks = NO_MARKS
+    catalogue: Catalogue, decided: Mapping[tuple[str, str], Decision], recalls: RecallRulings = NO_RULINGS
 ) -> list[Holding]:
     """Return a person's holdings in order, one for each competence and date that can count."""
     expiries: dict[tuple[str, date], set[date | None]] = defaultdict(set)
@@ -79,7 +79,7 @@ def _never_expires(decision: Decision, day: date, catalogue: Catalogue) -> bool:
     return definition is None or catalogue.esr_expiry(definition, day).known
 
 
-def _lms_holdings(decisions: Collection[Decision], catalogue: Catalogue, recalls: RecallMarks) -> Iterator[Holding]:
+def _lms_holdings(decisions: Collection[Decision], catalogue: Catalogue, recalls: RecallRulings) -> Iterator[Holding]:
     completions = {
         (decision.certification, decision.provenance.day, decision.provenance.lms_expiry)
         for decision in decisions

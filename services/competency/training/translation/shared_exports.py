@@ -15,7 +15,7 @@ from services.competency.training.renewal.periods import format_optional_day
 from services.competency.training.translation.catalogue import Catalogue, Definition, version_family
 from services.competency.training.translation.decision import Decision
 from services.competency.training.translation.lms_records import LmsRecord
-from services.competency.training.translation.recall_marks import NO_MARKS, RECALLED, RecallMarks
+from services.competency.training.translation.recall_rulings import NO_RULINGS, RECALLED, RecallRulings
 from services.competency.training.translation.shared_training import SharedTraining
 from shared.config.mappings import MappingRow
 from shared.events import RecordLink
@@ -31,7 +31,7 @@ class TrainingSource:
     decisions: Sequence[Decision]
     completions: Sequence[LmsRecord]
     catalogue: Catalogue
-    recalls: RecallMarks = NO_MARKS
+    recalls: RecallRulings = NO_RULINGS
 
 
 def list_exports(source: TrainingSource, link: RecordLink, earlier: Sequence[SharedTraining]) -> list[SharedTraining]:

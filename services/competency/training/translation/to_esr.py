@@ -20,7 +20,7 @@ from services.competency.training.translation.catalogue import Catalogue, Defini
 from services.competency.training.translation.decision import Decision, PreviousDecisions
 from services.competency.training.translation.lms_records import LmsRecord
 from services.competency.training.translation.provenance import NO_PROVENANCE, Provenance
-from services.competency.training.translation.recall_marks import RECALLED
+from services.competency.training.translation.recall_rulings import RECALLED
 from services.competency.training.translation.spelling import keeps_spelling
 from services.competency.training.translation.validity import (
     EARLY_RENEWAL_DAYS,

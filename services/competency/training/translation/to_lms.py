@@ -18,7 +18,7 @@ from services.competency.training.translation.certification_status import NO_STA
 from services.competency.training.translation.copies import record_provenance
 from services.competency.training.translation.decision import Decision, Verdict
 from services.competency.training.translation.prediction import expiry_mismatch_warnings, predict_upload
-from services.competency.training.translation.recall_marks import RECALLED
+from services.competency.training.translation.recall_rulings import RECALLED
 from services.competency.training.translation.validity import determine_validity, find_expiry_warnings
 from shared.config.mappings import MappingRow
 

@@ -1,4 +1,4 @@
-"""What a recall selects, and what its marks cover."""
+"""What a recall selects, and what its rulings cover."""
 
 from msgspec.structs import replace
 
@@ -7,13 +7,13 @@ from services.competency.training.translation.arrival import keep_arrivals
 from services.competency.training.translation.domain import Catalogue, PersonState, decide
 from services.competency.training.translation.provenance import Provenance
 from services.competency.training.translation.recall_effects import is_caused_by_recall
-from services.competency.training.translation.recall_marks import NO_MARKS, RecallMark, RecallMarks
+from services.competency.training.translation.recall_rulings import NO_RULINGS, RecallRuling, RecallRulings
 from shared.config.mappings import mappings_from_json
 from tests.support.competency.facts import MAPPED
 from tests.support.competency.rounds import FIRST, SECOND, TODAY, row
 
 
-def derive(before, *facts, recalls=NO_MARKS):
+def derive(before, *facts, recalls=NO_RULINGS):
     return decide(PersonState("employee", recalls=recalls), facts, MAPPED, before, TODAY)
 
 
@@ -30,8 +30,8 @@ SENT = derive({}, row(SECOND, 1))
 MAPPING = {"competence_ids": {DECISION.competence_id}, "certification": "FIRE"}
 
 
-def mark(**criteria):
-    return RecallMarks(tuple(RecallMark(record, is_due=True) for record in select(SENT, **criteria)))
+def approve_recall(**criteria):
+    return RecallRulings(tuple(RecallRuling(record, is_due=True) for record in select(SENT, **criteria)))
 
 
 def test_a_file_does_not_select_the_completion_that_it_only_moved_into_the_history():
@@ -43,13 +43,13 @@ def test_a_file_does_not_select_the_completion_that_it_only_moved_into_the_histo
 
 
 def test_a_completion_stays_recalled_when_it_is_read_with_another_time():
-    assert list_sent_days(derive(SENT, row(SECOND, 1), row(SECOND, 2, time="14:05:00"), recalls=mark())) == []
+    assert list_sent_days(derive(SENT, row(SECOND, 1), row(SECOND, 2, time="14:05:00"), recalls=approve_recall())) == []
 
 
 def test_a_corrected_day_is_news_unless_the_mapping_was_wrong():
     facts = (row(SECOND, 1), row(FIRST, 2, replaces=SECOND))
-    assert list_sent_days(derive(SENT, *facts, recalls=mark())) == [str(FIRST)]
-    assert list_sent_days(derive(SENT, *facts, recalls=mark(**MAPPING))) == []
+    assert list_sent_days(derive(SENT, *facts, recalls=approve_recall())) == [str(FIRST)]
+    assert list_sent_days(derive(SENT, *facts, recalls=approve_recall(**MAPPING))) == []
 
 
 def test_a_mapping_does_not_select_what_another_record_shared_as_a_competence():
@@ -60,10 +60,10 @@ def test_a_mapping_does_not_select_what_another_record_shared_as_a_competence():
 
 
 def test_an_approval_covers_neither_other_training_nor_later_changes():
-    recalls = mark()
+    recalls = approve_recall()
     assert is_caused_by_recall(DECISION, recalls)
     assert not is_caused_by_recall(replace(DECISION, competence_id="2", certification="SGA"), recalls)
-    assert not is_caused_by_recall(DECISION, RecallMarks((RecallMark(recalls.marks[0].record),)))
+    assert not is_caused_by_recall(DECISION, RecallRulings((RecallRuling(recalls.rulings[0].record),)))
 
 
 def test_a_mapping_that_was_only_narrowed_is_out_of_force_for_what_it_left_behind():

@@ -1,4 +1,4 @@
-"""The marks that recalls have put on one person's training, and what each covers. No I/O."""
+"""The rulings of recalls on one person's training, and what each covers. No I/O."""
 
 from collections.abc import Iterator
 from typing import Final, Literal
@@ -37,7 +37,7 @@ class RecalledRecord(msgspec.Struct, frozen=True, kw_only=True, gc=False):
         return (self.source, self.key.partition("|")[0], self.competence_id) == ("esr", element_id, competence_id)
 
 
-class RecallMark(msgspec.Struct, frozen=True, array_like=True, gc=False):
+class RecallRuling(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """A record whose recall was approved. ``is_due``: the person has not been derived since that, or its undo."""
 
     record: RecalledRecord
@@ -45,10 +45,10 @@ class RecallMark(msgspec.Struct, frozen=True, array_like=True, gc=False):
     is_due: bool = False
 
 
-class RecallMarks(msgspec.Struct, frozen=True, gc=False):
-    """A person's marks. False training that its origin moves to another day is news, and is no longer covered."""
+class RecallRulings(msgspec.Struct, frozen=True, gc=False):
+    """A person's rulings. False training that its origin moves to another day is news, and is no longer covered."""
 
-    marks: tuple[RecallMark, ...] = ()
+    rulings: tuple[RecallRuling, ...] = ()
 
     def covers_completion(self, certification: str, day: str, competence_id: str = "", identity: str = "") -> bool:
         """Whether a completion is false, or wrongly stands for this competence.
@@ -85,22 +85,22 @@ class RecallMarks(msgspec.Struct, frozen=True, gc=False):
     def list_restored_certifications(self, element_id: str, competence_id: str, day: str) -> set[str]:
         """Return the certifications from which a recall took an achievement before it was undone."""
         certifications: set[str] = set()
-        for mark in self.marks:
-            if mark.is_undone and mark.record.is_of_element(element_id, competence_id):
-                certifications.update(copy.certification for copy in mark.record.copies if copy.day == day)
+        for ruling in self.rulings:
+            if ruling.is_undone and ruling.record.is_of_element(element_id, competence_id):
+                certifications.update(copy.certification for copy in ruling.record.copies if copy.day == day)
         return certifications - {""}
 
     def list_restored_competences(self, certification: str, day: str) -> list[str]:
         """Return the competences that a recall took from a completion before it was undone."""
-        undone = [mark.record for mark in self.marks if mark.is_undone and mark.record.source == "lms"]
+        undone = [ruling.record for ruling in self.rulings if ruling.is_undone and ruling.record.source == "lms"]
         return [record.competence_id for record in undone if (record.certification, record.day) == (certification, day)]
 
-    def list_due(self) -> list[RecallMark]:
-        """Return the marks that the next derivation is the first to see."""
-        return [mark for mark in self.marks if mark.is_due]
+    def list_due(self) -> list[RecallRuling]:
+        """Return the rulings that the next derivation is the first to see."""
+        return [ruling for ruling in self.rulings if ruling.is_due]
 
     def _list_recalled(self, source: str) -> Iterator[RecalledRecord]:
-        return (mark.record for mark in self.marks if mark.record.source == source and not mark.is_undone)
+        return (ruling.record for ruling in self.rulings if ruling.record.source == source and not ruling.is_undone)
 
 
-NO_MARKS: Final = RecallMarks()
+NO_RULINGS: Final = RecallRulings()
