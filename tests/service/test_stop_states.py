@@ -284,7 +284,7 @@ EXAMPLES = {
 # These are held by running services, not in a trust's tables.
 TESTED_WITH_SERVICES = {
     "account: an operator's link could not be made": "tests/service/outbound/accounts/test_matching_a_site.py",
-    "completion: sent, and then found to be unexplained": "tests/service/competency/test_basis.py",
+    "completion: sent, and then found to be unexplained": "tests/service/competency/training/test_basis.py",
     "person: erased since a restored backup, and not erased again yet": "tests/acceptance/test_erasure_restored.py",
     "person: in a record of erasures that is damaged or foreign": "tests/acceptance/test_erasure_restored.py",
     "person: back after their erasure, without their history": "tests/acceptance/test_erasure.py",
