@@ -10,7 +10,7 @@ from typing import Final
 
 import typer
 
-from services.ingest.arrival.inbox_scanner import INBOX_FOLDERS
+from shared.common.inboxes import INBOX_FOLDERS
 from shared.config import BridgeConfig
 from shared.formats.parsing.names import is_ignored_name
 

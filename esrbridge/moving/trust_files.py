@@ -15,8 +15,8 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from esrbridge.moving.export_file import ARCHIVE_PREFIX, FOLDER_PREFIX, ExportFile
 from esrbridge.moving.home import Disks
 from services.ingest.arrival import records
-from services.ingest.arrival.inbox_scanner import INBOX_FOLDERS, display_name
 from shared.common.atomic_files import stream_atomically
+from shared.common.inboxes import INBOX_FOLDERS, display_name
 from shared.errors import ConfigurationError
 from shared.network.transport.sent_files import MARKER_FOLDER, OUTBOX, SentFileMarker, record_sent_file
 

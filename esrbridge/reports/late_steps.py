@@ -13,6 +13,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from esrbridge.last_run import MAX_RUN_INTERVAL, LastRun
 from shared.common.clock import Clock
+from shared.common.inboxes import INBOX_FOLDERS
 from shared.config import TrustConfig
 from shared.contracts.attention.issues import Issue, IssueKind
 from shared.formats.parsing.names import is_ignored_name
@@ -57,8 +58,6 @@ def find_stuck_steps(vpd: str, late: Sequence[Mapping[str, Any]], last_run: Last
 
 def has_overdue_work(inboxes: Path, report: Mapping[str, Any], now: datetime) -> bool:
     """Whether a trust's step, or its very first file, has waited for longer than a daily run explains."""
-    from services.ingest.arrival.inbox_scanner import INBOX_FOLDERS  # noqa: PLC0415
-
     if any(_is_overdue(step, now) for step in report["late_steps"]):
         return True
     paths = (path for name in INBOX_FOLDERS.values() for path in (inboxes / name).glob("*"))

@@ -20,12 +20,12 @@ from sqlalchemy import select
 from services.ingest import store
 from services.ingest.arrival import records
 from services.ingest.arrival.archive import Archive
-from services.ingest.arrival.inbox_scanner import INBOX_FOLDERS
 from services.ingest.arrival.records import ArrivalRecord
 from services.ingest.lms.batch import file_name, to_csv_bytes
 from services.ingest.schema import FILES
 from services.ingest.store import Arrival
 from shared import events
+from shared.common.inboxes import INBOX_FOLDERS
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import StorageUnavailableError
 from shared.lms.files import FIELDS, WITHDRAWN

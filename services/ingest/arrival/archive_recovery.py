@@ -14,10 +14,10 @@ import structlog
 from sqlalchemy import delete, text, update
 
 from services.ingest.arrival.archive import Archive
-from services.ingest.arrival.inbox_scanner import INBOX_FOLDERS, display_name
 from services.ingest.schema import COLLECTED, FILES, UNANSWERED
 from services.ingest.source import FileSource
 from services.ingest.store import AnyRow, is_arrival
+from shared.common.inboxes import INBOX_FOLDERS, display_name
 from shared.db.conditions import has_rows
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.esr.faults import FileCode

@@ -8,7 +8,7 @@ from typing import Final
 
 from sqlalchemy import text
 
-from services.ingest.arrival.inbox_scanner import INBOX_FOLDERS
+from shared.common.inboxes import INBOX_FOLDERS
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.platform.file_purge import delete_files, list_files

@@ -21,6 +21,7 @@ from services.ingest.fair_share import FileSlots, TrustJob, run_per_trust
 from services.ingest.source import FileSource
 from services.ingest.store import Arrival
 from shared import events
+from shared.common.inboxes import INBOX_FOLDERS, display_name
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import StorageUnavailableError
 from shared.esr.faults import FileCode
@@ -30,7 +31,6 @@ from shared.network.transport.port import Entry
 
 JOB: Final = "door"
 
-INBOX_FOLDERS: Final = {"esr": "from-esr", "lms": "from-lms", "trust": "from-trust", "posts": "from-posts"}
 
 COPY_SPEED_FACTOR: Final = 4
 """Roughly how much faster a file is copied and hashed than checked."""
@@ -212,8 +212,3 @@ class InboxScanner:
                 log.info("duplicate file ignored", vpd=vpd, code=FileCode.F007)
         self._folders[vpd, origin].ingested[path.name] = Signature(stat.st_size, stat.st_mtime_ns)
         return int(outcome != store.KNOWN)
-
-
-def display_name(path: Path) -> str:
-    """Return a file's name as text, replacing non-UTF-8 bytes that the database would reject."""
-    return os.fsencode(path.name).decode("utf-8", "replace")

@@ -11,6 +11,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.ingest import issue_store
 from services.ingest.features.resources import build_archive, build_reingester, build_slots, build_sources
+from shared.common.inboxes import INBOX_FOLDERS
 from shared.config import TrustConfig
 from shared.config.trust_profiles import load_profiles
 from shared.contracts.attention.issues import Issue, IssueKind
@@ -73,7 +74,7 @@ def _build_parts(context: Context) -> Parts:
     recovery = archive_recovery.ArchiveRecovery(
         context.work, context.share(build_sources), context.files, context.share(build_archive)
     )
-    directions = dict.fromkeys(inbox_scanner.INBOX_FOLDERS, Direction.TO_LMS) | {"lms": Direction.TO_ESR}
+    directions = dict.fromkeys(INBOX_FOLDERS, Direction.TO_LMS) | {"lms": Direction.TO_ESR}
     vpds = [trust.vpd for trust in context.config.trusts]
     return Parts(
         jobs=(
