@@ -6,7 +6,7 @@ import pytest
 
 from shared.catalogue import list_operations
 from shared.common.upgrade import RELEASE, is_earlier
-from shared.contracts.attention.issue_kinds import IssueKind
+from shared.contracts.attention.issue_kinds import list_kinds
 from tests.released.interface import BOTH, INPUT, OUTPUT, SEPARATOR, describe_interface, describe_schema, find_breaks
 from tests.released.recordings import list_releases, read_recording
 
@@ -36,7 +36,7 @@ def test_what_the_last_release_would_misunderstand_waits_for_the_upgrade(interfa
         if route in added or (has_new_field and operation.is_decision):
             assert operation.since == RELEASE, route
     known = released[SEPARATOR.join(("settings", "console", "notify", "[]", "alerts", "[]"))]["choices"]
-    assert [kind for kind in IssueKind if kind not in known and kind.declaration.since != RELEASE] == []
+    assert [kind for kind in list_kinds() if kind not in known and kind.declaration.since != RELEASE] == []
 
 
 def build_object(*required, **properties):

@@ -7,7 +7,8 @@ from pathlib import Path
 import pytest
 import yaml
 
-from shared.contracts.attention.issues import URGENT_KINDS, IssueKind
+from shared.contracts.attention.issue_kinds import list_kinds
+from shared.contracts.attention.issues import IssueKind
 
 ROOT = Path(__file__).parents[3]
 MONITORING_DIR = ROOT / "deploy" / "monitoring"
@@ -37,13 +38,13 @@ def test_the_runbook_has_an_entry_for_every_alert_and_no_other() -> None:
     assert RUNBOOK.keys() == RULES.keys()
 
 
-@pytest.mark.parametrize("what", IssueKind)
+@pytest.mark.parametrize("what", list_kinds())
 def test_a_kind_alerts_until_it_is_acknowledged_and_its_entry_names_it(what: IssueKind) -> None:
     for alert in filter(None, (what.declaration.alert, what.declaration.escalation)):
         query = RULES[alert.name]["expr"]
         assert set(re.findall(r'what="(.*?)"', query)) == {what}
         assert "esrbridge_attention_acknowledged" in query.partition("unless")[2]
-        assert RUNBOOK[alert.name].strip().startswith(f"Kind: `{what}`{', urgent' if what in URGENT_KINDS else ''}.")
+        assert RUNBOOK[alert.name].strip().startswith(f"Kind: `{what}`{', urgent' if what.is_urgent else ''}.")
 
 
 def test_released_alerts_keep_their_names() -> None:

@@ -16,12 +16,13 @@ from esrbridge.reports.text import print_service_report
 from esrbridge.targets.target import Target
 from shared.config import BridgeConfig, TrustConfig
 from shared.contracts.administration.console import GET_ATTENTION
+from shared.contracts.attention.issue_kinds import list_kinds
 from shared.contracts.attention.issues import IssueKind
 from shared.errors import ConfigurationError
 from tests.support.file_reports import FILE, NAME, printed, with_issue
 
 
-@pytest.mark.parametrize("what", [kind for kind in IssueKind if kind.declaration.command])
+@pytest.mark.parametrize("what", [kind for kind in list_kinds() if kind.declaration.command])
 def test_the_next_step_is_a_command_that_takes_a_folder_and_a_trust(what: IssueKind) -> None:
     assert what.declaration.command
     command: Any = get_command(app)

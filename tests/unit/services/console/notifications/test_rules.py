@@ -13,6 +13,7 @@ from shared.common.clock import LONDON
 from shared.config import BridgeConfig
 from shared.config.console import ConsoleSettings
 from shared.config.notifications import URGENT_KINDS, NotificationChannel
+from shared.contracts.attention.issue_kinds import list_kinds
 from shared.contracts.attention.issues import Issue, IssueKind
 
 NOON = datetime(2026, 3, 4, 12, tzinfo=LONDON)
@@ -124,4 +125,4 @@ def test_the_hosting_teams_quiet_hours_survive_being_stored():
 
 def test_links_lead_to_existing_pages():
     offered = {path for method, path in ROUTES if method == "GET"}
-    assert {f"/trusts/{{vpd}}/{kind.page or 'tonight'}" for kind in IssueKind} <= offered
+    assert {f"/trusts/{{vpd}}/{kind.page or 'tonight'}" for kind in list_kinds()} <= offered

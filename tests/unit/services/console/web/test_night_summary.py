@@ -14,6 +14,7 @@ from services.console.web.pages.overview.night_summary import (
     worst_state,
 )
 from shared.common.clock import LONDON
+from shared.contracts.attention.issue_kinds import list_kinds
 from shared.contracts.attention.issues import Issue, IssueKind
 from tests.support.responses import build_model
 
@@ -54,7 +55,7 @@ def test_successful_night_needs_no_action() -> None:
     assert worst_state(summarise_night(night_data())) == "good"
 
 
-@pytest.mark.parametrize("what", IssueKind)
+@pytest.mark.parametrize("what", list_kinds())
 def test_each_issue_kind_turns_one_section_red_and_is_explained(what: IssueKind) -> None:
     issue = Issue("999", what, 2, since=NOW - timedelta(days=1))
     red = [section for section in sections(issues=[issue]).values() if section.state == "act"]
