@@ -707,6 +707,17 @@ groups:
           summary: "Trust {{ $labels.vpd }}: the LMS could not be read, so it has not been checked ({{ $value }} in total)"
           description: "Fix the problem shown by the error code, then run `esrbridge reconcile`."
           runbook_url: docs/runbook.md#lmsunchecked
+      - alert: LmsCompletionsHeld
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="lms-completions"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: training from ESR needs approval, because it would certify unusually many people in the LMS ({{ $value }} in total)"
+          description: "Check the mappings, and ask ESR's administrator about a bulk load. Then approve or reject the training."
+          runbook_url: docs/runbook.md#lmscompletionsheld
       - alert: EsrCompletionsHeld
         expr: >-
           max by (vpd) (esrbridge_attention{what="esr-completions"}

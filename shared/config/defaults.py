@@ -74,11 +74,19 @@ TOTARA_RENEWALS: Final = ChangedDefault(
     concerns=lambda trust: Capability.RENEWS_ON_REQUEST in trust.lms.learning_capabilities,
 )
 
+TRAINING_LIMIT: Final = ChangedDefault(
+    "training-limit",
+    "0.5",
+    "unusually many certifications from ESR wait for approval before they are written to the LMS, apart from those of "
+    "starters and go-lives (docs/approvals.md)",
+)
+
 CHANGED_DEFAULTS: Final[tuple[ChangedDefault, ...]] = (
     SITE_IDNUMBERS,
     SHORT_BREAKS,
     TOTARA_RENEWALS,
     SHORT_RECORDS_END,
+    TRAINING_LIMIT,
 )
 
 

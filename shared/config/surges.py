@@ -4,7 +4,7 @@ from pydantic import BaseModel, ConfigDict, Field
 
 
 class SurgePolicy(BaseModel):
-    """How many completions may be sent to ESR, and how many accounts and jobs updated, in a day without approval."""
+    """How many completions may be sent each way, and how many accounts and jobs updated, in a day without approval."""
 
     model_config = ConfigDict(extra="forbid", frozen=True, defer_build=True)
 

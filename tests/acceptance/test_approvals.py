@@ -234,3 +234,26 @@ def test_overwritten_edit_is_kept_and_can_be_put_back(trust):
     trust.run("reconciliation undo", "--day", day, "--expected", 2, *WHY)
     trust.run_nights(2)
     assert (list_edited(trust, people), trust.report["exit"]) == (people, 0)
+
+
+def test_bulk_load_into_esr_waits_while_a_transfer_is_certified(trust):
+    trust.settings |= {"defaults": "0.5", "surges": {"max_completions_always": 2}}
+    staff = [trust.employ() for _ in range(4)]
+    for person in staff:
+        trust.esr.add(person, FIRE, trust.ago(200))
+    transfer = trust.esr.add_employee(trust.ago(3))
+    people = [*staff, transfer]
+    trust.run_nights()
+    for person in people:
+        trust.esr.add(person, FIRE, trust.ago(5))
+    trust.run_nights()
+
+    def list_renewed():
+        return [person for person in people if trust.lms.certified_on(account(person), "FIRE") == trust.ago(5)]
+
+    assert (list_renewed(), trust.report["exit"]) == ([transfer], 1)
+    decide(trust, "reject", show(trust, "lms-completions"), "--only", staff[0])
+    decide(trust, "approve", show(trust, "lms-completions"))
+    trust.run_nights(2)
+    assert (list_renewed(), trust.report["exit"]) == (people[1:], 0)
+    assert trust.lms.certified_on(account(staff[0]), "FIRE") == trust.ago(200)

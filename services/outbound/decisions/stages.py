@@ -15,7 +15,7 @@ from services.outbound.store import decision_store
 from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.store.go_live import plan_store, stage_store
 from services.outbound.store.go_live.plan_store import SHOWN_STATES
-from services.outbound.store.holds import surge_store
+from services.outbound.store.holds import certification_store, surge_store
 from services.outbound.store.locks import WRITE_LOCK, trust_lock
 from services.outbound.store.to_esr import completion_store
 from shared.config import TrustConfig
@@ -94,6 +94,8 @@ async def decide_approval(
         widened = None if scope is None or earlier is None else scope | earlier
         await stage_store.save_stage(connection, vpd, approval.stage, "approved", widened, now)
         await surge_store.approve_stage(connection, vpd, approval.stage, number, scope, now.date())
+        if approval.stage == "training":
+            await certification_store.admit_stage(connection, vpd, now.date())
     details = {"stage": approval.stage, "plan": number, "changed": changed, **asdict(gaps)}
     decision = AuditedDecision(PLAN_SUBJECT, state, "rule", f"compared with plan {approval.baseline}", details)
     await decision_store.record_decision(connection, vpd, decision, now)

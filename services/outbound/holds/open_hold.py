@@ -7,12 +7,13 @@ from typing import Final, Self
 
 from services.outbound.holds.kinds.assignments import AssignmentRemovals
 from services.outbound.holds.kinds.base import HoldSource
+from services.outbound.holds.kinds.certifications import LmsCompletions
 from services.outbound.holds.kinds.leavers import Erasures, Suspensions
 from services.outbound.holds.kinds.repairs import PurgedTraining, Repairs
 from services.outbound.holds.kinds.training import EsrCompletions, EsrWithdrawals, LmsWithdrawals
 from services.outbound.holds.kinds.updates import AccountUpdates, JobUpdates
-from services.outbound.model.holds import ALL_GROUPS, WAITING_STATES, HeldChange, Hold, HoldKind, HoldState, Limits
-from services.outbound.rules.admission import apply_decisions, apply_limits, count_by_group
+from services.outbound.model.holds import WAITING_STATES, HeldChange, Hold, HoldKind, HoldState
+from services.outbound.rules.admission import apply_decisions
 from services.outbound.store.holds import hold_store
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWork
@@ -22,6 +23,7 @@ SOURCES: Final[Mapping[HoldKind, type[HoldSource]]] = {
     HoldKind.ACCOUNT_UPDATES: AccountUpdates,
     HoldKind.JOB_UPDATES: JobUpdates,
     HoldKind.ESR_COMPLETIONS: EsrCompletions,
+    HoldKind.LMS_COMPLETIONS: LmsCompletions,
     HoldKind.LMS_WITHDRAWALS: LmsWithdrawals,
     HoldKind.ESR_WITHDRAWALS: EsrWithdrawals,
     HoldKind.REPAIRS: Repairs,
@@ -74,14 +76,7 @@ class OpenHold:
         """Approve or hold the new changes. By default, the kind sets the limits."""
         if not self.list_changes("new"):
             return
-        source = self.source
-        used = await hold_store.count_admitted(source.connection, source.vpd, source.kind, source.today)
-        limits: Limits
-        if limit is None:
-            limits = await source.compute_limits(used + count_by_group(self.list_changes("new", "held")))
-        else:
-            limits = {ALL_GROUPS: limit}
-        for change in apply_limits(self.changes.values(), limits, used):
+        for change in await self.source.judge(self.list_changes("new", "held"), limit):
             self.changes[change.key] = change
             if change.state == "approved":
                 self._within_limits.append(change)
@@ -89,8 +84,7 @@ class OpenHold:
     async def save(self) -> None:
         """Release or park the changes, and store the hold."""
         source = self.source
-        counts = count_by_group(self._within_limits)
-        await hold_store.add_admitted(source.connection, source.vpd, source.kind, source.today, counts)
+        await source.add_admitted(self._within_limits)
         await self._release_and_park()
         kept = {key: change for key, change in self.changes.items() if self._is_kept(change)}
         updated = [change for key, change in kept.items() if change != self._stored.get(key)]

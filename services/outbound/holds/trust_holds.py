@@ -6,7 +6,7 @@ from typing import Final, NamedTuple
 
 from services.outbound.holds.kinds.base import HoldSource
 from services.outbound.holds.open_hold import SOURCES, OpenHold
-from services.outbound.model.holds import SURGE_KINDS, WAITING_STATES, HeldChange, Hold, HoldKind, Verdict
+from services.outbound.model.holds import SURGE_KINDS, UPDATE_KINDS, WAITING_STATES, HeldChange, Hold, HoldKind, Verdict
 from services.outbound.rules.admission import apply_verdict, choose_changes
 from services.outbound.store import decision_store
 from services.outbound.store.decision_store import AuditedDecision
@@ -54,7 +54,7 @@ class TrustHolds:
             if "new" not in states.values():
                 return set(states)
             hold = await self._open(uow, kind)
-            if kind in SURGE_KINDS:
+            if kind in UPDATE_KINDS:
                 hold.add(changes)  # these were decided after reading the LMS
             await self._apply_limits(hold, None)
             return set(await source.find_unreleased(changes))

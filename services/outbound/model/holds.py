@@ -54,6 +54,11 @@ class HoldKind(StrEnum):
             "they count for compliance until corrected or recalled."
         ),
     )
+    LMS_COMPLETIONS = (
+        "lms-completions",
+        "The training is written to the LMS.",
+        "The LMS stays as it is. The training counts for compliance until ESR or the mapping is corrected.",
+    )
     LMS_WITHDRAWALS = ("lms-withdrawals", "The training is removed from the LMS.", "It stays in the LMS.")
     ESR_WITHDRAWALS = (
         "esr-withdrawals",
@@ -72,7 +77,8 @@ class HoldKind(StrEnum):
     GO_LIVE = ("go-live", "The stage is written, if a fresh plan lists the same.", "Nothing is written.")
 
 
-SURGE_KINDS: Final = (HoldKind.ACCOUNT_UPDATES, HoldKind.JOB_UPDATES, HoldKind.ESR_COMPLETIONS)
+UPDATE_KINDS: Final = (HoldKind.ACCOUNT_UPDATES, HoldKind.JOB_UPDATES)
+SURGE_KINDS: Final = (*UPDATE_KINDS, HoldKind.ESR_COMPLETIONS, HoldKind.LMS_COMPLETIONS)
 KINDS_SINCE_0_4: Final = (*SURGE_KINDS, HoldKind.ASSIGNMENT_REMOVALS)
 """These are stored apart, because 0.3 fails on a kind that it does not know."""
 

@@ -5,6 +5,7 @@ from dataclasses import replace
 from datetime import date
 
 from services.outbound.model.completions import EsrChange, NextStep
+from services.outbound.model.copies import DeliveryRow
 from services.outbound.model.holds import SUSPENDED, Dependency, HeldChange, HoldKind
 
 
@@ -16,6 +17,12 @@ def depend_on_suspension(person_id: str) -> Dependency:
 def depend_on_withdrawal(person_id: str, key: str) -> Dependency:
     """Return the dependency of withdrawing an achievement's copy from the LMS."""
     return Dependency(HoldKind.LMS_WITHDRAWALS, HeldChange(f"{person_id}/{key}", person_id, ""))
+
+
+def depend_on_certification(row: DeliveryRow) -> Dependency:
+    """Return the dependency of writing an achievement's certification, or of withdrawing one that it replaces."""
+    write = HeldChange(f"{row.person_id}/{row.key}", row.person_id, "", revision=row.delivery.revision)
+    return Dependency(HoldKind.LMS_COMPLETIONS, write)
 
 
 def depend_on_leaver(person_id: str) -> Dependency:

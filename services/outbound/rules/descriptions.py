@@ -11,7 +11,7 @@ from services.outbound.rules.accounts import AccountDecision
 from services.outbound.rules.idnumber_convention import IdnumberTally
 from services.outbound.rules.idnumbers import build_site_idnumber
 from services.outbound.rules.job_questions import show_value
-from services.outbound.rules.training import TrainingChange
+from services.outbound.rules.training import TrainingChange, get_written_kind
 from shared.codes import AccountCode
 from shared.config import TrustConfig
 from shared.config.defaults import SITE_IDNUMBERS
@@ -132,6 +132,8 @@ def describe_training(
     subject = record.certification if isinstance(record, Certification) else record.name
     if change.operation.startswith("withdraw"):
         yield Item("withdrawal", subject, record.completed_on, ON_HOLD if is_held else "")
+    elif is_held:
+        yield Item(get_written_kind(change), subject, record.completed_on, ON_HOLD)
     elif preview is None:
         yield Item("evidence", subject, after=record.completed_on)
     elif preview.outcome == "refused":

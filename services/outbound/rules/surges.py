@@ -17,7 +17,7 @@ _IGNORED_PEAKS: Final = 4
 _LEARNING_PERIOD: Final = timedelta(days=30)
 _ASSUMED_DAILY_SHARE: Final = 0.01
 """The share of the staff who complete a new course on a busy day, until its own rate is known."""
-_TRUST_MULTIPLE: Final = 2
+TRUST_MULTIPLE: Final = 2
 """The minimum and the assumed rate of all courses together, as a multiple of one course's."""
 _MAX_BACKLOG_DAYS: Final = 31
 _DOUBTFUL: Final = "doubtful"
@@ -30,7 +30,7 @@ def describe_completion(case: CompletionCase, today: date) -> HeldChange:
     course = case.event_data["certification"]
     doubt = case.doubt
     state: HoldState = "held" if doubt else "new"
-    after = f"{_format_dates(content.achieved_on, content.expires_on)}, from {course}"
+    after = f"{format_dates(content.achieved_on, content.expires_on)}, from {course}"
     group = course
     if doubt:
         after += f" ({doubt})"
@@ -38,7 +38,7 @@ def describe_completion(case: CompletionCase, today: date) -> HeldChange:
     before = "not sent"
     if case.items and case.items[-1].is_load:
         sent = case.items[-1].content
-        before = _format_dates(sent.achieved_on, sent.expires_on)
+        before = format_dates(sent.achieved_on, sent.expires_on)
     return HeldChange(
         key=f"{case.person_id}/{case.key}",
         person_id=case.person_id,
@@ -66,8 +66,8 @@ def compute_completion_limits(
     totals: Counter[date] = Counter()
     for days in history.by_course.values():
         totals.update(days)
-    usual = _find_busy_day(totals, assumed * _TRUST_MULTIPLE, today)
-    limits[ALL_GROUPS] = max(policy.max_completions_always * _TRUST_MULTIPLE, int(usual * factor))
+    usual = _find_busy_day(totals, assumed * TRUST_MULTIPLE, today)
+    limits[ALL_GROUPS] = max(policy.max_completions_always * TRUST_MULTIPLE, int(usual * factor))
     return limits
 
 
@@ -92,5 +92,6 @@ def _is_induction(case: CompletionCase, today: date) -> bool:
     return case.person.state == "applicant" or case.person.hire_date >= (today - INDUCTION_PERIOD).isoformat()
 
 
-def _format_dates(achieved_on: str, expires_on: str) -> str:
+def format_dates(achieved_on: str, expires_on: str) -> str:
+    """Return the period for which training is valid."""
     return f"{achieved_on} to {expires_on}" if expires_on else achieved_on

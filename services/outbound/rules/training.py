@@ -21,7 +21,7 @@ from services.outbound.model.copies import (
 )
 from services.outbound.model.keys import make_idnumber
 from services.outbound.model.limits import Limit, NoLimit
-from services.outbound.rules.dependencies import depend_on_withdrawal
+from services.outbound.rules.dependencies import depend_on_certification, depend_on_withdrawal
 from shared.events import TrainingCopy
 from shared.lms.writer_port import Certification, Evidence, OperationResult
 
@@ -43,7 +43,10 @@ def decide_withdrawals(vpd: str, row: DeliveryRow, known: KnownTraining) -> list
     What it never wrote may be the learner's own completion, or another achievement's copy whose withdrawal is on hold.
     """
     others = row.delivery.unconfirmed_withdrawals & known.explained[row.person_id]
-    limit = (depend_on_withdrawal(row.person_id, row.key),)
+    on_withdrawal = depend_on_withdrawal(row.person_id, row.key)
+    limit: Limit = (on_withdrawal,)
+    if row.delivery.state == "wanted":  # the old copy stays while its correction waits
+        limit = (on_withdrawal, depend_on_certification(row))
     changes = []
     for copy in sorted(row.delivery.withdrawals - others):
         if not is_needed(copy, row.delivery, known.needed[row.person_id]):
@@ -66,19 +69,20 @@ def decide_write(
     day = content["achieved_on"]
     expires_on = content.get("expires_on", "")
     copy = row.get_copy("certification")
+    limit: Limit = NoLimit.EVIDENCE
+    if delivery.kind == "certification" or delivery.withdrawals:
+        limit = (depend_on_certification(row),)
     if delivery.kind == "certification" and not is_expired:
         replaces = list_days(delivery.retired - known.needed[owner], copy.certification) if delivery.retired else ()
         completion = Certification(
             account, copy.certification, day, expires_on, content.get("due_on", ""), replaces, copy in delivery.written
         )
-        return Change(
-            owner, "record_completion", completion, NoLimit.ADDITION, delivery.written, row.key, source=_get_source(row)
-        )
+        return Change(owner, "record_completion", completion, limit, delivery.written, row.key, source=_get_source(row))
     is_certified = copy.certification and copy in (delivery.written - delivery.retired) | known.own[owner]
     if is_certified or any(old.is_copy_of(content) for old in known.inherited[owner]):
         return None
     evidence = Evidence(account, row.key, content["competence_name"], day, expires_on, list_days(delivery.retired, ""))
-    return Change(owner, "add_evidence", evidence, NoLimit.EVIDENCE, delivery.written, row.key, source=_get_source(row))
+    return Change(owner, "add_evidence", evidence, limit, delivery.written, row.key, source=_get_source(row))
 
 
 def build_withdrawal(

@@ -79,9 +79,20 @@ NEEDS_APPROVAL: Final = (
 Earlier releases stored no ``withdrawals``.
 """
 
+TRAINING_FINGERPRINT: Final = (
+    "concat(d.content->>'certification', ' ', d.content->>'achieved_on', ' ', d.content->>'expires_on')"
+)
+"""SQL: what delivery ``d`` would certify. An admission or a decision lasts while this stays the same."""
+
+IS_TRAINING_HELD: Final = f"""EXISTS (SELECT FROM outbound.held_surges h
+    WHERE (h.vpd, h.kind, h.key) = (d.vpd, '{HoldKind.LMS_COMPLETIONS}', d.person_id || '/' || d.key)
+        AND d.state = 'wanted' AND h.state <> 'approved' AND h.fingerprint = {TRAINING_FINGERPRINT} OFFSET 0)"""
+"""SQL condition: the write of delivery ``d`` is held or rejected."""
+
 IS_DUE: Final = (
     "d.state IN ('wanted', 'withdrawing') AND d.content <> '{{}}' "
-    "AND (COALESCE(d.content->>'achieved_on', '') <= {day} OR d.withdrawals <> '[]')"
+    "AND (COALESCE(d.content->>'achieved_on', '') <= {day} OR d.withdrawals <> '[]') "
+    f"AND NOT {IS_TRAINING_HELD}"
 )
 """SQL condition: delivery ``d`` has a copy to write or withdraw on ``day``, an ISO date.
 

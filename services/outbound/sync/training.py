@@ -16,6 +16,8 @@ from services.outbound.model.copies import (
     KnownTraining,
     record_withdrawals,
 )
+from services.outbound.model.holds import HoldKind
+from services.outbound.rules.dependencies import depend_on_certification
 from services.outbound.rules.training import (
     EXPIRED_CODES,
     TrainingChange,
@@ -28,6 +30,7 @@ from services.outbound.rules.training import (
 )
 from services.outbound.store.accounts import account_store
 from services.outbound.store.accounts.account_store import Transition
+from services.outbound.store.holds import certification_store
 from services.outbound.store.to_lms import delivery_store, refusal_store
 from services.outbound.store.to_lms.delivery_store import DeliveryKey, DeliveryUpdate
 from services.outbound.store.to_lms.retry_store import RefusalRetrier
@@ -35,6 +38,7 @@ from services.outbound.sync.context import SyncContext, SyncWorker
 from services.outbound.sync.execute import admit_and_execute, execute, require_known
 from services.outbound.sync.existing_training import read_new_accounts, read_own_completions
 from shared import events
+from shared.config.defaults import TRAINING_LIMIT
 from shared.db.unit_of_work import UnitOfWork
 from shared.events import TrainingCopy
 from shared.events.terms import NO_CAUSE
@@ -59,6 +63,7 @@ class TrainingSync(SyncWorker):
     def __init__(self, context: SyncContext) -> None:
         super().__init__(context)
         self._retrier = RefusalRetrier(self._vpd, "learning", self._site.learning)
+        self._must_note_first_load = self._trust.has_default(TRAINING_LIMIT)
 
     async def run(self) -> int:
         """Process one batch and return the number of achievements handled."""
@@ -68,6 +73,9 @@ class TrainingSync(SyncWorker):
             return 0
         if await self._read_new_accounts(rows):
             return await self.run()
+        await self._note_first_load(rows)
+        if await self._has_waiting_corrections(rows):
+            return len(rows)  # the next pass loads a batch without them
         async with self._work.reading() as connection:
             known = await delivery_store.load_known_training(connection, self._vpd, rows)
         withdrawals = await self._withdraw([row for row in rows if row.delivery.withdrawals], known)
@@ -82,6 +90,20 @@ class TrainingSync(SyncWorker):
             results += [write.result for write in writes]
         require_known(results)
         return len(rows)
+
+    async def _note_first_load(self, rows: Sequence[DeliveryRow]) -> None:
+        if self._must_note_first_load and any(row.delivery.kind == "certification" for row in rows):
+            async with self._work.engine.begin() as connection:
+                await certification_store.note_first_load(connection, self._trust, self._work.clock.today())
+            self._must_note_first_load = False
+
+    async def _has_waiting_corrections(self, rows: Sequence[DeliveryRow]) -> bool:
+        """Whether any correction must wait. It is asked first, so that neither half is made or recorded alone."""
+        corrections = [row for row in rows if row.delivery.state == "wanted" and row.delivery.withdrawals]
+        if not corrections:
+            return False
+        writes = [depend_on_certification(row).change for row in corrections]
+        return bool(await self._context.holds.find_waiting(HoldKind.LMS_COMPLETIONS, writes))
 
     async def _read_new_accounts(self, rows: Sequence[DeliveryRow]) -> bool:
         """Return whether any account was read, so that its deliveries may have to wait."""

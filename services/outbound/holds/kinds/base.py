@@ -4,6 +4,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 
 from services.outbound.model.holds import ALL_GROUPS, HeldChange, HoldKind, HoldState, Limits, Verdict
+from services.outbound.rules.admission import apply_limits, count_by_group
 from services.outbound.store.holds import hold_store
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWork
@@ -40,6 +41,18 @@ class HoldSource:
             elif decided.state != "approved":
                 states[change.key] = decided.state
         return states
+
+    async def judge(self, undecided: Sequence[HeldChange], limit: int | None) -> list[HeldChange]:
+        """Return the new changes, each approved or held. ``limit`` takes the place of the kind's own limits."""
+        used = await hold_store.count_admitted(self.connection, self.vpd, self.kind, self.today)
+        if limit is not None:
+            return apply_limits(undecided, {ALL_GROUPS: limit}, used)
+        limits = await self.compute_limits(used + count_by_group(undecided))
+        return apply_limits(undecided, limits, used)
+
+    async def add_admitted(self, changes: Sequence[HeldChange]) -> None:
+        """Count the changes that have gone ahead without approval."""
+        await hold_store.add_admitted(self.connection, self.vpd, self.kind, self.today, count_by_group(changes))
 
     async def compute_limits(self, wanted: Mapping[str, int]) -> Limits:
         """Return how many changes a day need no approval. ``wanted`` is what each group would come to today."""

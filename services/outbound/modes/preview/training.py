@@ -39,6 +39,7 @@ class TrainingPage:
     known: KnownTraining
     withdrawals: Admitted[TrainingChange]
     writes: Sequence[_Write]
+    held_writes: Sequence[TrainingChange]
 
 
 class TrainingPreview(SyncWorker):
@@ -61,7 +62,10 @@ class TrainingPreview(SyncWorker):
             change = decide_write(self._vpd, row, known)
             if change:
                 writes.append(_Write(row, change))
-        return TrainingPage(accounts, known, await admit(holds, withdrawals), writes)
+        admitted = await admit(holds, [write.change for write in writes])
+        held = {(change.person_id, change.key) for change in admitted.waiting}
+        writes = [write for write in writes if (write.row.person_id, write.row.key) not in held]
+        return TrainingPage(accounts, known, await admit(holds, withdrawals), writes, admitted.waiting)
 
     async def ask_lms(self, page: TrainingPage) -> None:
         """Add the LMS's preview to each certification."""
@@ -87,7 +91,7 @@ class TrainingPreview(SyncWorker):
         items: defaultdict[str, list[Item]] = defaultdict(list)
         for change in page.withdrawals.changes:
             items[change.person_id] += describe_training(change)
-        for change in page.withdrawals.waiting:
+        for change in (*page.withdrawals.waiting, *page.held_writes):
             items[change.person_id] += describe_training(change, is_held=True)
         for write in page.writes:
             items[write.row.person_id] += self._describe_write(write, page.known)

@@ -3,7 +3,7 @@
 from datetime import timedelta
 from typing import Final
 
-from services.outbound.store.conditions import ACCOUNT_BARRIER, build_stage_condition
+from services.outbound.store.conditions import ACCOUNT_BARRIER, IS_TRAINING_HELD, build_stage_condition
 from services.outbound.store.reports.report_store import MAX_COUNTED
 from shared.contracts.attention.issues import IssueKind
 from shared.platform.progress.model import Backlog, Direction
@@ -22,7 +22,7 @@ FROM outbound.sites site LEFT JOIN LATERAL (
         AND (a.seen IS NOT NULL OR (a.closes_on <= :day) IS NOT TRUE)
         AND {ACCOUNT_BARRIER} AND {build_stage_condition("accounts", "a", _IS_PLANNING)}
     UNION ALL SELECT false FROM outbound.deliveries d JOIN outbound.accounts a USING (vpd, person_id)
-    WHERE d.vpd = site.vpd AND d.state IN ('wanted', 'withdrawing') AND a.seen IS NOT NULL
+    WHERE d.vpd = site.vpd AND d.state IN ('wanted', 'withdrawing') AND a.seen IS NOT NULL AND NOT {IS_TRAINING_HELD}
         AND {build_stage_condition("training", "a", _IS_PLANNING)} LIMIT {MAX_COUNTED}
 ) pending ON true WHERE site.pending_since IS NOT NULL
 """

@@ -27,6 +27,7 @@ from services.outbound.store.conditions import (
     IS_AWAITING_HISTORY,
     IS_DUE,
     IS_READ,
+    TRAINING_FINGERPRINT,
     build_trust_condition,
     build_write_condition,
 )
@@ -261,9 +262,15 @@ SELECT d.* FROM {build_unnest(*_KEY)} CROSS JOIN LATERAL (
     WHERE (d.vpd, d.person_id, d.key) = (t.vpd, t.person_id, t.key) FOR UPDATE) d
 """)
 
+_ADMISSION: Final = f"""jsonb_strip_nulls(jsonb_build_object('admitted',
+    CASE WHEN (d.state = 'delivered' OR t.state = 'refused') AND d.content->>'certification' <> ''
+    THEN {TRAINING_FINGERPRINT} ELSE d.content->>'admitted' END))"""
+"""What has been sent to the LMS stays admitted, so that a repair, a retry or a return to it is no surge."""
+
 _UPDATE: Final = text(f"""
 UPDATE outbound.deliveries d SET revision = t.revision, file_no = COALESCE(t.file_no, d.file_no), kind = t.kind,
-    content = COALESCE(CAST(t.content AS jsonb), d.content), state = t.state, code = t.code, ended = t.ended,
+    content = COALESCE(CAST(t.content AS jsonb), d.content) || {_ADMISSION},
+    state = t.state, code = t.code, ended = t.ended,
     there = t.there, written = CAST(t.written AS jsonb), retired = CAST(t.retired AS jsonb),
     withdrawals = CAST(t.withdrawals AS jsonb)
 FROM {build_unnest(*_TEXTS, revision="bigint", file_no="bigint", there="boolean")}

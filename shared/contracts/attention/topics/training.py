@@ -343,6 +343,23 @@ COMPLETIONS_PARKED: Final = Declaration(
     """,
 )
 
+LMS_COMPLETIONS: Final = Declaration(
+    "lms-completions",
+    since="0.4.0",
+    meaning="training from ESR needs approval, because it would certify unusually many people in the LMS",
+    advice="Check the mappings, and ask ESR's administrator about a bulk load. Then approve or reject the training.",
+    page="guards",
+    command=Command("approvals list"),
+    alert=Alert("LmsCompletionsHeld", after="15m"),
+    needs_decision=True,
+    topic=Topic.TRAINING,
+    runbook="""
+    ESR or a mapping has brought [far more certifications than usual](approvals.md#training-into-the-lms). See them with
+    `esrbridge approvals show TARGET lms-completions`. If they are wrong, correct ESR or the mapping, or
+    [recall](recall.md) them. A rejection keeps them out of the LMS, but they still count for compliance.
+    """,
+)
+
 ESR_COMPLETIONS: Final = Declaration(
     "esr-completions",
     since="0.4.0",
