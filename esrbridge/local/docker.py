@@ -3,7 +3,6 @@
 Requires testcontainers, which is a development dependency.
 """
 
-import http.client
 import logging
 import socket
 from collections.abc import Callable, Iterator
@@ -39,6 +38,8 @@ def is_docker_available() -> bool:
     Follows DOCKER_HOST and the current Docker context. An engine reached other than by socket or TCP (ssh, named pipe)
     was set up deliberately, so it is assumed to be running.
     """
+    import http.client  # noqa: PLC0415 - a folder's commands need no Docker
+
     if find_spec("testcontainers") is None:
         return False
     # Imported lazily because it takes half a second to load and is absent from production images.

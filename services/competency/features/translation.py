@@ -19,7 +19,6 @@ from services.competency.schema import (
 )
 from services.competency.training.store import summary
 from shared.common.json_types import Json
-from shared.platform.features.assembly import build_screen
 from shared.platform.features.declaration import Erasure, Feature, NightlyStep, StatusPart, StatusRequest
 from shared.platform.scheduler.tasks import ScheduledTask, at_midnight, create_new_day_task
 from shared.platform.service.component import BackgroundTask, Context, Parts
@@ -52,6 +51,7 @@ def _build_parts(context: Context) -> Parts:
     from services.competency.training.decisions.republish import build_publishers
     from shared.messaging.consumer import Consumer
     from shared.platform.bundles import unchanged_filter
+    from shared.platform.features.assembly import build_screen
 
     competency = context.share(build_handlers)
     screen = context.share(build_screen)

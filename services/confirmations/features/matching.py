@@ -8,7 +8,6 @@ from services.confirmations import stats
 from services.confirmations.subject_access import PERSONAL_DATA, erase
 from shared.common.json_types import Json
 from shared.config.trust_profiles import load_profiles
-from shared.platform.features.assembly import build_screen
 from shared.platform.features.declaration import Erasure, Feature, StatusPart, StatusRequest
 from shared.platform.service.component import Context, Parts
 
@@ -21,6 +20,7 @@ def _build_parts(context: Context) -> Parts:
     from services.confirmations.handlers import ConfirmationHandlers
     from services.confirmations.republish import PUBLISHERS
     from shared.messaging.consumer import Consumer
+    from shared.platform.features.assembly import build_screen
 
     profiles = load_profiles(context.config.trusts)
     abilities = {vpd: profile.abilities for vpd, profile in profiles.items()}

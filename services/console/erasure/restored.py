@@ -11,7 +11,6 @@ from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.network.service_client import ServiceClient, ServiceError
 from shared.platform.erasure import history
 
-JOB: Final = "erase-again"
 PAUSE_SECONDS: Final = 30.0
 """Between attempts of running services. The record may list people who are never stored again."""
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from shared.platform.features.assembly import build_scheduler
 from shared.platform.features.declaration import Feature
 from shared.platform.service.component import Context
 
@@ -17,6 +16,7 @@ def _add_routes(router: APIRouter, context: Context) -> None:
     from services.console.gateway import make_gateway_router
     from services.console.starters_api import make_starters_router
     from services.console.web.connection_checks import make_all_connections_router
+    from shared.platform.features.assembly import build_scheduler
     from shared.platform.service.peers import create_peer_client
 
     client = context.share(create_peer_client)

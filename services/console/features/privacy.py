@@ -2,21 +2,24 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from services.console.erasure import attention as erasure_issues
 from shared.config import TrustConfig
 from shared.config.retention import PERIODS
+from shared.platform.erasure.history import HAS_RESTORED
 from shared.platform.features.declaration import Erasure, Feature, IssueCheck, NightlyStep
 from shared.platform.scheduler.schedule import Step
-from shared.platform.scheduler.tasks import ScheduledTask
+from shared.platform.scheduler.tasks import ScheduledTask, StepRun
 from shared.platform.service.component import BackgroundTask, Context, Parts
 
 if TYPE_CHECKING:
     from fastapi import APIRouter
 
     from services.console.erasure.requests import ErasureRequests
+    from services.console.erasure.restored import RestoredErasures
     from services.console.erasure.retention import Retention
 
 
@@ -34,16 +37,20 @@ def _build_retention(context: Context) -> Retention:
     return Retention(context.work, context.config, context.share(create_peer_client), context.share(_build_requests))
 
 
-def _build_parts(context: Context) -> Parts:
-    from services.console.erasure import restored
-    from shared.platform.erasure.history import HAS_RESTORED
+def _build_restored(context: Context) -> RestoredErasures:
+    from services.console.erasure.restored import RestoredErasures
     from shared.platform.service.peers import create_peer_client
 
     client = context.share(create_peer_client)
-    requests = context.share(_build_requests)
     vpds = [trust.vpd for trust in context.config.trusts]
-    repeater = restored.RestoredErasures(context.work, client, requests, vpds, is_embedded=context.embedded)
-    return Parts(jobs=(BackgroundTask(restored.JOB, repeater.run, seldom=True, when=HAS_RESTORED),))
+    return RestoredErasures(context.work, client, context.share(_build_requests), vpds, is_embedded=context.embedded)
+
+
+def _build_parts(context: Context) -> Parts:
+    async def erase_again() -> int:
+        return await context.share(_build_restored).run()
+
+    return Parts(jobs=(BackgroundTask("erase-again", erase_again, seldom=True, when=HAS_RESTORED),))
 
 
 def _schedule_retention(trust: TrustConfig) -> Step | None:
@@ -53,7 +60,10 @@ def _schedule_retention(trust: TrustConfig) -> Step | None:
 
 
 def _build_retention_step(context: Context) -> ScheduledTask:
-    return ScheduledTask(context.share(_build_retention).apply)
+    async def apply(night: StepRun) -> Mapping[str, int]:
+        return await context.share(_build_retention).apply(night)
+
+    return ScheduledTask(apply)
 
 
 def _add_routes(router: APIRouter, context: Context) -> None:

@@ -9,7 +9,6 @@ from services.outbound.store.reports import backlogs, issue_store
 from shared.common.json_types import Json
 from shared.config import TrustConfig
 from shared.db.engine import autocommit
-from shared.platform.features.assembly import build_screen
 from shared.platform.features.declaration import Erasure, Feature, IssueCheck, StatusPart, StatusRequest
 from shared.platform.service.component import BackgroundTask, Context, Parts, Phase
 
@@ -58,6 +57,7 @@ def _build_parts(context: Context) -> Parts:
     from services.outbound.handlers import BARRIER_JOB, QUEUE, OutboundHandlers
     from services.outbound.modes.all_trusts import JOB as SYNC_JOB
     from shared.messaging.consumer import Consumer
+    from shared.platform.features.assembly import build_screen
 
     outbound = OutboundHandlers(context.work, {trust.vpd: trust.accounts for trust in context.config.known})
     on_events = context.share(build_screen).for_events(outbound.on_events)

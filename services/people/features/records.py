@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING, Final
 
 from services.people.schema import DELETIONS, FACTS, PEOPLE, REDERIVE_QUEUE
 from shared.common.json_types import Json
-from shared.platform.features.assembly import build_screen
 from shared.platform.features.declaration import Feature, NightlyStep, StatusPart, StatusRequest
 from shared.platform.scheduler.tasks import ScheduledTask, at_midnight, create_new_day_task
 from shared.platform.service.component import BackgroundTask, Context, Parts
@@ -60,6 +59,7 @@ def _build_parts(context: Context) -> Parts:
     from services.people.republish import PUBLISHERS
     from shared.messaging.consumer import Consumer
     from shared.platform.bundles import unchanged_filter
+    from shared.platform.features.assembly import build_screen
 
     people = context.share(build_handlers)
     on_records = context.share(build_screen).for_records(people.on_records)

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
+from shared.db.unit_of_work import UnitOfWork
 from shared.platform.erasure import eraser as erasing
 from shared.platform.erasure.screening import MessageScreen
 from shared.platform.features.declaration import Erasure, Service, load_service
@@ -14,6 +15,7 @@ from shared.platform.features.issues import IssueFinder
 from shared.platform.republish import republisher as republishing
 from shared.platform.scheduler import runner
 from shared.platform.service.component import REQUESTED_PHASES, BackgroundTask, Component, Context, Parts, Phase
+from shared.platform.subject_access import DataSubject
 
 if TYPE_CHECKING:
     from fastapi import APIRouter
@@ -60,14 +62,21 @@ def _load_own_service(context: Context) -> Service:
     return load_service(context.work.service)
 
 
-def _build_erasures(context: Context) -> list[Erasure]:
-    features = context.share(_load_own_service).features
-    return [feature.build_erasure(context) for feature in features if feature.build_erasure]
-
-
 def _build_eraser(context: Context) -> erasing.Eraser:
-    actions = [erasure.action for erasure in context.share(_build_erasures)]
-    return erasing.Eraser(context.work, context.share(_load_own_service).personal_data, *actions)
+    service = context.share(_load_own_service)
+    actions = [partial(_erase, context, build) for build in service.erasure_builders]
+    return erasing.Eraser(context.work, service.personal_data, *actions)
+
+
+async def _erase(
+    context: Context,
+    build: Callable[[Context], Erasure],
+    uow: UnitOfWork,
+    subject: DataSubject,
+    delete_rows: erasing.DeleteRows,
+) -> None:
+    """Run a feature's part of an erasure. It is built only now, because most nights erase nobody."""
+    await context.share(build).action(uow, subject, delete_rows)
 
 
 def _add_parts(component: Component, parts: Parts) -> Component:
@@ -145,6 +154,7 @@ def _build_router(service: Service, context: Context) -> APIRouter:
             feature.add_routes(router, context)
     if not service.personal_data:
         return router
-    inspections = [erasure.inspect for erasure in context.share(_build_erasures) if erasure.inspect]
+    erasures = [context.share(build) for build in service.erasure_builders]
+    inspections = [erasure.inspect for erasure in erasures if erasure.inspect]
     add_erasure_route(router, context.reader, service.personal_data, inspections)
     return add_export_route(router, service.name, context.reader, service.personal_data)

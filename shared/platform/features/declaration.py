@@ -153,6 +153,11 @@ class Service:
         """The personal data of all its features."""
         return tuple(table for feature in self.features for table in feature.personal_data)
 
+    @property
+    def erasure_builders(self) -> tuple[Callable[[Context], Erasure], ...]:
+        """The ``build_erasure`` of the features that have one."""
+        return tuple(feature.build_erasure for feature in self.features if feature.build_erasure)
+
 
 def load_service(name: str) -> Service:
     """Import the declarations that a service lists."""
