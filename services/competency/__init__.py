@@ -1,1 +1,1 @@
-"""Translates training both ways: ESR competences to LMS certifications or evidence, completions to ESR."""
+"""Two products in one service: ``training`` translates between ESR and the LMS, and ``reporting`` shows compliance."""

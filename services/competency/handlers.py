@@ -40,7 +40,7 @@ from shared import events, records
 from shared.accounting import Fate
 from shared.config import BridgeConfig
 from shared.db.changed_facts import select_changed_facts
-from shared.db.conditions import ALWAYS, any_of, check_conditions, has_rows
+from shared.db.conditions import ALWAYS, any_of, check_conditions
 from shared.db.engine import autocommit
 from shared.db.facts import FactStore
 from shared.db.sequencing.sequencer import has_old_counters
@@ -63,17 +63,8 @@ REDERIVE_BATCH_SIZE: Final = 500
 """People re-derived in one transaction."""
 
 
-_HAS_DUE: Final = any_of(
-    has_rows("competency.shared_updates"),
-    has_rows("competency.mapping_state", "next_on <= :today"),
-    has_rows("competency.again"),
-    HAS_NEW_HOLDERS,
-)
-_HAS_REVIEWS: Final = any_of(
-    has_rows("competency.people", "review_on <= :today"),
-    has_rows("competency.upgrade_queue"),
-    has_rows("competency.requirement_state", "next_on <= :today"),
-)
+_HAS_DUE: Final = any_of(sharing.HAS_UPDATES, MAPPINGS.has_due, queue.HAS_QUEUED, HAS_NEW_HOLDERS)
+_HAS_REVIEWS: Final = any_of(queue.HAS_REVIEWS, REQUIREMENTS.has_due)
 HAS_DAILY_WORK: Final = any_of(_HAS_DUE, _HAS_REVIEWS, has_old_counters(store.SCHEMA), lms_assignments.HAS_OLD_HISTORY)
 
 

@@ -21,6 +21,9 @@ from shared.db.locks import enforce_fences
 from shared.db.rights.roles import DEFAULT_ROLES
 from shared.db.url import parse_database_url
 
+Connection = AsyncConnection
+"""For code that only passes a connection to a store, and may not import SQLAlchemy."""
+
 STATEMENT_TIMEOUT_SECONDS: Final = 60
 """A statement that takes longer is cancelled and retried, so nothing hangs."""
 

@@ -14,6 +14,7 @@ from services.competency import schema
 from shared.common.clock import find_day_end
 from shared.common.credentials import describe_credential
 from shared.db.bulk import build_bulk_insert
+from shared.db.conditions import has_rows
 
 if TYPE_CHECKING:
     from shared.contracts.training.mappings import MappingAction
@@ -48,6 +49,8 @@ class VersionStore:
         self._versions = versions
         self._state = state
         self._actions = actions
+        self.has_due = has_rows(state.fullname, "next_on <= :today")
+        """The SQL condition that a scheduled version should begin."""
         self._ensure_state = build_bulk_insert(
             state, ("vpd",), expressions={"version": "0"}, sort=True, on_conflict="ignore"
         )

@@ -5,8 +5,6 @@ from dataclasses import dataclass
 from datetime import date, timedelta
 from typing import Final
 
-from sqlalchemy.ext.asyncio import AsyncConnection
-
 from services.competency.reporting.board.month_notes import MonthFacts, describe_change, describe_months
 from services.competency.reporting.board.months import StoredMonth, summarise_months
 from services.competency.reporting.board.series import Month, MonthFigure
@@ -18,6 +16,7 @@ from services.competency.reporting.statistics.scope import ComplianceScope
 from services.competency.training.store.people import load_definitions
 from shared.common.clock import find_month_end, format_day
 from shared.contracts.reporting.board import OVERALL, ImportedMonth, StarterMonth
+from shared.db.engine import Connection
 
 CHART_YEARS: Final = 2
 
@@ -33,7 +32,7 @@ class History:
     """On the report's own day."""
 
 
-async def load_history(connection: AsyncConnection, vpd: str, scope: ComplianceScope, today: date) -> History:
+async def load_history(connection: Connection, vpd: str, scope: ComplianceScope, today: date) -> History:
     """Return the scope's months. Imported ones cover the whole trust, so no part of it has them."""
     first = _find_first_day(scope.day)
     rows = await load_month_ends(connection, vpd, first, scope.day)

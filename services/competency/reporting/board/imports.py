@@ -6,8 +6,6 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from datetime import date, datetime
 from typing import Final
 
-from sqlalchemy.ext.asyncio import AsyncConnection
-
 from services.competency.reporting.board.store import load_last_number, load_months, save_import
 from services.competency.reporting.compliance.store.month_ends import list_stored_days
 from services.competency.reporting.requirements.requirements import Requirements
@@ -26,6 +24,7 @@ from shared.contracts.reporting.board import (
     ImportRow,
     refuse_import,
 )
+from shared.db.engine import Connection
 from shared.formats.cstf import PREFIX, format_competence_name, parse_core_skill, shorten_competence_name
 from shared.formats.parsing.headings import fold_heading
 
@@ -33,7 +32,7 @@ _LEVEL_HEADING: Final = re.compile(r"(.+?)\W*(?:level|l|:)\s*(\d+(?:-\d+)?)\W*",
 
 
 async def add_import(
-    connection: AsyncConnection, vpd: str, request: ImportRequest, requirements: Requirements, now: datetime
+    connection: Connection, vpd: str, request: ImportRequest, requirements: Requirements, now: datetime
 ) -> ImportResult:
     """Add a spreadsheet's months to those imported before, or replace them. Raises DecisionError for any bad row."""
     await REQUIREMENTS.lock_exclusive(connection, vpd)  # two imports at once would each miss the other's months

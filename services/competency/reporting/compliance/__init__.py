@@ -1,1 +1,1 @@
-"""Compliance reporting: who needs each competence, who holds it and until when."""
+"""Loads, caches, serves and exports compliance reports, which ``statistics`` counts."""

@@ -4,13 +4,12 @@ from collections import OrderedDict
 from collections.abc import Awaitable, Callable
 from typing import Final
 
-from sqlalchemy.ext.asyncio import AsyncConnection
-
 from services.competency.reporting.compliance.loading import build_requirements
 from services.competency.reporting.compliance.store.individuals import load_row_versions
 from services.competency.reporting.statistics.figures import Figures
 from services.competency.reporting.statistics.scope import ComplianceScope
 from shared.config.compliance import ComplianceSettings
+from shared.db.engine import Connection
 
 MAX_ENTRIES: Final = 4
 """An entry takes several megabytes for 20,000 people."""
@@ -27,7 +26,7 @@ class FigureCache:
 
     async def get(
         self,
-        connection: AsyncConnection,
+        connection: Connection,
         vpd: str,
         settings: ComplianceSettings,
         scope: ComplianceScope,

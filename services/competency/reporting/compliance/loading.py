@@ -6,7 +6,6 @@ from datetime import date
 from typing import NamedTuple
 
 import msgspec
-from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.reporting.compliance.requirement_versions import load_settings
 from services.competency.reporting.compliance.store import staff as store
@@ -26,6 +25,7 @@ from services.competency.training.store.people import load_definitions
 from shared.config import BridgeConfig
 from shared.config.compliance import ComplianceSettings
 from shared.config.mappings import MappingSet
+from shared.db.engine import Connection
 
 
 class RecordedInputs(NamedTuple):
@@ -37,7 +37,7 @@ class RecordedInputs(NamedTuple):
 
 
 async def count_figures(
-    connection: AsyncConnection, vpd: str, settings: ComplianceSettings, scope: ComplianceScope
+    connection: Connection, vpd: str, settings: ComplianceSettings, scope: ComplianceScope
 ) -> Figures:
     """Count a day's figures from current data."""
     requirements = await build_requirements(connection, vpd, settings, scope.day)
@@ -46,7 +46,7 @@ async def count_figures(
 
 
 async def count_people(
-    connection: AsyncConnection,
+    connection: Connection,
     vpd: str,
     individuals: Sequence[Individual],
     requirements: Requirements,
@@ -61,21 +61,21 @@ async def count_people(
     return msgspec.structs.replace(figures, post_gaps=gaps.to_json())
 
 
-async def load_started(connection: AsyncConnection, vpd: str, day: date, *, details: bool = True) -> list[Individual]:
+async def load_started(connection: Connection, vpd: str, day: date, *, details: bool = True) -> list[Individual]:
     """Return everyone except those who were hired after ``day``."""
     individuals = await load_individuals(connection, vpd, details=details)
     return [person for person in individuals if person.has_started(day)]
 
 
 async def load_requirements(
-    connection: AsyncConnection, vpd: str, config: BridgeConfig, day: date, person_ids: Sequence[str] | None = None
+    connection: Connection, vpd: str, config: BridgeConfig, day: date, person_ids: Sequence[str] | None = None
 ) -> Requirements:
     """Return ``build_requirements`` for a trust's active rules."""
     return await build_requirements(connection, vpd, await load_settings(connection, vpd, config, day), day, person_ids)
 
 
 async def build_requirements(
-    connection: AsyncConnection,
+    connection: Connection,
     vpd: str,
     settings: ComplianceSettings,
     day: date,
@@ -104,7 +104,7 @@ async def build_requirements(
 
 
 async def load_lms_requirements(
-    connection: AsyncConnection,
+    connection: Connection,
     vpd: str,
     day: date,
     person_ids: Sequence[str] | None,

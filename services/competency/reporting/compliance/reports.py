@@ -1,4 +1,4 @@
-"""Loads the data for compliance reports and has ``reporting`` count it, in a thread because a large trust is slow.
+"""Loads the data for compliance reports and has ``statistics`` count it, in a thread as a large trust is slow.
 
 ``today`` tells a report whether its day is past or future. It defaults to that day.
 """
@@ -7,8 +7,6 @@ import asyncio
 from collections.abc import Sequence
 from datetime import date
 from functools import partial
-
-from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.reporting.compliance.figure_cache import FigureCache
 from services.competency.reporting.compliance.loading import build_requirements, count_figures, load_started
@@ -22,12 +20,13 @@ from services.competency.reporting.statistics.tables import FigureTables
 from shared.config.compliance import ComplianceSettings
 from shared.contracts.choices import MAX_COMPLIANCE_ROWS, ComplianceGrouping, ComplianceStatus, MatrixGrouping
 from shared.contracts.reporting.compliance import ComplianceMatrix, CompliancePeople, ComplianceStatistics, PeopleMatrix
+from shared.db.engine import Connection
 
 __all__ = ["ComplianceScope"]
 
 
 async def compute_statistics(
-    connection: AsyncConnection,
+    connection: Connection,
     vpd: str,
     settings: ComplianceSettings,
     scope: ComplianceScope,
@@ -42,7 +41,7 @@ async def compute_statistics(
 
 
 async def compute_matrix(
-    connection: AsyncConnection,
+    connection: Connection,
     vpd: str,
     settings: ComplianceSettings,
     scope: ComplianceScope,
@@ -58,7 +57,7 @@ async def compute_matrix(
 
 
 async def list_people(
-    connection: AsyncConnection,
+    connection: Connection,
     vpd: str,
     settings: ComplianceSettings,
     scope: ComplianceScope,
@@ -76,7 +75,7 @@ async def list_people(
 
 
 async def compute_people_matrix(
-    connection: AsyncConnection,
+    connection: Connection,
     vpd: str,
     settings: ComplianceSettings,
     scope: ComplianceScope,
@@ -94,12 +93,12 @@ async def compute_people_matrix(
     return await asyncio.to_thread(tables.build_matrix, expiries, page, levels=levels)
 
 
-async def _load_expiries(connection: AsyncConnection, vpd: str, members: Sequence[Member], day: date) -> ExpiryTable:
+async def _load_expiries(connection: Connection, vpd: str, members: Sequence[Member], day: date) -> ExpiryTable:
     return await load_expiries(connection, vpd, [member.individual for member in members], day)
 
 
 async def _load_figure_tables(
-    connection: AsyncConnection,
+    connection: Connection,
     vpd: str,
     settings: ComplianceSettings,
     scope: ComplianceScope,
@@ -116,7 +115,7 @@ async def _load_figure_tables(
 
 
 async def _load_people_tables(
-    connection: AsyncConnection,
+    connection: Connection,
     vpd: str,
     settings: ComplianceSettings,
     scope: ComplianceScope,

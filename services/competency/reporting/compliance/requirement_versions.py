@@ -2,16 +2,15 @@
 
 from datetime import date
 
-from sqlalchemy.ext.asyncio import AsyncConnection
-
 from services.competency.versioning.store import BRIDGE_YAML, REQUIREMENTS
 from shared.config import BridgeConfig
 from shared.config.compliance import ComplianceSettings
 from shared.config.requirements import requirements_from_json
+from shared.db.engine import Connection
 from shared.errors import DecisionError
 
 
-async def load_version(connection: AsyncConnection, vpd: str, config: BridgeConfig, number: int) -> ComplianceSettings:
+async def load_version(connection: Connection, vpd: str, config: BridgeConfig, number: int) -> ComplianceSettings:
     """Return a version's requirements with the report settings of ``bridge.yaml``. Raises DecisionError."""
     trust = config.trust(vpd)
     configured = trust.compliance if trust else ComplianceSettings()
@@ -26,7 +25,7 @@ async def load_version(connection: AsyncConnection, vpd: str, config: BridgeConf
     return configured.with_requirements(content)
 
 
-async def load_settings(connection: AsyncConnection, vpd: str, config: BridgeConfig, day: date) -> ComplianceSettings:
+async def load_settings(connection: Connection, vpd: str, config: BridgeConfig, day: date) -> ComplianceSettings:
     """Return the settings for a report on ``day``: the active version, or a scheduled one that begins by then."""
     status = await REQUIREMENTS.get_active(connection, vpd)
     return await load_version(connection, vpd, config, status.select_version(day))

@@ -9,8 +9,6 @@ from collections.abc import Sequence
 from datetime import date
 from typing import Final
 
-from sqlalchemy.ext.asyncio import AsyncConnection
-
 from services.competency.reporting.compliance.loading import build_requirements
 from services.competency.reporting.compliance.store.individuals import (
     MAX_PEOPLE_LOADED_BY_ID,
@@ -27,13 +25,14 @@ from services.competency.reporting.statistics.scope import ComplianceScope, sele
 from services.competency.training.renewal.periods import Period, PeriodUnit
 from shared.config.compliance import ComplianceSettings
 from shared.contracts.reporting.compliance import ComplianceMonth, ComplianceTrend
+from shared.db.engine import Connection
 
 FORECAST_MONTHS: Final = 3
 """Number of months to forecast."""
 
 
 async def compute_trend(
-    connection: AsyncConnection,
+    connection: Connection,
     vpd: str,
     settings: ComplianceSettings,
     scope: ComplianceScope,

@@ -2,8 +2,6 @@
 
 from datetime import date
 
-from sqlalchemy.ext.asyncio import AsyncConnection
-
 from services.competency.reporting.compliance.loading import load_requirements
 from services.competency.reporting.compliance.store.individuals import load_individuals
 from services.competency.reporting.exemptions.store import (
@@ -18,11 +16,12 @@ from services.competency.training.store import people as store
 from shared.common.clock import Clock
 from shared.config import BridgeConfig
 from shared.contracts.reporting.exemptions import Exemption, ExemptionQuery, ExemptionRequest, ExemptionState
+from shared.db.engine import Connection
 from shared.errors import DecisionError
 
 
 async def add_exemption(
-    connection: AsyncConnection, vpd: str, config: BridgeConfig, request: ExemptionRequest, clock: Clock
+    connection: Connection, vpd: str, config: BridgeConfig, request: ExemptionRequest, clock: Clock
 ) -> Exemption:
     """Store an exemption. Raises DecisionError for an unknown person or subject, wrong dates or a repeat."""
     today = clock.today()
@@ -51,7 +50,7 @@ async def add_exemption(
     return _describe(row, person, today)
 
 
-async def end_exemption(connection: AsyncConnection, vpd: str, number: int, who: str, today: date) -> Exemption:
+async def end_exemption(connection: Connection, vpd: str, number: int, who: str, today: date) -> Exemption:
     """Make yesterday an exemption's last day. Raises DecisionError if it does not exist or has ended.
 
     One that was added today is cancelled for all its days, so that a mistyped person or date leaves nothing behind.
@@ -62,7 +61,7 @@ async def end_exemption(connection: AsyncConnection, vpd: str, number: int, who:
     return _describe(row, await _find_person(connection, vpd, row.person_id), today)
 
 
-async def list_exemptions(connection: AsyncConnection, vpd: str, query: ExemptionQuery, today: date) -> list[Exemption]:
+async def list_exemptions(connection: Connection, vpd: str, query: ExemptionQuery, today: date) -> list[Exemption]:
     """Return exemptions in order of their last day. Raises DecisionError for an unknown person."""
     person = None
     if query.person_id is not None:
@@ -76,7 +75,7 @@ async def list_exemptions(connection: AsyncConnection, vpd: str, query: Exemptio
     return [_describe(row, by_record[row.person_id], today, reveal=query.reveal) for row in known]
 
 
-async def _find_person(connection: AsyncConnection, vpd: str, person_id: str) -> Individual:
+async def _find_person(connection: Connection, vpd: str, person_id: str) -> Individual:
     for person in await load_individuals(connection, vpd, [person_id]):
         if person_id in person.person_ids:
             return person

@@ -4,18 +4,17 @@ from collections.abc import Sequence
 from datetime import datetime, timedelta
 from typing import Final
 
-from sqlalchemy.ext.asyncio import AsyncConnection
-
 from services.competency.reporting.lms_assignments.store import list_unread
 from shared.config import TrustConfig
 from shared.config.requirements import requirements_from_json
 from shared.contracts.attention.issues import Issue, IssueKind
+from shared.db.engine import Connection
 
 MAX_READ_AGE: Final = timedelta(days=2)
 """Allows for one missed night."""
 
 
-async def find_unread(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Issue]:
+async def find_unread(connection: Connection, trusts: Sequence[TrustConfig], now: datetime) -> list[Issue]:
     """Return an issue for each such trust."""
     configured = {trust.vpd: trust.compliance for trust in trusts}
     issues = []

@@ -6,7 +6,6 @@ from itertools import chain
 
 import msgspec
 from fastapi import APIRouter
-from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.reporting.compliance.api import to_scope
 from services.competency.reporting.compliance.loading import load_requirements
@@ -26,7 +25,7 @@ from services.competency.training.store.mapping_versions import load_mappings_on
 from shared.common.clock import LONDON, Clock, format_day
 from shared.config import BridgeConfig
 from shared.contracts.reporting import lms_comparison as contract
-from shared.db.engine import TrustReader
+from shared.db.engine import Connection, TrustReader
 from shared.platform.service.routing import Vpd, handle
 
 
@@ -41,7 +40,7 @@ def add_comparison_route(router: APIRouter, reader: TrustReader, config: BridgeC
 
 
 async def _compare(
-    connection: AsyncConnection, vpd: str, config: BridgeConfig, scope: ComplianceScope, query: contract.ComparisonQuery
+    connection: Connection, vpd: str, config: BridgeConfig, scope: ComplianceScope, query: contract.ComparisonQuery
 ) -> contract.LmsComparison:
     requirements = await load_requirements(connection, vpd, config, scope.day)
     individuals = await load_individuals(connection, vpd, details=query.limit > 0)  # only rows show them
@@ -72,7 +71,7 @@ async def _compare(
 
 
 async def _add_uncounted(
-    connection: AsyncConnection, vpd: str, uncounted: Sequence[Difference], tally: DifferenceTally
+    connection: Connection, vpd: str, uncounted: Sequence[Difference], tally: DifferenceTally
 ) -> None:
     """Add the uncounted completions, and set apart those on which nothing was decided."""
     completions = [_list_completions(difference) for difference in uncounted]

@@ -9,7 +9,6 @@ from typing import Final
 
 import msgspec
 from msgspec.structs import replace
-from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.reporting.compliance.loading import RecordedInputs, build_requirements, count_people
 from services.competency.reporting.month_closing.store.inputs import add_other_records, iter_people, save_training
@@ -31,6 +30,7 @@ from services.competency.training.translation.decision import Decision
 from services.competency.training.translation.holdings import Holding, compute_holdings, latest_expiries
 from services.competency.training.translation.recall_rulings import NO_RULINGS
 from shared.contracts.reporting.starters import OtherStart
+from shared.db.engine import Connection
 from shared.events.month_ends import MonthPerson
 
 _POSTS: Final = msgspec.json.Decoder(MonthPerson)
@@ -48,7 +48,7 @@ class _MonthPeople:
     decisions: dict[str, list[Decision]] = field(default_factory=dict)
 
 
-async def record_training(connection: AsyncConnection, month: OpenMonth) -> None:
+async def record_training(connection: Connection, month: OpenMonth) -> None:
     """Store each listed person's achievements in ESR, so that later files cannot change them."""
     await add_other_records(connection, month)
     async for rows in iter_people(connection, month):
@@ -57,7 +57,7 @@ async def record_training(connection: AsyncConnection, month: OpenMonth) -> None
         await save_training(connection, month, training)
 
 
-async def count_month(connection: AsyncConnection, month: OpenMonth, snapshot: Snapshot, terms: MonthTerms) -> Figures:
+async def count_month(connection: Connection, month: OpenMonth, snapshot: Snapshot, terms: MonthTerms) -> Figures:
     """Return a month's figures, with its starters."""
     inputs = RecordedInputs(
         OrganisationTree(Organisation(unit.key, unit.name, unit.parent) for unit in snapshot.organisations),
@@ -73,7 +73,7 @@ async def count_month(connection: AsyncConnection, month: OpenMonth, snapshot: S
     return replace(figures, estimated_people=people.estimated, starters=starters)
 
 
-async def _load_people(connection: AsyncConnection, month: OpenMonth, terms: MonthTerms) -> _MonthPeople:
+async def _load_people(connection: Connection, month: OpenMonth, terms: MonthTerms) -> _MonthPeople:
     catalogue = await store.load_catalogue(connection, month.vpd, terms.mappings)
     first_day = month.day.replace(day=1).isoformat()
     people = _MonthPeople()

@@ -2,13 +2,12 @@
 
 from datetime import date, datetime
 
-from sqlalchemy.ext.asyncio import AsyncConnection
-
 from services.competency.reporting.month_closing.closer import publish_cut_off
 from services.competency.reporting.month_closing.store import ledger, open_months
 from services.competency.reporting.month_closing.store.ledger import Posting
 from services.competency.reporting.month_closing.store.open_months import Order
 from shared.contracts.reporting.months import KeepRequest, MonthDecision, RestateRequest
+from shared.db.engine import Connection
 from shared.db.unit_of_work import UnitOfWork
 from shared.errors import DecisionError
 
@@ -44,7 +43,7 @@ async def keep(uow: UnitOfWork, vpd: str, request: KeepRequest, now: datetime) -
     await open_months.delete_month(uow.connection, vpd, day)
 
 
-async def _lock_month(connection: AsyncConnection, vpd: str, day: date, now: datetime) -> None:
+async def _lock_month(connection: Connection, vpd: str, day: date, now: datetime) -> None:
     """Lock a month. The month's row in ``open_months`` is its lock, so a decided month gets one for the transaction."""
     if day >= now.date():
         raise DecisionError(f"{day:%B %Y} has not ended. Check the month and year")

@@ -3,8 +3,6 @@
 from datetime import date
 from typing import NamedTuple
 
-from sqlalchemy.ext.asyncio import AsyncConnection
-
 from services.competency.reporting.compliance.requirement_versions import load_settings, load_version
 from services.competency.reporting.month_closing.store.inputs import has_lms_training
 from services.competency.reporting.month_closing.store.ledger import load_last_in_force
@@ -15,6 +13,7 @@ from shared.common.clock import find_day_end
 from shared.config import BridgeConfig
 from shared.config.compliance import ComplianceSettings
 from shared.config.mappings import MappingSet, mappings_from_config, mappings_from_json
+from shared.db.engine import Connection
 from shared.settings import live_trusts
 
 
@@ -26,7 +25,7 @@ class MonthTerms(NamedTuple):
     has_corrected_rules: bool = False
 
 
-async def load_terms(connection: AsyncConnection, config: BridgeConfig, month: OpenMonth, today: date) -> MonthTerms:
+async def load_terms(connection: Connection, config: BridgeConfig, month: OpenMonth, today: date) -> MonthTerms:
     """Return the terms of the month's last day. A count on request has today's mappings, which correct the past too."""
     if month.order is None:
         settings = await _load_past_settings(connection, config, month)
@@ -44,7 +43,7 @@ async def load_terms(connection: AsyncConnection, config: BridgeConfig, month: O
     return MonthTerms(settings, await load_active_mappings(connection, month.vpd, config))
 
 
-async def was_planning(connection: AsyncConnection, month: OpenMonth) -> bool:
+async def was_planning(connection: Connection, month: OpenMonth) -> bool:
     """Return whether the trust was in plan mode when the month ended."""
     if not month.is_planning:
         return False
@@ -52,16 +51,14 @@ async def was_planning(connection: AsyncConnection, month: OpenMonth) -> bool:
     return live_since is None or live_since >= find_day_end(month.day)
 
 
-async def was_unmapped(connection: AsyncConnection, month: OpenMonth, terms: MonthTerms) -> bool:
+async def was_unmapped(connection: Connection, month: OpenMonth, terms: MonthTerms) -> bool:
     """Return whether the LMS had training when the month ended, and none of it could count."""
     if terms.mappings.mappings:
         return False
     return await has_lms_training(connection, month)
 
 
-async def _load_past_settings(
-    connection: AsyncConnection, config: BridgeConfig, month: OpenMonth
-) -> ComplianceSettings:
+async def _load_past_settings(connection: Connection, config: BridgeConfig, month: OpenMonth) -> ComplianceSettings:
     number = await REQUIREMENTS.find_past_version(connection, month.vpd, month.day)
     version = await load_version(connection, month.vpd, config, number)
     if month.settings is None:
@@ -70,7 +67,7 @@ async def _load_past_settings(
     return configured if number == BRIDGE_YAML else configured.with_requirements(version)
 
 
-async def _load_past_mappings(connection: AsyncConnection, config: BridgeConfig, month: OpenMonth) -> MappingSet:
+async def _load_past_mappings(connection: Connection, config: BridgeConfig, month: OpenMonth) -> MappingSet:
     number = await MAPPINGS.find_past_version(connection, month.vpd, month.day)
     if number == BRIDGE_YAML and month.mappings is not None:
         return mappings_from_json(month.mappings, stored=True)

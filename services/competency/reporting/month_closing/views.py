@@ -4,8 +4,6 @@ import asyncio
 from collections.abc import Iterator
 from datetime import date
 
-from sqlalchemy.ext.asyncio import AsyncConnection
-
 from services.competency.reporting.compliance.store.month_ends import MonthEnd, list_stored_days, load_month_ends
 from services.competency.reporting.month_closing.statements import describe_entries, describe_provisional
 from services.competency.reporting.month_closing.store import ledger, open_months
@@ -14,10 +12,11 @@ from services.competency.reporting.month_closing.waits import DOUBTS_LAPSE_AFTER
 from services.competency.reporting.statistics.figures import add_counts, compute_share
 from shared.common.clock import LONDON, format_day
 from shared.contracts.reporting.months import MonthEntry, MonthState, MonthStatus
+from shared.db.engine import Connection
 
 
 async def load_notes(
-    connection: AsyncConnection, vpd: str, first: date, today: date, *, has_figures: bool
+    connection: Connection, vpd: str, first: date, today: date, *, has_figures: bool
 ) -> dict[date, list[str]]:
     """Return the sentences for each month from ``first`` that is provisional, or did not simply close."""
     entries = await ledger.list_entries(connection, vpd, first, today)
@@ -29,7 +28,7 @@ async def load_notes(
     return notes
 
 
-async def list_months(connection: AsyncConnection, vpd: str, first: date, last: date, today: date) -> list[MonthStatus]:
+async def list_months(connection: Connection, vpd: str, first: date, last: date, today: date) -> list[MonthStatus]:
     """Return the months from ``first`` to ``last`` that have ended and that the bridge knows, newest first."""
     entries = await ledger.list_entries(connection, vpd, first, last)
     waiting = {month.day: month for month in await open_months.list_ended(connection, vpd, today)}

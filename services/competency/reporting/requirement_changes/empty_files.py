@@ -2,16 +2,15 @@
 
 from datetime import date
 
-from sqlalchemy.ext.asyncio import AsyncConnection
-
 from services.competency.reporting.requirement_changes.store import list_requirement_files
 from shared.config import TrustConfig
 from shared.config.trust_profiles import load_trust_profile
+from shared.db.engine import Connection
 from shared.errors import FileRefusedError
 from shared.esr.profile import Profile
 
 
-async def find_empty_files(connection: AsyncConnection, trust: TrustConfig, day: date) -> dict[str, str]:
+async def find_empty_files(connection: Connection, trust: TrustConfig, day: date) -> dict[str, str]:
     """Return the name of each kind's latest full file if it has none, by the name of the last that had."""
     rows = await list_requirement_files(connection, trust.vpd, day)
     profile = load_trust_profile(trust.profile, trust.vpd)

@@ -4,7 +4,6 @@ import asyncio
 from datetime import date
 
 import msgspec
-from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.reporting.compliance.loading import build_requirements, load_started
 from services.competency.reporting.compliance.requirement_versions import load_version
@@ -14,7 +13,7 @@ from services.competency.reporting.requirement_changes.empty_files import find_e
 from services.competency.reporting.requirement_changes.findings import update_findings
 from services.competency.versioning.store import REQUIREMENTS
 from shared.config import BridgeConfig, TrustConfig
-from shared.db.engine import autocommit
+from shared.db.engine import Connection, autocommit
 from shared.db.unit_of_work import UnitOfWorkFactory
 
 
@@ -68,7 +67,7 @@ class RequirementWatcher:
         return True
 
     async def _count(
-        self, connection: AsyncConnection, trust: TrustConfig, state: store.WatchState, version: int, today: date
+        self, connection: Connection, trust: TrustConfig, state: store.WatchState, version: int, today: date
     ) -> Census:
         settings = await load_version(connection, trust.vpd, self._config, version)
         requirements = await build_requirements(connection, trust.vpd, settings, today)

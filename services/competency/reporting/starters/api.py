@@ -3,7 +3,6 @@
 from datetime import date
 
 from fastapi import APIRouter
-from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.reporting.compliance.loading import load_requirements
 from services.competency.reporting.compliance.store.individuals import load_individuals
@@ -15,7 +14,7 @@ from services.competency.reporting.statistics.notes import describe_source
 from shared.common.clock import Clock
 from shared.config import BridgeConfig
 from shared.contracts.reporting import starters as contract
-from shared.db.engine import TrustReader
+from shared.db.engine import Connection, TrustReader
 from shared.platform.service.routing import Vpd, handle
 
 
@@ -30,7 +29,7 @@ def add_starter_routes(router: APIRouter, reader: TrustReader, config: BridgeCon
 
 
 async def _build_report(
-    connection: AsyncConnection, vpd: str, config: BridgeConfig, request: contract.ReportRequest, today: date
+    connection: Connection, vpd: str, config: BridgeConfig, request: contract.ReportRequest, today: date
 ) -> contract.StartersReport:
     starts, undated = await load_starts(connection, vpd, request.other_starts, request.first, request.last, today)
     person_ids = [key for start in (*starts, *undated) for key in start.person.person_ids]

@@ -3,8 +3,6 @@
 from collections.abc import Sequence
 from datetime import date
 
-from sqlalchemy.ext.asyncio import AsyncConnection
-
 from services.competency.reporting.compliance.store.individuals import load_holdings, load_individuals
 from services.competency.reporting.requirements.requirements import Requirements
 from services.competency.reporting.requirements.staff import Individual
@@ -19,11 +17,12 @@ from services.competency.training.translation.domain import Decision, PersonStat
 from services.competency.training.translation.holdings import Holding, compute_holdings
 from shared.config import BridgeConfig
 from shared.contracts.reporting import starters as contract
+from shared.db.engine import Connection
 from shared.db.facts import FactStore
 
 
 async def load_starts(
-    connection: AsyncConnection, vpd: str, others: Sequence[contract.OtherStart], first: date, last: date, today: date
+    connection: Connection, vpd: str, others: Sequence[contract.OtherStart], first: date, last: date, today: date
 ) -> tuple[list[Start], list[Start]]:
     """Return a period's starts, and the applicants without a usable start date."""
     keys = await list_candidates(connection, vpd, first, last)
@@ -32,7 +31,7 @@ async def load_starts(
 
 
 async def count_starters(
-    connection: AsyncConnection,
+    connection: Connection,
     vpd: str,
     config: BridgeConfig,
     requirements: Requirements,
@@ -46,7 +45,7 @@ async def count_starters(
 
 
 async def assess_starts(
-    connection: AsyncConnection,
+    connection: Connection,
     vpd: str,
     config: BridgeConfig,
     requirements: Requirements,
@@ -76,7 +75,7 @@ def _awaits_person(decisions: Sequence[Decision]) -> bool:
 
 
 async def _forecast(
-    connection: AsyncConnection, vpd: str, config: BridgeConfig, starts: Sequence[Start], today: date
+    connection: Connection, vpd: str, config: BridgeConfig, starts: Sequence[Start], today: date
 ) -> list[tuple[list[Decision], list[Holding]]]:
     """Decide, without storing it, the training that stays parked until a future-dated hire begins."""
     if not starts:

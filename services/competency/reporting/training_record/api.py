@@ -6,7 +6,6 @@ from itertools import chain
 
 import msgspec
 from fastapi import APIRouter
-from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.reporting.compliance.loading import load_requirements
 from services.competency.reporting.compliance.store.individuals import load_holdings, load_individuals
@@ -23,7 +22,7 @@ from services.competency.training.translation.training_records import Element
 from shared.common.clock import Clock
 from shared.config import BridgeConfig
 from shared.contracts.reporting import training_record as contract
-from shared.db.engine import TrustReader
+from shared.db.engine import Connection, TrustReader
 from shared.db.facts import FactStore
 from shared.platform.service.routing import Vpd, handle
 
@@ -42,7 +41,7 @@ def add_training_record_route(router: APIRouter, reader: TrustReader, config: Br
 
 
 async def _load_record(
-    connection: AsyncConnection, vpd: str, config: BridgeConfig, day: date, person_id: str, duplicates: Sequence[str]
+    connection: Connection, vpd: str, config: BridgeConfig, day: date, person_id: str, duplicates: Sequence[str]
 ) -> contract.TrainingRecord:
     # Training can arrive before its person, who then has no requirements yet.
     individual = next(iter(await load_individuals(connection, vpd, [person_id])), None)
@@ -79,7 +78,7 @@ async def _load_record(
     )
 
 
-async def _load_decisions(connection: AsyncConnection, vpd: str, person_ids: Sequence[str]) -> list[PersonDecision]:
+async def _load_decisions(connection: Connection, vpd: str, person_ids: Sequence[str]) -> list[PersonDecision]:
     keys = [(vpd, person_id) for person_id in person_ids]
     stored = await store.load_decisions(connection, keys)
     decisions = [(key[1], entry.decision) for key in keys for _, entry in sorted(stored.get(key, {}).items())]
@@ -89,7 +88,7 @@ async def _load_decisions(connection: AsyncConnection, vpd: str, person_ids: Seq
 
 
 async def _load_elements(
-    connection: AsyncConnection, people: Sequence[store.PersonKey], element_ids: Collection[str]
+    connection: Connection, people: Sequence[store.PersonKey], element_ids: Collection[str]
 ) -> dict[str, Element]:
     if not element_ids:
         return {}

@@ -3,16 +3,15 @@
 from operator import attrgetter
 from typing import Any
 
-from sqlalchemy.ext.asyncio import AsyncConnection
-
 from services.competency.training.decisions.store import count_warnings, load_warnings, load_with_answers
 from services.competency.training.store import people as store
 from services.competency.training.translation.catalogue import Definition
 from shared.contracts.training.competency import TrainingDecision
 from shared.contracts.training.mappings import CompetenceDefinition, RenewalWarning, RenewalWarnings
+from shared.db.engine import Connection
 
 
-async def list_definitions(connection: AsyncConnection, vpd: str) -> list[CompetenceDefinition]:
+async def list_definitions(connection: Connection, vpd: str) -> list[CompetenceDefinition]:
     """Return ESR's definitions by name, with the CSTF details parsed from each name."""
     by_id = await store.load_definitions(connection, vpd)
     definitions = sorted(by_id.values(), key=attrgetter("competence_name", "competence_id"))
@@ -34,7 +33,7 @@ def _describe_definition(definition: Definition) -> CompetenceDefinition:
     return CompetenceDefinition.model_validate(fields)
 
 
-async def list_decisions(connection: AsyncConnection, vpd: str, person_id: str) -> list[TrainingDecision]:
+async def list_decisions(connection: Connection, vpd: str, person_id: str) -> list[TrainingDecision]:
     """Return the decisions on a person's training with their reasons, newest first."""
     decisions = []
     for row in await load_with_answers(connection, vpd, person_id):
@@ -45,7 +44,7 @@ async def list_decisions(connection: AsyncConnection, vpd: str, person_id: str) 
     return decisions
 
 
-async def list_warnings(connection: AsyncConnection, vpd: str, limit: int) -> RenewalWarnings:
+async def list_warnings(connection: Connection, vpd: str, limit: int) -> RenewalWarnings:
     """Return counts and examples of dates that differ between ESR and the LMS, and of unwanted LMS behaviour."""
     codes = await count_warnings(connection, vpd)
     rows = await load_warnings(connection, vpd, limit)

@@ -6,19 +6,18 @@ The LMS cannot be relied on to report it again: it may take no writes, or have b
 from collections.abc import Sequence
 from datetime import date
 
-from sqlalchemy.ext.asyncio import AsyncConnection
-
 from services.competency.training.store import people as store
 from services.competency.training.store.people import PersonKey
 from services.competency.training.translation.decision import Decision
 from services.competency.training.translation.lms_records import find_removal_facts
+from shared.db.engine import Connection
 from shared.db.facts import FactStore
 from shared.events import WithdrawalRejected
 from shared.facts import Version
 
 
 async def reject_removals(
-    connection: AsyncConnection, fact_store: FactStore, rejections: Sequence[WithdrawalRejected]
+    connection: Connection, fact_store: FactStore, rejections: Sequence[WithdrawalRejected]
 ) -> set[PersonKey]:
     """Mark the facts that removed these completions, and return the people to derive again.
 

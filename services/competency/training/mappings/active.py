@@ -4,7 +4,6 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 import msgspec
-from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.training.mappings.store import load_active_rows
 from services.competency.training.mappings.validation import (
@@ -16,6 +15,7 @@ from services.competency.training.mappings.validation import (
 from services.competency.training.translation.catalogue import Catalogue, Definition
 from services.competency.versioning.store import BRIDGE_YAML
 from shared.config.mappings import MappingCode, MappingRow, MappingSet, mappings_from_json
+from shared.db.engine import Connection
 from shared.events import ListedCertification
 
 
@@ -37,7 +37,7 @@ class ActiveMappings:
         return [finding for finding in findings if finding.code != MappingCode.MW10]
 
 
-async def load_active(connection: AsyncConnection, vpds: Sequence[str]) -> list[ActiveMappings]:
+async def load_active(connection: Connection, vpds: Sequence[str]) -> list[ActiveMappings]:
     """Load these trusts' active mappings with one query."""
     loaded = []
     for row in await load_active_rows(connection, vpds):
@@ -50,7 +50,7 @@ async def load_active(connection: AsyncConnection, vpds: Sequence[str]) -> list[
     return loaded
 
 
-async def count_settings_faults(connection: AsyncConnection, active: ActiveMappings, configured: MappingSet) -> int:
+async def count_settings_faults(connection: Connection, active: ActiveMappings, configured: MappingSet) -> int:
     """Count the contradictions in ``bridge.yaml``, or the findings that keep an edit of it from taking effect."""
     if not active.is_from_settings:
         return 0

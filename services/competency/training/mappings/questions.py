@@ -10,8 +10,6 @@ from collections.abc import Sequence
 from datetime import date, datetime
 from typing import TYPE_CHECKING, Final
 
-from sqlalchemy.ext.asyncio import AsyncConnection
-
 from services.competency.training.mappings.replaced import ReplacedMapping, list_replaced
 from services.competency.training.mappings.store import UNANSWERED, Question, load_copied, load_questions
 from services.competency.training.recalls.selection import Criteria
@@ -19,6 +17,7 @@ from services.competency.training.translation.catalogue import Catalogue
 from services.competency.versioning.commands import SYSTEM_ACTOR
 from services.competency.versioning.store import MAPPINGS
 from shared.config.mappings import MappingSet, mappings_to_json
+from shared.db.engine import Connection
 
 if TYPE_CHECKING:
     from shared.contracts.training.mappings import MappingQuestion
@@ -27,7 +26,7 @@ _LAPSED: Final = "lapsed"
 
 
 async def update_questions(
-    connection: AsyncConnection, vpd: str, before: MappingSet, active: Catalogue, at: datetime
+    connection: Connection, vpd: str, before: MappingSet, active: Catalogue, at: datetime
 ) -> None:
     """Ask about the training that a change has left behind, and drop the questions whose mapping is back."""
     replaced = list_replaced(Catalogue(active.definitions, before), active)
@@ -48,7 +47,7 @@ async def update_questions(
 
 
 async def describe_questions(
-    connection: AsyncConnection, vpd: str, questions: Sequence[Question], active: Catalogue
+    connection: Connection, vpd: str, questions: Sequence[Question], active: Catalogue
 ) -> list[MappingQuestion]:
     """Return the questions with the numbers of records that they concern."""
     from shared.contracts.training.mappings import MappingQuestion  # noqa: PLC0415
@@ -74,7 +73,7 @@ async def describe_questions(
 
 
 async def open_recall(
-    connection: AsyncConnection, vpd: str, mapping: ReplacedMapping, active: Catalogue, who: str, why: str, at: datetime
+    connection: Connection, vpd: str, mapping: ReplacedMapping, active: Catalogue, who: str, why: str, at: datetime
 ) -> int | None:
     """Open a recall of a wrong mapping, sparing the directions and days that still count. None if nothing is left."""
     from services.competency.training.recalls.opening import save_recall, select_entries  # noqa: PLC0415

@@ -5,8 +5,6 @@ from dataclasses import replace
 from datetime import date
 from typing import Literal
 
-from sqlalchemy.ext.asyncio import AsyncConnection
-
 from services.competency.training.recalls import store
 from services.competency.training.recalls.entries import RecallEntry, choose_entries, compute_checksum
 from services.competency.training.recalls.opening import (
@@ -24,11 +22,12 @@ from shared.config import BridgeConfig
 from shared.contracts.lms.approvals import DecidedHold, HoldDecision
 from shared.contracts.training import recalls as contract
 from shared.contracts.training.recalls import Recall, RecallRequest, Selection
+from shared.db.engine import Connection
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError
 from shared.network.service_client import ServiceClient
 
-Recount = Callable[[AsyncConnection, str, date, date], Awaitable[None]]
+Recount = Callable[[Connection, str, date, date], Awaitable[None]]
 """Has a trust's reports counted again, from the day of the earliest training that changed until today."""
 
 
@@ -90,14 +89,14 @@ class RecallCommands:
             await self._queue_effects(connection, vpd, chosen)
             return await store.require_recall(connection, vpd, number)
 
-    async def _queue_effects(self, connection: AsyncConnection, vpd: str, entries: Sequence[RecallEntry]) -> None:
+    async def _queue_effects(self, connection: Connection, vpd: str, entries: Sequence[RecallEntry]) -> None:
         await queue.enqueue_people(connection, {(vpd, entry.person_id) for entry in entries})
         days = [date.fromisoformat(entry.record.day) for entry in entries if entry.record.day]
         if days:
             await self._recount(connection, vpd, min(days), self._work.clock.today())
 
     async def _check_mapping_ended(
-        self, connection: AsyncConnection, vpd: str, selection: Selection, entries: Sequence[RecallEntry]
+        self, connection: Connection, vpd: str, selection: Selection, entries: Sequence[RecallEntry]
     ) -> None:
         """Refuse to recall the whole of a mapping that is in force, because it would go on making false records."""
         if not selection.competence or selection.course or selection.basis or selection.file or selection.since:

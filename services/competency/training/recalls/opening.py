@@ -8,8 +8,6 @@ from dataclasses import replace
 from datetime import datetime
 from typing import TYPE_CHECKING, Final
 
-from sqlalchemy.ext.asyncio import AsyncConnection
-
 from services.competency.training.recalls import store
 from services.competency.training.recalls.entries import RecallEntry
 from services.competency.training.recalls.selection import Criteria, select_records, select_shared_copies
@@ -19,6 +17,7 @@ from services.competency.training.translation.decision import Decision
 from services.competency.training.translation.legacy import add_missing_provenance
 from services.competency.training.translation.recall_rulings import RecalledRecord
 from services.competency.versioning.store import MAPPINGS
+from shared.db.engine import Connection
 
 if TYPE_CHECKING:
     from shared.contracts.training.recalls import Selection
@@ -32,7 +31,7 @@ def find_competence_ids(competence: str, definitions: Mapping[str, Definition]) 
     return named or {competence}
 
 
-async def select_entries(connection: AsyncConnection, vpd: str, criteria: Criteria) -> list[RecallEntry]:
+async def select_entries(connection: Connection, vpd: str, criteria: Criteria) -> list[RecallEntry]:
     """Return the training that meets the criteria, by person."""
     from services.competency.training.store.people import load_people  # noqa: PLC0415
 
@@ -57,7 +56,7 @@ async def select_entries(connection: AsyncConnection, vpd: str, criteria: Criter
 
 
 async def _read_decisions(
-    connection: AsyncConnection, vpd: str, people: Sequence[str]
+    connection: Connection, vpd: str, people: Sequence[str]
 ) -> AsyncIterator[tuple[str, list[Decision]]]:
     from services.competency.training.store.people import load_decisions  # noqa: PLC0415
 
@@ -69,7 +68,7 @@ async def _read_decisions(
 
 
 async def save_recall(
-    connection: AsyncConnection,
+    connection: Connection,
     vpd: str,
     selection: Selection,
     entries: Sequence[RecallEntry],

@@ -10,6 +10,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.competency.schema import FACTS, PEOPLE, SHARED_UPDATES
 from services.competency.training.store.people import AWAITS_FILE, PersonKey
 from services.competency.training.translation.shared_training import ENTITY, SharedTraining
+from shared.db.conditions import has_rows
 
 
 async def load_shared(connection: AsyncConnection, recipient: PersonKey, source: str) -> list[SharedTraining]:
@@ -69,3 +70,5 @@ _CLAIM: Final = text(
     "DELETE FROM competency.shared_updates "
     f"WHERE (vpd, number) IN ({_READY} FOR UPDATE OF u SKIP LOCKED) RETURNING vpd, person_id"
 )
+
+HAS_UPDATES: Final = has_rows("competency.shared_updates")

@@ -11,6 +11,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.schema import REDERIVE_QUEUE, UNMAPPED_COMPETENCES
 from shared.db.bulk import build_bulk_insert
+from shared.db.conditions import any_of, has_rows
 
 if TYPE_CHECKING:
     from shared.contracts.training.mappings import UnmappedTraining
@@ -158,3 +159,7 @@ _UNMAPPED: Final = text(
     "(verdict = 'unmapped' OR verdict = 'evidence' AND decision->>'why' = 'unmapped')) AS u "
     "GROUP BY 1, 2, 3 ORDER BY 4 DESC, 1, 2, 3 LIMIT :most"
 )
+
+HAS_QUEUED: Final = has_rows("competency.again")
+
+HAS_REVIEWS: Final = any_of(has_rows("competency.people", "review_on <= :today"), has_rows("competency.upgrade_queue"))
