@@ -7,7 +7,7 @@ all.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Container, Sequence
+from collections.abc import Container, Iterable, Sequence
 from datetime import date
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Final
@@ -115,38 +115,16 @@ class CompetencyHandlers:
 
     async def on_events(self, messages: Sequence[Message]) -> None:
         """Store people's states, rejected withdrawals and ESR's confirmations, and derive the people affected."""
-        people: dict[PersonKey, events.PersonEvent] = {}
         received = [events.decode(message.type, message.body) for message in messages if message.type in events.TYPES]
-        if lists := [item for item in received if isinstance(item, events.CertificationsListed)]:
-            await self._on_certifications_listed(lists)
+        listings = [event for event in received if isinstance(event, events.CertificationsListed)]
+        if listings:
+            await self._on_certifications_listed(listings)
         await self._save_lms_assignments(received)
-        for event in received:
-            if isinstance(event, events.PersonEvent):
-                key = (event.vpd, event.person.person_id)
-                if key not in people or people[key].person.revision < event.person.revision:
-                    people[key] = event
-        affected = {key: event.cause for key, event in people.items()}
-        if rejections := [item for item in received if isinstance(item, events.WithdrawalRejected)]:
-            async with self._work.engine.begin() as connection:
-                reinstated = await reinstatement.reject_removals(connection, self._facts, rejections)
-            affected = dict.fromkeys(reinstated, NO_CAUSE) | affected
-        org_units = [item for item in received if isinstance(item, events.HierarchyChanged)]
-        if org_units:
-            organisations = [item for item in org_units if item.kind == "organisation"]
-            async with self._work.engine.begin() as connection:
-                await compliance.upsert_organisations(connection, organisations)
-                await compliance.remember_unit_names(connection, org_units, self._work.clock.today())
-        if people:
-            async with self._work.engine.begin() as connection:
-                await store.upsert_people(connection, people)
-                await remember_changes(connection, [item for item in received if isinstance(item, events.PersonEvent)])
-                await compliance.upsert_staff(connection, {key: event.person for key, event in people.items()})
-        if confirmations := esr_confirmations.filter_confirmations(received):
-            async with self._work.engine.begin() as connection:
-                await esr_confirmations.save_confirmations(connection, confirmations, self._work.clock.now())
-                answered = await esr_confirmations.find_people_with_doubts(connection, confirmations)
-            answered |= esr_confirmations.list_affected_people(confirmations)
-            affected = dict.fromkeys(answered, NO_CAUSE) | affected
+        reinstated = await self._save_rejections(received)
+        await self._save_org_units(received)
+        changed = await self._save_people(received)
+        answered = await self._save_confirmations(received)
+        affected = dict.fromkeys(answered | reinstated, NO_CAUSE) | changed
         async with self._work.unit() as uow:
             mappings = await self.deriver.lock_mappings(uow, {vpd for vpd, _ in affected}) if affected else {}
             await self.deriver.derive_people(uow, mappings, affected)
@@ -217,6 +195,49 @@ class CompetencyHandlers:
         for vpd in with_new_requirements:
             await self.requirement_commands.activate_scheduled(vpd)
 
+    async def _save_rejections(self, received: Sequence[events.Event]) -> set[PersonKey]:
+        """Store rejected withdrawals, and return the people whose completions count again."""
+        rejections = [event for event in received if isinstance(event, events.WithdrawalRejected)]
+        if not rejections:
+            return set()
+        async with self._work.engine.begin() as connection:
+            return await reinstatement.reject_removals(connection, self._facts, rejections)
+
+    async def _save_org_units(self, received: Sequence[events.Event]) -> None:
+        org_units = [event for event in received if isinstance(event, events.HierarchyChanged)]
+        if not org_units:
+            return
+        organisations = [unit for unit in org_units if unit.kind == "organisation"]
+        async with self._work.engine.begin() as connection:
+            await compliance.upsert_organisations(connection, organisations)
+            await compliance.remember_unit_names(connection, org_units, self._work.clock.today())
+
+    async def _save_people(self, received: Sequence[events.Event]) -> dict[PersonKey, Cause]:
+        """Store each person's newest state, and return its cause."""
+        changes = [event for event in received if isinstance(event, events.PersonEvent)]
+        if not changes:
+            return {}
+        newest: dict[PersonKey, events.PersonEvent] = {}
+        for event in changes:
+            key = (event.vpd, event.person.person_id)
+            if key not in newest or newest[key].person.revision < event.person.revision:
+                newest[key] = event
+        async with self._work.engine.begin() as connection:
+            await store.upsert_people(connection, newest)
+            await remember_changes(connection, changes)
+            await compliance.upsert_staff(connection, {key: event.person for key, event in newest.items()})
+        return {key: event.cause for key, event in newest.items()}
+
+    async def _save_confirmations(self, received: Sequence[events.Event]) -> set[PersonKey]:
+        """Store ESR's confirmations, and return the people whose decisions they may change."""
+        confirmations = esr_confirmations.filter_confirmations(received)
+        if not confirmations:
+            return set()
+        async with self._work.engine.begin() as connection:
+            await esr_confirmations.save_confirmations(connection, confirmations, self._work.clock.now())
+            with_doubts = await esr_confirmations.find_people_with_doubts(connection, confirmations)
+        return with_doubts | esr_confirmations.list_affected_people(confirmations)
+
     async def _save_lms_assignments(self, received: Sequence[events.Event]) -> None:
         read_events = [event for event in received if isinstance(event, lms_assignments.ReadEvent)]
         if not read_events:
@@ -262,19 +283,8 @@ class CompetencyHandlers:
             if fact.entity == "competence":
                 definitions[fact.vpd].append(record)
         for vpd, changed in definitions.items():
-            names = {
-                value
-                for definition in changed
-                for value in (definition.fields["competence_id"], definition.fields["competence_name"])
-            }
-            for known in (await store.load_definitions(uow.connection, vpd)).values():
-                if known.competence_id in names:
-                    names.update(known.earlier_names)
-            certifications = [
-                row.certification for row in mappings[vpd].mappings if {row.competence_id, row.competence} & names
-            ]
-            for key in await queue.find_affected(uow.connection, vpd, sorted(names), certifications):
-                affected[key] = _cause(changed)
+            holders = await _find_holders(uow, vpd, changed, mappings)
+            affected |= dict.fromkeys(holders, _cause(changed))
         deleted_owners = await self._facts.find_owners(uow.connection, [deletion for _, deletion in batch.deletions])
         for owner in set[PersonKey]().union(*deleted_owners.values()):
             affected[owner] = _cause([record for record, _ in batch.deletions])
@@ -282,7 +292,10 @@ class CompetencyHandlers:
         return affected
 
     def _publish_unseen_deletions(self, uow: UnitOfWork, batch: Batch, known: Container[tuple[str, str, str]]) -> None:
-        """An ESR that does not echo what the bridge loaded may still report that its administrator deleted it."""
+        """Publish the deletions of unknown elements.
+
+        An ESR that does not echo what the bridge loaded may still report that its administrator deleted it.
+        """
         for record, deletion in batch.deletions:
             is_followed = deletion.entity == "competency_element" and deletion.vpd in self.deriver.with_own_profile
             if is_followed and (deletion.vpd, deletion.entity, deletion.key) not in known:
@@ -305,3 +318,19 @@ def _is_news_when_repeated(fact: Fact) -> bool:
     ``ingest`` leaves out the rows of a report that have not changed.
     """
     return fact.entity == "certification" or (fact.entity == "completion" and bool(fact.data.get("withdrawn")))
+
+
+async def _find_holders(
+    uow: UnitOfWork, vpd: str, definitions: Sequence[Record], mappings: Mappings
+) -> Iterable[PersonKey]:
+    """Return the people who have these competences, under any name, or a certification mapped to one."""
+    names: set[str] = set()
+    for definition in definitions:
+        names |= {definition.fields["competence_id"], definition.fields["competence_name"]}
+    for known in (await store.load_definitions(uow.connection, vpd)).values():
+        if known.competence_id in names:
+            names.update(known.earlier_names)
+    certifications = [
+        row.certification for row in mappings[vpd].mappings if {row.competence_id, row.competence} & names
+    ]
+    return await queue.find_affected(uow.connection, vpd, sorted(names), certifications)
