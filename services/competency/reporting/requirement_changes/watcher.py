@@ -5,7 +5,6 @@ from datetime import date
 
 import msgspec
 
-from services.competency.reporting.compliance.loading import build_requirements, load_started
 from services.competency.reporting.compliance.requirement_versions import load_version
 from services.competency.reporting.requirement_changes import store
 from services.competency.reporting.requirement_changes.census import Census, compute_checksum, take_census
@@ -69,9 +68,11 @@ class RequirementWatcher:
     async def _count(
         self, connection: Connection, trust: TrustConfig, state: store.WatchState, version: int, today: date
     ) -> Census:
+        from services.competency.reporting.compliance import loading  # noqa: PLC0415 - a run with no check due skips it
+
         settings = await load_version(connection, trust.vpd, self._config, version)
-        requirements = await build_requirements(connection, trust.vpd, settings, today)
-        individuals = await load_started(connection, trust.vpd, today, details=False)
+        requirements = await loading.build_requirements(connection, trust.vpd, settings, today)
+        individuals = await loading.load_started(connection, trust.vpd, today, details=False)
         census = await asyncio.to_thread(take_census, requirements, individuals, today)
         earlier_titles = state.census.titles if state.census else {}  # for a subject that nobody needs any more
         return msgspec.structs.replace(
