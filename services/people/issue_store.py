@@ -7,10 +7,9 @@ from typing import Final
 from sqlalchemy import select
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.people.duplicates.pairs import IS_IMPLIED
 from services.people.erasure.restored import LISTED
 from services.people.restriction_store import parse_settings
-from services.people.schema import RESTRICTIONS
+from services.people.schema import IS_IMPLIED, RESTRICTIONS
 from shared.config import TrustConfig
 from shared.contracts.attention.issues import Issue, IssueKind
 from shared.db.conditions import one_of

@@ -171,3 +171,9 @@ Index(
     postgresql_where=text("(data ->> 'previous_last_name') IS NOT NULL"),
     _table=FACTS,
 )
+
+IS_IMPLIED: Final = """(duplicates.state = 'open' AND (
+    SELECT count(DISTINCT COALESCE(NULLIF(p.person->>'same_as', ''), p.person_id)) = 1 AND count(*) = 2
+    FROM people.people p
+    WHERE p.vpd = duplicates.vpd AND p.person_id IN (duplicates.person_id, duplicates.other_person_id)))"""
+"""SQL condition: an open pair needs no decision, because both records are merged with a third."""

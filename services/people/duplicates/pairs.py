@@ -9,7 +9,7 @@ from sqlalchemy import Row, Subquery, literal, select, text, tuple_, union_all
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people.duplicates.rules import Identity
-from services.people.schema import DUPLICATES, LINKS
+from services.people.schema import DUPLICATES, IS_IMPLIED, LINKS
 from services.people.store import PersonKey, key_columns
 
 PairState = Literal["open", "gone", "same", "different"]
@@ -26,11 +26,6 @@ It identifies nobody, and comparing all such pairs would be too expensive.
 MAX_FACTS_SCANNED: Final = 100
 """The most date slices scanned to find those records."""
 
-IS_IMPLIED: Final = """(duplicates.state = 'open' AND (
-    SELECT count(DISTINCT COALESCE(NULLIF(p.person->>'same_as', ''), p.person_id)) = 1 AND count(*) = 2
-    FROM people.people p
-    WHERE p.vpd = duplicates.vpd AND p.person_id IN (duplicates.person_id, duplicates.other_person_id)))"""
-"""SQL condition: an open pair needs no decision, because both records are merged with a third."""
 
 _A_TO_Z: Final = frozenset("abcdefghijklmnopqrstuvwxyz")
 
