@@ -33,7 +33,7 @@ class Topic(StrEnum):
     INSTALLATION = "The installation"
 
 
-class Command(NamedTuple):
+class NextCommand(NamedTuple):
     """The command that shows an issue's details."""
 
     words: str
@@ -79,7 +79,7 @@ class Declaration:
     """The trust's page in the console that deals with it, if there is one."""
     section: str = "accounts"
     """The section of the page "Last night" that reports it."""
-    command: Command | None = None
+    command: NextCommand | None = None
     """None if the status report itself shows the details."""
     escalation: Alert | None = None
     """A second alert, for an issue that has lasted too long."""

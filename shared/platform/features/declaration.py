@@ -20,6 +20,7 @@ from shared.common.json_types import Json
 from shared.config import TrustConfig
 from shared.contracts.attention.issues import Issue, IssueKind
 from shared.db.conditions import ALWAYS
+from shared.errors import ConfigurationError
 from shared.platform.progress.model import Backlog
 from shared.platform.scheduler.tasks import ScheduledTask, StepSchedule
 from shared.platform.service.component import Context, IssueReader, Parts
@@ -162,10 +163,21 @@ class Service:
 def load_service(name: str) -> Service:
     """Import the declarations that a service lists."""
     listed = read_feature_list(name)
-    features = tuple(import_module(module).FEATURE for module in listed.features)
+    features = tuple(_import_feature(name, module) for module in listed.features)
     return Service(name, import_module(listed.schema).METADATA, features)
 
 
 def load_services() -> list[Service]:
     """Import the declarations of every service, in the order in which work flows through them."""
     return [load_service(name) for name in SERVICE_NAMES]
+
+
+def _import_feature(service: str, module: str) -> Feature:
+    advice = f"Correct FEATURES in services/{service}/features/__init__.py"
+    try:
+        feature = getattr(import_module(module), "FEATURE", None)
+    except ModuleNotFoundError as error:
+        raise ConfigurationError(f"{module} cannot be imported: {error}. {advice}, or that module's imports") from error
+    if not isinstance(feature, Feature):
+        raise ConfigurationError(f"{module} has no FEATURE. {advice} to name the module that has")
+    return feature

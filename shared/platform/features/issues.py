@@ -53,16 +53,17 @@ class IssueFinder:
         by_query: defaultdict[IssueQuery, list[Issue]] = defaultdict(list)
         if not self._queries:
             return by_query
-        parameters = _collect_parameters(self._queries, trusts, now)
+        parameters = collect_parameters(self._queries, trusts, now)
         for row in await connection.execute(_join_queries(self._queries), parameters):
             query = self._queries[row.query]
             by_query[query].append(_read_issue(query, row.issue))
         return by_query
 
 
-def _collect_parameters(
+def collect_parameters(
     queries: Sequence[IssueQuery], trusts: Sequence[TrustConfig], now: datetime
 ) -> dict[str, object]:
+    """Return the values of the common parameters, and of the queries' own."""
     values: dict[str, object] = {
         "vpds": [trust.vpd for trust in trusts],
         "planning": [trust.vpd for trust in trusts if trust.is_planning],

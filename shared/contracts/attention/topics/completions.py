@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from shared.contracts.attention.declaration import Alert, Command, Declaration, Topic
+from shared.contracts.attention.declaration import Alert, Declaration, NextCommand, Topic
 
 COMPLETIONS: Final = Declaration(
     "completions",
@@ -10,7 +10,7 @@ COMPLETIONS: Final = Declaration(
     advice="Fix the problem shown by the error code. Then resend the completion or abandon it.",
     page="completions/cases",
     section="sent",
-    command=Command("completions cases"),
+    command=NextCommand("completions cases"),
     needs_decision=True,
     alert=Alert("CompletionsNeedSomebody", by_code=True),
     topic=Topic.COMPLETIONS,
@@ -34,7 +34,7 @@ ESR_WORKLIST: Final = Declaration(
     advice="Give the worklist to the trust's ESR administrator.",
     page="worklist",
     section="sent",
-    command=Command("completions worklist"),
+    command=NextCommand("completions worklist"),
     needs_decision=False,
     alert=Alert("EsrWorklistOpen"),
     topic=Topic.COMPLETIONS,
@@ -52,7 +52,7 @@ ANSWERS_OVERDUE: Final = Declaration(
     advice="Ask the ESR service desk what happened to the file.",
     page="completions",
     section="sent",
-    command=Command("completions files"),
+    command=NextCommand("completions files"),
     needs_decision=False,
     alert=Alert(
         "CompletionsOverdue",
@@ -91,7 +91,7 @@ ANSWERS_ODD: Final = Declaration(
     advice="Follow the advice for its code.",
     page="completions/unmatched",
     section="sent",
-    command=Command("completions unmatched"),
+    command=NextCommand("completions unmatched"),
     needs_decision=False,
     alert=Alert(
         "ConfirmationsUnmatched",

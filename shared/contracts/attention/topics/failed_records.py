@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from shared.contracts.attention.declaration import Alert, Command, Declaration, Topic
+from shared.contracts.attention.declaration import Alert, Declaration, NextCommand, Topic
 
 DEAD_LETTERS: Final = Declaration(
     "dead-letters",
@@ -10,7 +10,7 @@ DEAD_LETTERS: Final = Declaration(
     advice="Fix the cause, then replay the record.",
     page="dead-letters",
     section="letters",
-    command=Command("dead groups"),
+    command=NextCommand("dead groups"),
     needs_decision=False,
     alert=Alert(
         "DeadLettersWaitTooLong",
@@ -50,7 +50,7 @@ REPLAYS: Final = Declaration(
     advice="Approve it, or fix the cause and resume it.",
     page="dead-letter-runs",
     section="letters",
-    command=Command("dead runs"),
+    command=NextCommand("dead runs"),
     needs_decision=True,
     alert=Alert("ReplaysWait", by_code=True),
     topic=Topic.FAILED_RECORDS,

@@ -3,7 +3,7 @@
 from datetime import timedelta
 from typing import Final
 
-from shared.contracts.attention.declaration import Alert, Command, Declaration, Severity, Topic
+from shared.contracts.attention.declaration import Alert, Declaration, NextCommand, Severity, Topic
 
 FILE_LATE: Final = Declaration(
     "file-late",
@@ -11,7 +11,7 @@ FILE_LATE: Final = Declaration(
     advice="Ask the ESR service desk for the file.",
     page="files",
     section="files",
-    command=Command("files alarms"),
+    command=NextCommand("files alarms"),
     needs_decision=False,
     alert=Alert("FileLate", after="5m"),
     topic=Topic.FILES,
@@ -28,7 +28,7 @@ FEED_SILENT: Final = Declaration(
     severity=Severity.URGENT,
     page="files",
     section="files",
-    command=Command("files alarms"),
+    command=NextCommand("files alarms"),
     needs_decision=False,
     alert=Alert("FeedSilent", after="5m", critical=True),
     topic=Topic.FILES,
@@ -46,7 +46,7 @@ FILE_HELD: Final = Declaration(
     notify_after=timedelta(hours=1),
     page="files",
     section="files",
-    command=Command("files list"),
+    command=NextCommand("files list"),
     needs_decision=True,
     alert=Alert("FileHeld", after="2h", by_code=True),
     topic=Topic.FILES,
@@ -100,7 +100,7 @@ FILE_QUARANTINED: Final = Declaration(
     severity=Severity.URGENT,
     page="files",
     section="files",
-    command=Command("files list"),
+    command=NextCommand("files list"),
     needs_decision=False,
     alert=Alert("FileRefused", after="5m", by_code=True),
     topic=Topic.FILES,
@@ -122,7 +122,7 @@ FILE_STUCK: Final = Declaration(
     severity=Severity.URGENT,
     page="files",
     section="files",
-    command=Command("files list"),
+    command=NextCommand("files list"),
     needs_decision=False,
     alert=Alert("FileStuck", after="10m", critical=True),
     topic=Topic.FILES,
@@ -139,7 +139,7 @@ FILE_LOST: Final = Declaration(
     severity=Severity.URGENT,
     page="files",
     section="files",
-    command=Command("files list"),
+    command=NextCommand("files list"),
     needs_decision=False,
     alert=Alert("FileLost", after="5m"),
     topic=Topic.FILES,
@@ -158,7 +158,7 @@ POSTS_STALE: Final = Declaration(
     needs_decision=False,
     alert=Alert("PostsStale"),
     page="staff-list",
-    command=Command("staff-list status"),
+    command=NextCommand("staff-list status"),
     topic=Topic.FILES,
     runbook="""
     Nothing from the [source of posts](staff-list.md) has been applied for `posts.stale_after_days`. Everyone keeps
@@ -188,7 +188,7 @@ FULL_FILE_NEEDED: Final = Declaration(
     advice="Request a full file from ESR.",
     page="full-file",
     section="files",
-    command=Command("files request", "--why REASON"),
+    command=NextCommand("files request", "--why REASON"),
     needs_decision=False,
     alert=Alert("FullFileNeeded"),
     topic=Topic.FILES,

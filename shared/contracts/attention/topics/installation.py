@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from shared.contracts.attention.declaration import Alert, Command, Declaration, Severity, Topic
+from shared.contracts.attention.declaration import Alert, Declaration, NextCommand, Severity, Topic
 
 TRUST_REMOVED: Final = Declaration(
     "trust-removed",
@@ -25,7 +25,7 @@ WORK_STOPPED: Final = Declaration(
     advice="Run `esrbridge doctor`, and fix what it or the code names. The bridge then continues by itself.",
     severity=Severity.URGENT,
     section="stopped",
-    command=Command("doctor"),
+    command=NextCommand("doctor"),
     needs_decision=False,
     alert=Alert("WorkStopped", after="10m", critical=True, by_code=True),
     topic=Topic.INSTALLATION,
@@ -68,7 +68,7 @@ STEP_LATE: Final = Declaration(
     meaning="a scheduled step did not finish on time",
     advice="Check what is blocking the step. Fix the cause, then run the step.",
     section="steps",
-    command=Command("nights show"),
+    command=NextCommand("nights show"),
     needs_decision=False,
     alert=Alert(
         "NightlyStepLate",

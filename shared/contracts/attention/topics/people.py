@@ -2,14 +2,14 @@
 
 from typing import Final
 
-from shared.contracts.attention.declaration import Alert, Command, Declaration, Topic
+from shared.contracts.attention.declaration import Alert, Declaration, NextCommand, Topic
 
 DUPLICATES: Final = Declaration(
     "duplicates",
     meaning="2 ESR records may be the same person",
     advice="Decide whether they are the same person. If they are, ask for ESR to be corrected.",
     page="duplicates",
-    command=Command("people duplicates"),
+    command=NextCommand("people duplicates"),
     needs_decision=True,
     alert=Alert("DuplicatesSuspected"),
     topic=Topic.PEOPLE,
@@ -23,7 +23,7 @@ PLACEMENTS: Final = Declaration(
     "placements",
     meaning="a placement is not linked to the employer's record, so no training crosses",
     advice="List the unlinked placements and follow the advice for each one.",
-    command=Command("people links", "--state unlinked"),
+    command=NextCommand("people links", "--state unlinked"),
     needs_decision=False,
     alert=Alert(
         "PlacementsNotLinked",
@@ -49,7 +49,7 @@ POSTS_UNMATCHED: Final = Declaration(
     needs_decision=False,
     alert=Alert("PostsUnmatched", by_code=True),
     page="staff-list",
-    command=Command("staff-list status"),
+    command=NextCommand("staff-list status"),
     topic=Topic.PEOPLE,
     runbook="""
     `esrbridge staff-list status TARGET` lists them. With `unknown-number` or `unknown-manager`, a row has a number
@@ -64,7 +64,7 @@ RESTRICTION: Final = Declaration(
     "restriction",
     meaning="a restriction was changed in bridge.yaml but has not been applied yet",
     advice="Check who it affects, then apply it.",
-    command=Command("people restriction show"),
+    command=NextCommand("people restriction show"),
     needs_decision=True,
     alert=Alert("RestrictionNotApplied"),
     topic=Topic.PEOPLE,
@@ -78,7 +78,7 @@ ERASURE_UNFINISHED: Final = Declaration(
     "erasure-unfinished",
     meaning="an erasure from an earlier day has not finished, so some of the person's data is still stored",
     advice="Check that the services that have not finished are running. In a folder, the next run finishes it.",
-    command=Command("people retention"),
+    command=NextCommand("people retention"),
     needs_decision=False,
     alert=Alert("ErasureUnfinished"),
     topic=Topic.PEOPLE,
@@ -98,7 +98,7 @@ ERASURES_HELD: Final = Declaration(
     meaning="unusually many people are past their retention period, so their erasure needs approval",
     advice="Check their leaving dates and the periods. Then approve or reject the erasures.",
     page="guards",
-    command=Command("approvals list"),
+    command=NextCommand("approvals list"),
     needs_decision=True,
     alert=Alert("ErasuresHeld"),
     topic=Topic.PEOPLE,
@@ -115,7 +115,7 @@ ERASURE_RECORD: Final = Declaration(
     since="0.3.0",
     meaning="the record of erasures could not be applied, so erased people may be stored again",
     advice="Follow the runbook's advice for the code.",
-    command=Command("people retention"),
+    command=NextCommand("people retention"),
     needs_decision=False,
     alert=Alert("ErasureRecord", by_code=True),
     topic=Topic.PEOPLE,

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from shared.contracts.attention.declaration import Alert, Command, Declaration, Topic
+from shared.contracts.attention.declaration import Alert, Declaration, NextCommand, Topic
 
 REPAIRS: Final = Declaration(
     "repairs",
@@ -10,7 +10,7 @@ REPAIRS: Final = Declaration(
     advice=("Check that it is the right site, and what would be overwritten. Then approve or reject the repairs."),
     page="reconciliation",
     section="reconciliation",
-    command=Command("approvals list"),
+    command=NextCommand("approvals list"),
     needs_decision=True,
     alert=Alert("RepairsHeld", after="5m"),
     topic=Topic.RECONCILIATION,
@@ -35,7 +35,7 @@ LMS_DIFFERS: Final = Declaration(
     advice="Run `esrbridge reconcile`, or wait for the nightly run.",
     page="reconciliation",
     section="reconciliation",
-    command=Command("reconcile"),
+    command=NextCommand("reconcile"),
     needs_decision=False,
     alert=Alert("LmsDiffers"),
     topic=Topic.RECONCILIATION,
@@ -51,7 +51,7 @@ DIFFERENCES: Final = Declaration(
     advice="Follow the advice for each one, then repair or accept it.",
     page="reconciliation",
     section="reconciliation",
-    command=Command("reconciliation list"),
+    command=NextCommand("reconciliation list"),
     needs_decision=True,
     alert=Alert("DifferencesNeedDecision"),
     topic=Topic.RECONCILIATION,
@@ -67,7 +67,7 @@ LMS_UNCHECKED: Final = Declaration(
     advice="Fix the problem shown by the error code, then run `esrbridge reconcile`.",
     page="reconciliation",
     section="reconciliation",
-    command=Command("reconcile"),
+    command=NextCommand("reconcile"),
     needs_decision=False,
     alert=Alert("LmsUnchecked"),
     topic=Topic.RECONCILIATION,

@@ -6,11 +6,17 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
+import typer
+from typer.main import get_command
 
 import services
+from esrbridge.cli import app
+from shared.catalogue import list_commands
 from shared.common.feature_lists import SERVICE_NAMES, read_feature_list
 from shared.contracts.attention import issue_kinds
 from shared.contracts.attention.issue_kinds import IssueKind, declare_kind, list_kinds
+from shared.errors import ConfigurationError
+from shared.platform.features.declaration import load_service
 
 ROOT = Path(services.__file__).parent.parent
 
@@ -38,3 +44,18 @@ def test_a_feature_cannot_take_the_name_of_another_kind(monkeypatch):
     monkeypatch.setattr(issue_kinds, "import_feature_contracts", lambda: [contract])
     with pytest.raises(ValueError, match="declares the kind duplicates, which exists"):
         list_kinds()
+
+
+@pytest.mark.parametrize("entry", ["tests.samples.haedcount.feature", "tests.samples.headcount"])
+def test_a_wrong_entry_says_where_to_correct_it(entry, monkeypatch):
+    monkeypatch.setattr("services.people.features.FEATURES", (entry,))
+    with pytest.raises(ConfigurationError, match=f"{entry} .* Correct FEATURES in services/people/features"):
+        load_service("people")
+
+
+def test_every_declared_command_is_in_a_group_of_the_command_line():
+    for declared in list_commands():
+        command = get_command(app)
+        for word in declared.name.split():
+            command = command.get_command(typer.Context(command), word)
+            assert command, f"add the group of '{declared.name}' to esrbridge/cli.py"
