@@ -80,18 +80,24 @@ def read_batch(
         return [BatchFault(None, "completions", LmsCode.L005, LmsCode.L005.meaning)]
     parser = RowParser(native_profile(), vpd, today)
     faults = check_date_order(items, native_profile())
-    seen: dict[str | int, tuple[int, dict[str, str]]] = {}
+    rows: dict[int, dict[str, str]] = {}
+    first_by_reference: dict[str, int] = {}
     for index, item in enumerate(items):
-        if placeholder := _build_placeholder(item, neighbours):
-            seen[index] = (index, placeholder)
+        placeholder = _build_placeholder(item, neighbours)
+        if placeholder:
+            rows[index] = placeholder
             continue
         fields, errors = _read_item(parser, vpd, index, item)
         faults += errors
-        first, first_fields = seen.setdefault(fields.get("reference", ""), (index, fields))
-        if "reference" in fields and first_fields != fields:
+        first = first_by_reference.setdefault(fields.get("reference", ""), index)
+        if first == index:
+            rows[index] = fields
+        elif "reference" in fields and rows[first] != fields:
             text = f"reference: {LmsCode.L106.meaning}; see also item {first}"
             faults.append(BatchFault(index, "reference", LmsCode.L106, text))
-    return faults or Batch(len(seen), _completions_csv([fields for _, fields in seen.values()]))
+    if faults:
+        return faults
+    return Batch(len(rows), _completions_csv(list(rows.values())))
 
 
 def _build_placeholder(item: object, neighbours: Container[str]) -> dict[str, str] | None:
