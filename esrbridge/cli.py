@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import typer
 from typer.core import TyperCommand, TyperGroup
-from typer.main import get_command, get_group
+from typer.main import get_command
 
 from esrbridge.startup import speed_up_imports
 from shared.common.upgrade import RELEASE
@@ -60,18 +60,7 @@ OTHER_GROUPS: Final = {
     "withdrawals": "Approve or reject withdrawals by their number. 'approvals' does it by checksum.",
 }
 
-GROUPS: Final = {
-    **dict.fromkeys(("go-live", "completions", "reports", "admin", *OTHER_GROUPS), ""),
-    **{name: name for name in ("mappings", "requirements", "approvals", "people", "accounts", "files")},
-    "reconciliation": "reconciliation",
-    "people staff-list": "staff_list",
-    "dead": "dead.letters",
-    "admin nights": "nights",
-    "admin notify": "notify",
-}
-"""The groups, each with the module whose ``app`` has its hand-written commands. Contracts declare the others."""
-
-COMMANDS: Final = {
+_LISTED_FIRST: Final = {
     "demo": "folders.demo",
     "go-live readiness": "readiness.readiness",
     "init": "setup.init",
@@ -108,7 +97,53 @@ COMMANDS: Final = {
     "events": "documents.events",
     "codes": "documents.codes",
 }
-"""The functions of hand-written commands that can be loaded without their group."""
+"""The commands with which their group's help begins, in this order. Its groups follow, and then the rest by name."""
+
+COMMANDS: Final = _LISTED_FIRST | {
+    "accounts matches": "accounts.matches",
+    "admin nights run": "nights.run",
+    "admin nights show": "nights.show",
+    "admin notify test": "notify.send_test",
+    "approvals approve": "approvals.approve",
+    "approvals list": "approvals.list_holds",
+    "approvals reject": "approvals.reject",
+    "approvals show": "approvals.show",
+    "dead approve": "dead.runs.approve",
+    "dead assign": "dead.runs.assign",
+    "dead discard": "dead.letters.discard",
+    "dead edit": "dead.letters.edit",
+    "dead hold": "dead.runs.hold",
+    "dead link": "dead.runs.link",
+    "dead list": "dead.letters.list_",
+    "dead note": "dead.runs.note",
+    "dead pause": "dead.runs.pause",
+    "dead plan": "dead.runs.plan",
+    "dead replay": "dead.letters.replay",
+    "dead resume": "dead.runs.resume",
+    "dead run": "dead.runs.run",
+    "dead runs": "dead.runs.runs",
+    "dead show": "dead.letters.show",
+    "dead stop": "dead.runs.stop",
+    "dead undo": "dead.letters.undo",
+    "files discard": "files.discard",
+    "files list": "files.list_",
+    "files recheck": "files.recheck",
+    "files release": "files.release",
+    "mappings add": "mappings.add",
+    "mappings export": "mappings.export_",
+    "mappings import": "mappings.import_",
+    "mappings remove": "mappings.remove",
+    "people erase": "erasure.erase",
+    "people file": "people.file",
+    "people retention": "erasure.retention",
+    "people show": "people.show",
+    "people staff-list columns": "staff_list.columns",
+    "people staff-list status": "staff_list.status",
+    "reconciliation overwritten": "reconciliation.overwritten",
+    "requirements export": "requirements.export_",
+    "requirements import": "requirements.import_",
+}
+"""Each hand-written command's function in ``esrbridge.commands``. A contract's command has a generated one."""
 
 ALIASES: Final = {
     **{name: f"go-live {name}" for name in ("readiness", "plan", "apply", "rollback")},
@@ -125,6 +160,9 @@ ALIASES: Final = {
 
 _SUMMARIES: Final = {name: summary for commands in MENU.values() for name, summary in commands.items()}
 
+GROUPS: Final = {name: summary for name, summary in (_SUMMARIES | OTHER_GROUPS).items() if name not in COMMANDS}
+"""Each group's summary."""
+
 
 class LazyCommands(Mapping[str, Any]):
     """A group's commands by name, imported on first use so that a process does not load every command's code."""
@@ -138,9 +176,9 @@ class LazyCommands(Mapping[str, Any]):
         return _load(f"{self._group} {name}".lstrip())
 
     def __iter__(self) -> Iterator[str]:
-        names = [*_SUMMARIES, *COMMANDS, *GROUPS, *ALIASES]
+        names = [*_SUMMARIES, *_LISTED_FIRST, *GROUPS, *ALIASES]
         if self._group:
-            names += sorted([*_load_written(self._group), *_load_declared()])
+            names += sorted([*COMMANDS, *_load_declared()])
         parts = (name.rpartition(" ") for name in dict.fromkeys(names))
         return (name for group, _, name in parts if group == self._group)
 
@@ -175,30 +213,27 @@ def _load(name: str) -> Any:  # noqa: ANN401 - a command from Typer's vendored C
     if name in ALIASES:
         command = copy(_load(ALIASES[name]))
     elif name in GROUPS:
-        command = TyperGroup(help=(_SUMMARIES | OTHER_GROUPS)[name], no_args_is_help=True)
+        command = TyperGroup(help=GROUPS[name], no_args_is_help=True)
         command.commands = LazyCommands(name)
-    elif name in COMMANDS:
-        module, _, function = COMMANDS[name].partition(".")
-        command = _build_command(getattr(importlib.import_module(f"esrbridge.commands.{module}"), function))
-    elif name in _load_written(group):
-        command = _load_written(group)[name]
     else:
-        from esrbridge.commands.declared import build_function  # noqa: PLC0415 - imports pydantic
-
-        command = _build_command(build_function(_load_declared()[name]))
-        command.hidden = _load_declared()[name].hidden
+        command = _build_command(_find_function(name))
+        command.hidden = name not in COMMANDS and _load_declared()[name].hidden
     command.name = last_word
     command.hidden = command.hidden or not (group or name in _SUMMARIES)
     _tidy_help(command)
     return command
 
 
-@cache
-def _load_written(group: str) -> dict[str, Any]:
-    if not GROUPS.get(group):
-        return {}
-    commands = get_group(importlib.import_module(f"esrbridge.commands.{GROUPS[group]}").app).commands
-    return {f"{group} {name}": command for name, command in commands.items()}
+def _find_function(name: str) -> Callable[..., None]:
+    """Return the function that carries out a command. Raises KeyError."""
+    if name not in COMMANDS:
+        from esrbridge.commands.declared import build_function  # noqa: PLC0415 - imports pydantic
+
+        return build_function(_load_declared()[name])
+    module_name, _, function_name = COMMANDS[name].rpartition(".")
+    module = importlib.import_module(f"esrbridge.commands.{module_name}")
+    function: Callable[..., None] = getattr(module, function_name)
+    return function
 
 
 @cache

@@ -20,8 +20,6 @@ from esrbridge.commands.options import (
 from shared.contracts.command import Each
 from shared.contracts.lms import accounts as contract
 
-app = typer.Typer()
-
 _MATCHES_TEXT: Final = (
     Each(
         "Person {person_id}[ ({person})]",
@@ -40,7 +38,6 @@ _MATCHES_TEXT: Final = (
 )
 
 
-@app.command()
 @returns(contract.LIST_MATCHES)
 def matches(
     target: TargetArgument,

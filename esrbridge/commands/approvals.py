@@ -30,7 +30,6 @@ if TYPE_CHECKING:
     from shared.contracts.base import ResponseModel
     from shared.contracts.lms.approvals import Hold, HoldDetails
 
-app = typer.Typer()
 
 HoldId = Annotated[str, typer.Argument(metavar="ID", help="The hold's ID, as shown by 'list'.")]
 Checksum = Annotated[str, typer.Option("--checksum", help="The checksum of the changes you reviewed.")]
@@ -46,7 +45,6 @@ Only = Annotated[
 ]
 
 
-@app.command("list")
 @returns(LIST_HOLDS)
 def list_holds(target: TargetArgument, json_: JsonOption = False, trust: Trust = "", now: Now = None) -> None:
     """List the holds, each with its ID, number of changes and checksum."""
@@ -60,7 +58,6 @@ def list_holds(target: TargetArgument, json_: JsonOption = False, trust: Trust =
     run_async(create_target(target, trust, now).run_reads(work))
 
 
-@app.command()
 @returns(GET_HOLD)
 def show(
     target: TargetArgument,
@@ -80,7 +77,6 @@ def show(
     run_async(create_target(target, trust, now).run_reads(work))
 
 
-@app.command()
 @returns(APPROVE_HOLD)
 def approve(
     target: TargetArgument,
@@ -100,7 +96,6 @@ def approve(
     _decide("approve", target, hold_id, checksum, why, only, as_json=json_, wait=wait, trust=trust, now=now)
 
 
-@app.command()
 @returns(REJECT_HOLD)
 def reject(
     target: TargetArgument,

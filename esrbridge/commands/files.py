@@ -26,13 +26,11 @@ from shared.contracts.feeds import ingest as contract
 if TYPE_CHECKING:
     from esrbridge.targets.session import Session
 
-app = typer.Typer()
 
 Name = Annotated[str, typer.Argument(help="File name.")]
 Sha = Annotated[str, typer.Option("--sha256", help="Checksum or checksum prefix, if several files have the same name.")]
 
 
-@app.command("list")
 @returns(contract.LIST_FILES)
 def list_(
     target: TargetArgument,
@@ -74,7 +72,6 @@ def list_(
         screen.print(f"To list any older files, use --after '{cursor}'")
 
 
-@app.command()
 @returns(contract.RELEASE_FILE, contract.GET_FILE)
 def release(
     target: TargetArgument,
@@ -94,7 +91,6 @@ def release(
     _decide(target, trust, now, "release", name, why, sha256, as_json=json_)
 
 
-@app.command()
 @returns(contract.DISCARD_FILE, contract.GET_FILE)
 def discard(
     target: TargetArgument,
@@ -112,7 +108,6 @@ def discard(
     _decide(target, trust, now, "discard", name, why, sha256, as_json=json_)
 
 
-@app.command()
 @returns(contract.RECHECK_FILE, contract.GET_FILE)
 def recheck(
     target: TargetArgument,

@@ -27,7 +27,6 @@ if TYPE_CHECKING:
     from esrbridge.targets.session import Session
     from shared.config.mappings import MappingRow, MappingSet
 
-app = typer.Typer()
 
 Checksum = Annotated[
     str | None, typer.Option(help="The checksum that was shown. Nothing is done if anything has changed since.")
@@ -38,7 +37,6 @@ _SAVED_TEXT: Final = (
 )
 
 
-@app.command("export")
 @returns(contract.GET_VERSION)
 def export_(
     target: TargetArgument,
@@ -70,7 +68,6 @@ def export_(
         typer.echo(mappings_to_yaml(mappings), nl=False)
 
 
-@app.command("import")
 @returns(contract.SAVE_DRAFT)
 def import_(
     target: TargetArgument,
@@ -96,7 +93,6 @@ def import_(
     print_result(run_async(saving), _SAVED_TEXT, as_json=json_, target=destination)
 
 
-@app.command()
 @returns(contract.SAVE_DRAFT)
 def add(
     target: TargetArgument,
@@ -134,7 +130,6 @@ def add(
     )
 
 
-@app.command()
 @returns(contract.SAVE_DRAFT)
 def remove(
     target: TargetArgument,

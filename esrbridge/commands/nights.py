@@ -29,7 +29,6 @@ from shared.contracts.command import Each
 if TYPE_CHECKING:
     from esrbridge.targets.session import Session
 
-app = typer.Typer()
 
 Day = Annotated[datetime | None, date_option("--day", help="Business day. Default: today.")]
 
@@ -37,7 +36,6 @@ _RUN_TEXT: Final = Each("Ran {request.step}[, which failed with {code}][ ({resul
 _COLUMNS: Final = ("service", "step", "due", "state", "ended", "result")
 
 
-@app.command()
 @returns(contract.GET_NIGHT)
 def show(
     target: TargetArgument, trust: Trust = "", day: Day = None, json_: JsonOption = False, now: Now = None
@@ -64,7 +62,6 @@ def show(
     raise typer.Exit(ATTENTION if night_report["late"] else SUCCESS)
 
 
-@app.command()
 @returns(contract.RUN_STEP, note="list of {}")
 def run(
     target: TargetArgument,

@@ -17,13 +17,9 @@ from esrbridge.exit_codes import ATTENTION, SUCCESS
 from shared.contracts.administration import console as contract
 from shared.contracts.command import Table
 
-app = typer.Typer()
-
-
 _TEXT: Final = Table({"Channel": "{place}", "Sent": "{sent}", "Reason": "{reason}"}, empty="Nothing was sent.")
 
 
-@app.command("test")
 @returns(contract.TEST_NOTIFICATIONS)
 def send_test(
     target: TargetArgument,

@@ -6,7 +6,6 @@ from typing import TYPE_CHECKING, Annotated, Final, Literal
 
 import typer
 
-from esrbridge.commands import erasure
 from esrbridge.commands.options import (
     JsonOption,
     Reveal,
@@ -29,9 +28,6 @@ from shared.errors import ConfigurationError
 if TYPE_CHECKING:
     from esrbridge.targets.session import Session
 
-app = typer.Typer()
-app.command()(erasure.erase)
-app.command()(erasure.retention)
 
 PersonId = Annotated[str, typer.Argument(help="Person ID.")]
 
@@ -55,7 +51,6 @@ _PERSON_TEXT: Final = Each(
 )
 
 
-@app.command()
 @returns(console.EXPORT_PERSON)
 def file(
     context: typer.Context,
@@ -95,7 +90,6 @@ def file(
         export.write(text.encode())
 
 
-@app.command()
 @returns(contract.GET_PERSON, note="list of {}")
 def show(
     target: TargetArgument,

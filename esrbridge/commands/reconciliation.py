@@ -32,7 +32,6 @@ if TYPE_CHECKING:
 POLL_INTERVAL_SECONDS: Final = 0.5
 MAX_ENTRIES_SHOWN: Final = 20
 
-app = typer.Typer()
 
 PersonOrKey = Annotated[str, typer.Argument(metavar="[PERSON_OR_KEY]", help="A person ID, or the key of one repair.")]
 RepairDay = Annotated[datetime | None, date_option("--day", help="Only the repairs made on this day.")]
@@ -136,7 +135,6 @@ def _describe_entry(entry: dict[str, Any]) -> str:
     return f"{entry['state']}: {subject}: {entry['meaning']} [{entry['code']}]"
 
 
-@app.command()
 @returns(contract.LIST_OVERWRITTEN)
 def overwritten(
     target: TargetArgument,

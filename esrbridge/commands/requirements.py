@@ -25,12 +25,10 @@ from shared.errors import ConfigurationError
 if TYPE_CHECKING:
     from esrbridge.targets.session import Session
 
-app = typer.Typer()
 
 Version = Annotated[int | None, typer.Option(min=0, help="Default: the draft, or else the active version.")]
 
 
-@app.command("export")
 @returns(contract.GET_VERSION)
 def export_(target: TargetArgument, trust: Trust = "", version: Version = None, json_: JsonOption = False) -> None:
     """Print requirements as YAML that import can read.
@@ -55,7 +53,6 @@ def export_(target: TargetArgument, trust: Trust = "", version: Version = None, 
         typer.echo(write_yaml(requirements), nl=False)
 
 
-@app.command("import")
 @returns(contract.SAVE_DRAFT)
 def import_(
     target: TargetArgument,

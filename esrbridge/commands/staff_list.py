@@ -28,7 +28,6 @@ from shared.errors import ConfigurationError
 if TYPE_CHECKING:
     from esrbridge.targets.session import Session
 
-app = typer.Typer()
 
 DEFAULT_EXAMPLES: Final = 10
 
@@ -43,7 +42,6 @@ class _ColumnsResult(NamedTuple):
     status: contract.StaffListStatus
 
 
-@app.command()
 @returns(contract.GET_STATUS, posts.GET_POST_COVERAGE, note="{}, with `coverage`: {} or null")
 def status(
     target: TargetArgument,
@@ -72,7 +70,6 @@ def status(
         print_lines(describe_coverage(coverage))
 
 
-@app.command()
 @returns(contract.PREVIEW_COLUMNS, contract.GET_STATUS, note="{}, with `status`: {}")
 def columns(
     target: TargetArgument,

@@ -29,8 +29,6 @@ from shared.contracts.choices import DeadLetterState
 from shared.contracts.command import Each, Table
 from shared.errors import ConfigurationError
 
-app = typer.Typer()
-
 LetterId = Annotated[str, typer.Argument(help="Dead letter ID, or an ID prefix.")]
 
 State = Annotated[DeadLetterState, typer.Option(help="Filter by state.")]
@@ -51,7 +49,6 @@ _EDITS_TEXT: Final = Each(
 )
 
 
-@app.command("list")
 @returns(contract.LIST_LETTERS)
 def list_(
     target: TargetArgument,
@@ -86,7 +83,6 @@ def list_(
     screen.print(f"{len(rows)} {state}")
 
 
-@app.command()
 @returns(contract.GET_LETTER, contract.LIST_EDITS)
 def show(
     target: TargetArgument,
@@ -106,7 +102,6 @@ def show(
     print_result(result, _EDITS_TEXT if edits else _LETTER_TEXT, as_json=json_)
 
 
-@app.command()
 @returns(contract.EDIT_LETTER, note="{}. With `--replay` in a folder, also `outcome`")
 def edit(
     target: TargetArgument,
@@ -134,7 +129,6 @@ def edit(
     print_result(result, "Edited {id}[: {changed}].[ It is now {state}.][ Outcome: {outcome}.]", as_json=json_)
 
 
-@app.command()
 @returns(contract.LIST_LETTERS)
 def replay(
     target: TargetArgument,
@@ -165,7 +159,6 @@ def replay(
     print_lines(lines or ["No failed records match."])
 
 
-@app.command()
 @returns(contract.DISCARD_LETTER)
 def discard(target: TargetArgument, letter: LetterId, why: Why, trust: Trust = "", json_: JsonOption = False) -> None:
     """Close a failed record without replaying it. Needs a reason. For many at once, see 'dead plan --discard'.
@@ -178,7 +171,6 @@ def discard(target: TargetArgument, letter: LetterId, why: Why, trust: Trust = "
     print_result(result, _STATE_TEXT, as_json=json_)
 
 
-@app.command()
 @returns(contract.REOPEN_LETTER, UNDO_RUN)
 def undo(
     target: TargetArgument,
@@ -207,6 +199,3 @@ def _parse_assignment(text: str) -> tuple[str, str]:
     if not name or not equals:
         raise ConfigurationError("--set must be in the format column=value")
     return name, value
-
-
-runs.add_to(app)

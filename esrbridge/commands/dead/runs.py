@@ -61,12 +61,6 @@ File = Annotated[str, typer.Option("--file", help="With --all: filter by file.")
 Staff = Annotated[str, typer.Option("--staff", help="With --all: filter by staff number.")]
 
 
-def add_to(app: typer.Typer) -> None:
-    """Register the bulk commands under ``esrbridge dead``."""
-    for command in (assign, hold, note, link, plan, runs, approve, run, pause, resume, stop):
-        app.command()(command)
-
-
 @returns(ASSIGN_LETTERS)
 def assign(
     target: TargetArgument,

@@ -6,7 +6,7 @@ process that has imported everything.
 
 import pytest
 
-from esrbridge.cli import ALIASES, COMMANDS, GROUPS
+from esrbridge.cli import ALIASES, COMMANDS
 from tests.e2e import story
 from tests.e2e.trusts import (
     FILES_LMS,
@@ -52,6 +52,9 @@ CASES = [
     ("withdrawals held FOLDER", 0, '"withdrawals": 0'),
     ("mappings show FOLDER", 0, "FIRE"),
     ("requirements check FOLDER", 0, "Fire safety"),
+    ("accounts matches FOLDER", 0, "[]"),
+    ("mappings export FOLDER", 0, "FIRE"),
+    ("requirements import FOLDER missing.yaml --why test", 2, "missing.yaml"),
     ("nights show FOLDER", 0, "completion-file"),
     ("completions list FOLDER", 0, "[]"),
     ("completions worklist FOLDER --json", 0, "[]"),
@@ -79,7 +82,10 @@ def test_a_command_runs_in_a_new_process(folder, command, code, expected):
 
 
 def test_every_command_module_has_a_case():
-    modules = {name: path.partition(".")[0] for name, path in (COMMANDS | GROUPS).items() if path}
-    names = [ALIASES.get(word := command.split()[0], word) for command, _, _ in CASES]
-    names += [" ".join(command.split()[:words]) for command, _, _ in CASES for words in (2, 3)]
+    modules = {name: path.partition(".")[0] for name, path in COMMANDS.items()}
+    names = []
+    for command, _, _ in CASES:
+        first, *rest = command.split()
+        words = [*ALIASES.get(first, first).split(), *rest]
+        names += [" ".join(words[:length]) for length in (1, 2, 3)]
     assert {modules[name] for name in names if name in modules} == set(modules.values())
