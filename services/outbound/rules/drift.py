@@ -193,7 +193,7 @@ def _list_edits(trust: TrustConfig, row: AccountRow, last: Account, current: Can
     return tuple(value for value in values if _differs(value.written, value.in_lms))
 
 
-def _leave_open(written: Mapping[str, JobAssignment], observed: Sequence[ExistingJob]) -> Mapping[str, JobAssignment]:
+def _leave_open(written: Mapping[str, JobAssignment], observed: Sequence[ExistingJob]) -> dict[str, JobAssignment]:
     """Return the jobs without the end dates that the LMS lacks, so that no repair ends one while a suspension waits."""
     jobs = dict(written)
     for item in observed:

@@ -5,6 +5,7 @@ A lost account, job or copy needs none: it is recorded as lost, and the ordinary
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from typing import Any, Final
 
 import msgspec
@@ -118,6 +119,8 @@ def decide_undo(
     if not drift.values or (current is None and drift.kind == "account"):
         return None
     current = current or written
+    if drift.has_link:
+        drift = replace(drift, lms_id=current.lms_id)  # the account may have been created again since
     if drift.job:
         return drift, Change(drift.person_id, "restore_jobs", drift.job, NoLimit.REVERSAL, cause="reversal")
     if drift.code is DifferenceCode.IDNUMBER_CHANGED and not drift.has_link:

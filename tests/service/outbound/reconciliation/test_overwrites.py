@@ -103,3 +103,15 @@ async def test_undone_job_title_outlasts_a_return_to_the_same_job(start):
         await outbound.next_night()
     assert [job.name for job in outbound.site.jobs(IDNUMBER)] == ["Head porter"]
     assert await outbound.issues() == set()
+
+
+async def test_undone_idnumber_is_settled_in_an_account_that_was_created_again(start):
+    outbound = await start()
+    await outbound.receive(outbound.person())
+    await overwrite(outbound, idnumber="typed")
+    await outbound.receive(outbound.person(state="leaver"))
+    outbound.site.delete_account(IDNUMBER)
+    await outbound.reconcile()
+    await outbound.receive(outbound.person())
+    await undo(outbound, only=FERN)
+    assert (outbound.site.account("typed").first_name, await outbound.issues()) == ("Fern", set())
