@@ -60,11 +60,14 @@ def _add_step_routes(
     @handle(router, contract.GET_WHOLE_NIGHT, tags=["nights"])
     async def get_whole_night(vpd: Vpd, query: common.NightQuery) -> common.Night:
         """Show a day's steps in every service, plus late steps from any day."""
-        own, get = await load_night(scheduler, reader, vpd, query.day or clock.today()), common.GET_NIGHT.at(vpd)
-        others = await _call_all_services(vpd, lambda service: client.call(get.on(service), day=own.day))
-        nights = [*others.values(), own]
-        steps, late = [step for night in nights for step in night.steps], [s for night in nights for s in night.late]
-        return common.Night(day=own.day, steps=steps, late=late)
+        own = await load_night(scheduler, reader, vpd, query.day or clock.today())
+        get_night = common.GET_NIGHT.at(vpd)
+        others = await _call_all_services(vpd, lambda service: client.call(get_night.on(service), day=own.day))
+        whole = common.Night(day=own.day, steps=[], late=[])
+        for night in (*others.values(), own):
+            whole.steps.extend(night.steps)
+            whole.late.extend(night.late)
+        return whole
 
     @handle(router, contract.RUN_STEP_EVERYWHERE, refusal_code=False, tags=["nights"])
     async def run_step_everywhere(vpd: Vpd, step: StepName, day: date, body: Reason) -> list[common.StepResult]:
@@ -80,7 +83,9 @@ def _add_step_routes(
 
         if step in scheduler.steps(vpd):
             return [await scheduler.run_manually(vpd, step, day, body.who, body.why)]
-        if results := [result for result in (await _call_all_services(vpd, run)).values() if result]:
+        by_service = await _call_all_services(vpd, run)
+        results = [result for result in by_service.values() if result]
+        if results:
             return results
         raise HTTPException(404, f"unknown step {step}. Run 'esrbridge nights show' to list the steps")
 

@@ -55,11 +55,12 @@ class AuditFilter:
 
     def within_days(self, first: date | None, last: date | None) -> "AuditFilter":
         """Return the filter for these UK days, both included."""
-        return replace(
-            self,
-            since=datetime.combine(first, time(), LONDON) if first else None,
-            until=datetime.combine(last + timedelta(days=1), time(), LONDON) if last and last.year < 9999 else None,
-        )
+        since = until = None
+        if first:
+            since = datetime.combine(first, time(), LONDON)
+        if last and last.year < date.max.year:
+            until = datetime.combine(last + timedelta(days=1), time(), LONDON)
+        return replace(self, since=since, until=until)
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,7 +80,9 @@ class AuditCursor:
         """Parse a cursor from a URL; return None if it is invalid."""
         parts = text.split("~")
         try:
-            at, source, number = datetime.fromisoformat(parts[0]), parts[1], int(parts[2])
+            at = datetime.fromisoformat(parts[0])
+            source = parts[1]
+            number = int(parts[2])
         except (IndexError, ValueError):
             return None
         if at.tzinfo is None or source not in ("letters", "pages") or not 0 <= number < 2**63:
@@ -220,10 +223,11 @@ def _build_source_query(
         renamed = [stored for stored, label in _ACTION_LABELS.items() if filters.deed.lower() in label]
         query = query.where(or_(action.icontains(filters.deed, autoescape=True), *map(action.startswith, renamed)))
     if filters.about:
-        # An entry about a pair of records has both hashes.
-        in_pair = (about.startswith(f"{filters.about} "), about.endswith(f" {filters.about}"))
-        is_person = source == "pages" and _PERSON_HASH.fullmatch(filters.about)
-        query = query.where(or_(about == filters.about, *(in_pair if is_person else ())))
+        matches = [about == filters.about]
+        if source == "pages" and _PERSON_HASH.fullmatch(filters.about):
+            # An entry about a pair of records has both hashes.
+            matches += [about.startswith(f"{filters.about} "), about.endswith(f" {filters.about}")]
+        query = query.where(or_(*matches))
     if filters.since:
         query = query.where(table.c.at >= filters.since)
     if filters.until:

@@ -46,7 +46,9 @@ def _create_forwarder(client: ServiceClient, operation: AnyOperation) -> Callabl
         headers = {name: response.headers[name] for name in _FORWARDED_HEADERS if name in response.headers}
         return Response(response.content, response.status_code, headers)
 
-    models = {"request": Request} | ({} if operation.request is NoParameters else {"fields": operation.request})
+    models: dict[str, object] = {"request": Request}
+    if operation.request is not NoParameters:
+        models["fields"] = operation.request
     parameters = [inspect.Parameter(name, inspect.Parameter.KEYWORD_ONLY, annotation=m) for name, m in models.items()]
     vars(forward)["__signature__"] = inspect.Signature(parameters)
     return forward

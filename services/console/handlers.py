@@ -54,8 +54,10 @@ class ConsoleHandlers:
 
         The outcomes of failed lines are stored here, so that a stale outcome arriving late resolves nothing.
         """
-        decoded = [outcomes.decode_outcomes(message.body) for message in messages]
-        ranges = [((published.vpd, published.file), span) for published in decoded for span in published.ranges]
+        ranges = []
+        for message in messages:
+            published = outcomes.decode_outcomes(message.body)
+            ranges += [((published.vpd, published.file), span) for span in published.ranges]
         if not ranges:
             return
         async with self._work.reading() as connection:
@@ -63,8 +65,9 @@ class ConsoleHandlers:
         async with self._work.engine.begin() as connection:
             rows = await store.lock_found(connection, letters)
             reported = {((row.vpd, row.file), _row_outcome(row)) for row in rows}
-            failed = {(file, outcome) for file, span in ranges for outcome in _dead_lettered_lines(span)}
-            ordered = sorted(reported | failed, key=lambda item: (item[0], item[1].line, item[1].revision))
+            for file, span in ranges:
+                reported.update((file, outcome) for outcome in _dead_lettered_lines(span))
+            ordered = sorted(reported, key=lambda item: (item[0], item[1].line, item[1].revision))
             changed = {(change.file, change.after) for change in await self._work.ledger.adopt(connection, ordered)}
             closed = [(row.vpd, row.id, _row_outcome(row)) for row in rows if _is_resolved_by(row, changed)]
             if closed:

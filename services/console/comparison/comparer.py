@@ -42,7 +42,7 @@ class ServiceComparer:
         settle_time: timedelta,
         is_embedded: bool,
     ) -> None:
-        """A row that is missing in two readings ``settle_time`` apart is not merely on its way."""
+        """Set up the comparison. A row counts as missing if two readings ``settle_time`` apart both lack it."""
         self._work = work
         self._vpds = vpds
         self._get_peer = get_peer

@@ -57,7 +57,8 @@ class DeadLetterCommands:
             row = await self._lock_letter(uow, vpd, letter)
             changed = await self._edit(uow, row, changes, why, expected)
             row = await self._lock_letter(uow, vpd, letter)
-            if findings := self._schemas.check(store.decode_current(row)):
+            findings = self._schemas.check(store.decode_current(row))
+            if findings:
                 raise DeadLetterError(f"the record was not sent: {_format_findings(findings)}")
             await self._send(uow, row, why)
         return changed
@@ -142,7 +143,8 @@ class DeadLetterCommands:
         if not changed:
             return []
         after = msgspec.structs.replace(message, body=records.encode(edited))
-        if findings := list_new_findings(self._schemas.check(message), self._schemas.check(after)):
+        findings = list_new_findings(self._schemas.check(message), self._schemas.check(after))
+        if findings:
             raise DeadLetterError(f"the edit was not saved: {_format_findings(findings)}")
         key = await store.get_or_create_staff_key(uow.connection, row.vpd)
         hashes = compute_search_hashes(key, after, self._schemas.get_key_columns(after))

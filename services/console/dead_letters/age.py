@@ -62,10 +62,12 @@ class AgeMonitor:
         for vpd in self._vpds:
             status = self._describe(oldest_by_trust.get(vpd), now)
             self._work.metrics.dead_letter_oldest_seconds.labels(vpd).set(status.oldest_seconds)
-            self._work.metrics.dead_letter_alarm.labels(vpd).set(1 if status.alarm else 0)
-            if status.alarm and vpd not in self._alarmed:
+            self._work.metrics.dead_letter_alarm.labels(vpd).set(int(status.alarm))
+            if not status.alarm:
+                self._alarmed.discard(vpd)
+            elif vpd not in self._alarmed:
                 log.error("dead letters open for too long", vpd=vpd, seconds=status.oldest_seconds)
-            (self._alarmed.add if status.alarm else self._alarmed.discard)(vpd)
+                self._alarmed.add(vpd)
         return 0
 
     async def get_alarm(self, connection: AsyncConnection, vpd: str) -> AgeStatus:

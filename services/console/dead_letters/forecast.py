@@ -48,7 +48,8 @@ class Forecast:
 
 def forecast_replay(facts: LetterFacts, now: datetime) -> Forecast:
     """Predict the outcome of replaying a dead letter."""
-    if left_out := _get_exclusion_reason(facts, now):
+    left_out = _get_exclusion_reason(facts, now)
+    if left_out:
         return Forecast("left_out", left_out)
     if facts.fate.settled:
         return Forecast("unchanged", f"its line now has an outcome: {facts.fate.reason}")

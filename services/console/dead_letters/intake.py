@@ -30,7 +30,8 @@ async def store_letters(
 
     A dead letter that occurs twice in the batch is processed twice, in turn.
     """
-    keys = {vpd: await get_or_create_staff_key(connection, vpd) for vpd in sorted({letter.vpd for letter in letters})}
+    vpds = sorted({letter.vpd for letter in letters})
+    keys = {vpd: await get_or_create_staff_key(connection, vpd) for vpd in vpds}
     reopened: list[LetterKey] = []
     for distinct in _split_duplicates([(message.message_id, message) for message in letters]):
         reopened += await _store_distinct(connection, distinct, now, schemas, keys)
@@ -72,10 +73,10 @@ async def _store_distinct(
     rows = [_to_row(name, letter, identity) for (name, letter), identity in zip(batch, hashes, strict=True)]
     columns: dict[str, Any] = {name: [row[name] for row in rows] for name in rows[0]}
     stored = (await connection.execute(_UPSERT, columns | {"at": now})).all()
-    pairs = zip(batch, hashes, strict=True)
-    await add_staff_hashes(
-        connection, [(message.vpd, hash_, name) for (name, message), identity in pairs for hash_ in identity.staff]
-    )
+    staff_rows = []
+    for (name, message), identity in zip(batch, hashes, strict=True):
+        staff_rows += [(message.vpd, staff_hash, name) for staff_hash in identity.staff]
+    await add_staff_hashes(connection, staff_rows)
     reopened = [(row.vpd, row.id) for row in stored if row.again]
     if reopened:
         codes = {(message.vpd, name): message.code for name, message in batch}
@@ -85,7 +86,8 @@ async def _store_distinct(
             "code": [codes[key] for key in reopened],
         }
         await connection.execute(_FAILED, params | {"at": now})
-    if others := await _rekey_conflicts(connection, batch, {(row.vpd, row.id) for row in stored}):
+    others = await _rekey_conflicts(connection, batch, {(row.vpd, row.id) for row in stored})
+    if others:
         reopened += await _store_distinct(connection, others, now, schemas, keys)
     return reopened
 

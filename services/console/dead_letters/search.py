@@ -112,8 +112,10 @@ async def list_matching(
         statement = build_query(vpd, _remaining_filters(search, partitions), now).where(*extra)
         if search.is_selective:  # its own index is ordered per state and includes the cause
             causes = sorted({cause for _, cause in partitions})
-            statement = statement.where(LETTERS.c.cause.in_(causes)) if all(causes) else statement
-            partitions = [(state, "") for state in sorted({state for state, _ in partitions})]
+            if all(causes):
+                statement = statement.where(LETTERS.c.cause.in_(causes))
+            states = sorted({state for state, _ in partitions})
+            partitions = [(state, "") for state in states]
         statement = _merge_partitions(vpd, statement, partitions, sort_columns, limit)
     rows: Sequence[store.AnyRow] = (await connection.execute(statement.order_by(*sort_columns).limit(limit))).all()
     return rows

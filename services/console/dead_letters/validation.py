@@ -66,15 +66,17 @@ class RecordValidator:
     """Validates records, using each trust's profile."""
 
     def __init__(self, config: BridgeConfig | None = None) -> None:
-        self._profiles = {trust.vpd: trust.profile for trust in config.trusts} if config else {}
-        self._with_posts = {trust.vpd for trust in config.trusts if trust.posts.source} if config else set()
+        trusts = config.trusts if config else ()
+        self._profiles = {trust.vpd: trust.profile for trust in trusts}
+        self._with_posts = {trust.vpd for trust in trusts if trust.posts.source}
 
     def get_key_columns(self, message: Message) -> tuple[str, ...]:
         """Return the key columns of an ESR record, or an empty tuple for other messages."""
         profile = self._get_profile(message)
         if profile is None:
             return ()
-        if name := find_layout_name(profile, message.type, {}):
+        name = find_layout_name(profile, message.type, {})
+        if name:
             return profile.records[name].key
         is_translated = message.stream == FEED_STREAM and message.type in FROM_ESR
         return (FROM_ESR[message.type].key, "effective_start", "effective_from") if is_translated else ()
@@ -143,8 +145,10 @@ class RecordValidator:
         if message.vpd not in self._profiles:
             return None
         profile = _load_cached_profile(self._profiles[message.vpd], message.vpd)
-        second = {"post", *divide_facts(profile.dialect).org_units} if message.vpd in self._with_posts else set()
-        return None if message.type.partition(".")[0] in second else profile
+        entity = message.type.partition(".")[0]
+        if message.vpd in self._with_posts and entity in {"post", *divide_facts(profile.dialect).org_units}:
+            return None
+        return profile
 
 
 def list_new_findings(before: tuple[RecordFinding, ...], after: tuple[RecordFinding, ...]) -> tuple[RecordFinding, ...]:

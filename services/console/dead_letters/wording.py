@@ -47,6 +47,7 @@ _COLUMNS: Final = {
 }
 """Columns whose names do not read as words."""
 _TRAINING_COLUMNS: Final = {"date_from": "start date (date achieved)", "date_to": "expiry date"}
+_ABBREVIATIONS: Final = {"id": "ID", "vpd": "VPD", "nhs": "NHS", "fte": "FTE"}
 _OPEN_ENDED: Final = frozenset(
     {"date_to", "effective_end", "effective_to", "end", "expires_on", "actual_termination_date"}
     | {"assignment_end_date", "contract_end_date", "inactive_date"}
@@ -61,14 +62,17 @@ def describe_kind(message_type: str) -> str:
     if entity not in _ENTITIES or action not in ("upsert", "delete", "detail"):
         return f"internal message ({message_type})"
     name, source = _ENTITIES[entity]
-    return f"{'deletion of ' if action == 'delete' else ''}{name} from {source}"
+    if action == "delete":
+        return f"deletion of {name} from {source}"
+    return f"{name} from {source}"
 
 
 def describe_column(message_type: str, column: str) -> str:
     """Format ``hire_date`` as ``start date``."""
-    names = _COLUMNS | (_TRAINING_COLUMNS if message_type.startswith("competency_element.") else {})
-    words = (word.upper() if word in ("id", "vpd", "nhs", "fte") else word for word in column.split("_"))
-    return names.get(column) or " ".join(words)
+    if message_type.startswith("competency_element.") and column in _TRAINING_COLUMNS:
+        return _TRAINING_COLUMNS[column]
+    words = [_ABBREVIATIONS.get(word, word) for word in column.split("_")]
+    return _COLUMNS.get(column) or " ".join(words)
 
 
 def advise_on_column(message_type: str, column: str, code: str) -> str:
@@ -76,12 +80,16 @@ def advise_on_column(message_type: str, column: str, code: str) -> str:
     entity = message_type.partition(".")[0]
     if not column or entity not in _ENTITIES:
         return get_advice(code)
-    name, source = describe_column(message_type, column), _ENTITIES[entity][1]
+    name = describe_column(message_type, column)
+    source = _ENTITIES[entity][1]
     at_source = f"Have it corrected in {source} too."
     if code in (RecordCode.R103, LmsCode.L103):
-        order = " It cannot be before the start date." if column == "end" else ""
-        blank = f" Leave it empty only if there is no {name}." if column in _OPEN_ENDED else ""
-        return f"Find out the right {name}, enter it like 31/03/2026 and replay the record.{order}{blank} {at_source}"
+        sentences = [f"Find out the right {name}, enter it like 31/03/2026 and replay the record."]
+        if column == "end":
+            sentences.append("It cannot be before the start date.")
+        if column in _OPEN_ENDED:
+            sentences.append(f"Leave it empty only if there is no {name}.")
+        return " ".join([*sentences, at_source])
     if code in (RecordCode.R101, LmsCode.L101):
         return f"Find out the {name}, enter it and replay the record. {at_source}"
     if code == RecordCode.R104 and source == _LIST and column in _NON_STAFF_CHOICES:

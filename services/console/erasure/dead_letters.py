@@ -34,7 +34,8 @@ async def find_letters(
     connection: AsyncConnection, subject: DataSubject, numbers: Collection[str] = ()
 ) -> Sequence[store.AnyRow]:
     """Return the dead letters about these people, also those that have only one of their staff ``numbers`` right."""
-    vpd, key = subject.vpd, await store.get_staff_key(connection, subject.vpd)
+    vpd = subject.vpd
+    key = await store.get_staff_key(connection, subject.vpd)
     hashes = {hash_staff_number(key, vpd, number) for number in (*subject.person_ids, *numbers)}
     hashed = select(STAFF.c.letter).where(STAFF.c.vpd == vpd, one_of(STAFF.c.hash, hashes))
     # A non-staff reference has no hash, nor has a dead letter that an earlier release has just stored.
@@ -51,7 +52,7 @@ def _list_versions(row: store.AnyRow) -> Iterator[Message]:
 
 
 def _is_about(message: Message, person_ids: Collection[str], numbers: Collection[str]) -> bool:
-    """The hashes alone cannot tell, because one person's ID may be another's employee number."""
+    """Whether a message names the person. Its hashes cannot tell, as one person's ID may be another's number."""
     fields = rules.read_fields(message)
     if rules.get_owner(message.vpd, message.type, fields).strip().lower() in person_ids:
         return True

@@ -64,19 +64,22 @@ class ErasureRequests:
         person_ids = sorted(person.file_numbers)
         checks = await self.check_services(vpd, person_ids)
         rows = {service: check.rows for service, check in checks.items() if check.rows}
-        if letters := await self.find_letters(vpd, person):
+        letters = await self.find_letters(vpd, person)
+        if letters:
             counts = {"dead_letters": len(letters), "edits": sum(row.edits for row in letters)}
             rows["console"] = {name: count for name, count in counts.items() if count}
         progress = await self.get_progress(vpd, person_ids[0])
         if not (rows or progress.erased_on):
             raise DecisionError("no data is stored for that person ID. Look it up with 'esrbridge people find'")
-        refusals = sorted({reason for check in checks.values() for reason in check.refusals.values()})
-        waits = sorted({reason for check in checks.values() for reason in check.waits.values()})
-        remains = [note for check in checks.values() for note in check.remains]
-        remains += [
-            f"Not counted: the rows in {name}, which did not respond." for name in SERVICES if name not in checks
-        ]
-        is_active = person.status == "active"
+        refusals: set[str] = set()
+        waits: set[str] = set()
+        for check in checks.values():
+            refusals.update(check.refusals.values())
+            waits.update(check.waits.values())
+        checksum = hashlib.sha256(json.dumps([person_ids, sorted(waits)]).encode()).hexdigest()[:32]
+        if person.status == "active":
+            refusals = {STILL_ACTIVE}
+            waits = set()
         return person, ErasureReport(
             erased_on=progress.erased_on,
             unfinished=progress.unfinished,
@@ -84,10 +87,10 @@ class ErasureRequests:
             status=person.status,
             ended_on=person.ended_on,
             rows=rows,
-            refusals=[STILL_ACTIVE] if is_active else refusals,
-            waits=[] if is_active else waits,
-            remains=[*remains, *self.remains],
-            checksum=hashlib.sha256(json.dumps([person_ids, waits]).encode()).hexdigest()[:32],
+            refusals=sorted(refusals),
+            waits=sorted(waits),
+            remains=[*_list_remains(checks), *self.remains],
+            checksum=checksum,
         )
 
     async def erase(self, vpd: str, request: contract.EraseRequest) -> ErasureReport:
@@ -136,7 +139,8 @@ class ErasureRequests:
 
     async def check_people(self, vpd: str, people: Sequence[PersonRecords]) -> list[ServiceCheck]:
         """Return the services' checks of any number of people."""
-        person_ids, checks = _to_subject(vpd, people).person_ids, list[ServiceCheck]()
+        person_ids = _to_subject(vpd, people).person_ids
+        checks = list[ServiceCheck]()
         for start in range(0, len(person_ids), contract.MAX_PEOPLE):
             checks += (await self.check_services(vpd, person_ids[start : start + contract.MAX_PEOPLE])).values()
         return checks
@@ -160,12 +164,12 @@ class ErasureRequests:
         Dead letters are deleted here already, because the staff numbers that find some of them are not stored.
         """
         self._client.upgrade.require(ERASING_RELEASE)
-        subject, numbers = _to_subject(vpd, people), {number for person in people for number in person.numbers}
-        tombstones = [
-            Tombstone(key, (days or {}).get(key, self._work.clock.today()), number, person.identities.get(key, ""))
-            for person in people
-            for key, number in person.file_numbers.items()
-        ]
+        subject = _to_subject(vpd, people)
+        numbers: set[str] = set()
+        tombstones = []
+        for person in people:
+            numbers.update(person.numbers)
+            tombstones += _build_tombstones(person, days or {}, self._work.clock.today())
         async with self._work.engine.begin() as connection:
             await register.add(connection, vpd, tombstones, storage=self._is_embedded)
             letters = await dead_letters.find_letters(connection, subject, numbers)
@@ -197,3 +201,19 @@ class ErasureRequests:
 
 def _to_subject(vpd: str, people: Sequence[PersonRecords]) -> DataSubject:
     return DataSubject(vpd, tuple(person_id for person in people for person_id in person.file_numbers))
+
+
+def _build_tombstones(person: PersonRecords, days: Mapping[str, date], today: date) -> list[Tombstone]:
+    return [
+        Tombstone(person_id, days.get(person_id, today), file_number, person.identities.get(person_id, ""))
+        for person_id, file_number in person.file_numbers.items()
+    ]
+
+
+def _list_remains(checks: Mapping[str, ServiceCheck]) -> list[str]:
+    """Return what the services would keep, and which of them could not say."""
+    remains: list[str] = []
+    for check in checks.values():
+        remains += check.remains
+    silent = [name for name in SERVICES if name not in checks]
+    return remains + [f"Not counted: the rows in {name}, which did not respond." for name in silent]

@@ -58,13 +58,15 @@ class RestoredErasures:
             page = await self._client.call(contract.LIST_RESTORED.at(vpd), after=after)
             checks = await self._requests.check_people(vpd, page.people)
             # Their completions were dealt with the first time, but the restored bridge may have reopened an account.
-            blocked = {key for check in checks for key in check.refusals}
-            blocked |= {
-                key for check in checks for key, why in check.waits.items() if why == contract.AWAITS_SUSPENSION
-            }
-            if people := [person for person in page.people if blocked.isdisjoint(person.file_numbers)]:
+            blocked: set[str] = set()
+            for check in checks:
+                blocked.update(check.refusals)
+                blocked.update(key for key, why in check.waits.items() if why == contract.AWAITS_SUSPENSION)
+            people = [person for person in page.people if blocked.isdisjoint(person.file_numbers)]
+            if people:
                 why = "the record of erasures lists the person, and the database had lost their erasure"
                 await self._requests.register(vpd, people, "ESR Bridge", contract.ERASE_ACTION, why, page.erased_on)
                 count += len(people)
-            if not (after := page.next):
+            after = page.next
+            if not after:
                 return count

@@ -63,7 +63,8 @@ class Retention:
         counts = Counter(held=len(due.people) - len(admitted))
         async for people, postponed in self._iter_pages(vpd, admitted):
             for status, name in _COUNT_NAMES.items():
-                if chosen := [person for person in people if person.status == status]:
+                chosen = [person for person in people if person.status == status]
+                if chosen:
                     why = f"retention.{name}_days is {getattr(settings, f'{name}_days')}"
                     await self._requests.register(vpd, chosen, ACTOR, contract.ERASE_ACTION, why)
                     counts[name] += len(chosen)
@@ -94,9 +95,10 @@ class Retention:
             if settings.dead_letters_days:
                 closed = select(func.count()).where(self._is_expired_letter(vpd, settings.dead_letters_days))
                 counts["dead_letters"] = await connection.scalar(closed) or 0
-            for table in _AUDIT_TABLES if settings.audit_days else ():
-                old = select(func.count()).where(self._is_expired_entry(table, vpd, settings.audit_days or 0))
-                counts["audit_entries"] += await connection.scalar(old) or 0
+            if settings.audit_days:
+                for table in _AUDIT_TABLES:
+                    old = select(func.count()).where(self._is_expired_entry(table, vpd, settings.audit_days))
+                    counts["audit_entries"] += await connection.scalar(old) or 0
             unfinished = await register.list_unfinished(connection, vpd)
             has_history = await check_condition(connection, history.HAS_ANY, self._work.clock.now())
         recorded = (await self._client.call(contract.LIST_RESTORED.at(vpd))).states if has_history else {}
@@ -120,7 +122,9 @@ class Retention:
         """Return the people who are due by today or within some days, and how many a day may erase."""
         today = self._work.clock.today()
         periods = {"leaver": settings.leavers_days, "withdrawn applicant": settings.withdrawn_applicants_days}
-        leavers, applicants = (today + timedelta(days_ahead - days) if days else None for days in periods.values())
+        last_day = today + timedelta(days_ahead)
+        leavers = _find_cut_off(last_day, settings.leavers_days)
+        applicants = _find_cut_off(last_day, settings.withdrawn_applicants_days)
         due: list[PersonRecords] = []
         coming: list[tuple[date, str]] = []
         after, stored = "", 0
@@ -130,13 +134,18 @@ class Retention:
             )
             async with self._work.reading() as connection:
                 erased = await register.find(connection, [(vpd, min(person.file_numbers)) for person in page.people])
-            for person in (person for person in page.people if (vpd, min(person.file_numbers)) not in erased):
-                if (day := compute_due_day(person, periods[person.status] or 0, today)) <= today:
+            for person in page.people:
+                person_id = min(person.file_numbers)
+                if (vpd, person_id) in erased:
+                    continue
+                day = compute_due_day(person, periods[person.status] or 0, today)
+                if day <= today:
                     due.append(person)
                 else:
-                    coming.append((day, min(person.file_numbers)))
+                    coming.append((day, person_id))
             stored += page.stored
-            if not (after := page.next):
+            after = page.next
+            if not after:
                 break
         return _DuePeople(due, sorted(coming), max(settings.max_erasures, stored * MAX_PERCENT // 100))
 
@@ -207,3 +216,8 @@ class Retention:
                 if len(numbers) < ROWS_PER_TRANSACTION:
                     break
         return count
+
+
+def _find_cut_off(day: date, period_days: int | None) -> date | None:
+    """Return the day on which a period that ends on ``day`` began, if one is set."""
+    return day - timedelta(period_days) if period_days else None

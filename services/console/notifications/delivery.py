@@ -133,7 +133,8 @@ class Dispatcher:
 
         Recipients in ``retry_at`` are skipped because they are still waiting for an earlier message.
         """
-        channel_id, finished = (channel.vpd, channel.key), set(message.finished)
+        channel_id = (channel.vpd, channel.key)
+        finished = set(message.finished)
         recipients = [key for key in channel.recipients if key not in finished and key not in retry_at]
         results: Results = {}
         if recipients:

@@ -46,12 +46,13 @@ async def failing_channels(connection: AsyncConnection, trusts: Sequence[TrustCo
 async def list_failing_recipients(connection: AsyncConnection, channels: Iterable[Channel]) -> list[FailingRecipient]:
     """Return the failing recipients of these channels."""
     rows = {(row.vpd, row.recipient): row for row in await connection.execute(select(FAILING))}
-    return [
-        FailingRecipient(channel, address, DeliveryFailure(row.code, row.reason), row.since)
-        for channel in channels
-        for key, address in channel.recipients.items()
-        if (row := rows.get((channel.vpd, key))) is not None
-    ]
+    failing = []
+    for channel in channels:
+        for key, address in channel.recipients.items():
+            row = rows.get((channel.vpd, key))
+            if row is not None:
+                failing.append(FailingRecipient(channel, address, DeliveryFailure(row.code, row.reason), row.since))
+    return failing
 
 
 async def record_results(

@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from services.console.notifications.recipients import HOSTING
 from services.console.notifications.rules import Notification
+from shared.common.counts import format_count
 from shared.config import BridgeConfig
 from shared.contracts.attention.issues import Issue, IssueCause
 
@@ -77,7 +78,9 @@ class MessageWriter:
 
     @property
     def _heading(self) -> str:
-        return f"ESR Bridge, {'all trusts' if self._vpd == HOSTING else self._name(self._vpd)}"
+        if self._vpd == HOSTING:
+            return "ESR Bridge, all trusts"
+        return f"ESR Bridge, {self._name(self._vpd)}"
 
     def _write_board_pack(self, vpd: str, day: date) -> NotificationText:
         url = self._config.console.address
@@ -106,12 +109,11 @@ class MessageWriter:
         lines = [self._advise(issue) for issue in notification.issues]
         if notification.unread:
             lines.append(f"{', '.join(notification.unread)} did not respond, so there may be other issues.")
-        quiet = (
-            "Nothing needs attention so far, but no files have arrived."
-            if _has_no_file(total)
-            else "Nothing needs attention."
-        )
-        lines = [*(lines or [quiet]), *_detail_stats(total)]
+        if not lines and _has_no_file(total):
+            lines.append("Nothing needs attention so far, but no files have arrived.")
+        elif not lines:
+            lines.append("Nothing needs attention.")
+        lines += [_describe_files(total.files), _describe_sent(total.sent)]
         if self._vpd == HOSTING:
             for vpd, night in zip(vpds, nights, strict=True):
                 issue_count = sum(issue.vpd == vpd for issue in notification.issues)
@@ -132,13 +134,21 @@ class MessageWriter:
         return f"{name} ({vpd})" if self._vpd == HOSTING else name
 
     def _describe(self, issue: Issue) -> str:
-        trust = f"{self._name(issue.vpd)}: " if self._vpd == HOSTING else ""
-        meaning = issue.what.meaning[:1].upper() + issue.what.meaning[1:]
-        detail = "; ".join(filter(None, (f"{issue.number} affected" if issue.number > 1 else "", issue.code)))
-        return f"{trust}{meaning}{f' ({detail})' if detail else ''}."
+        text = issue.what.meaning[:1].upper() + issue.what.meaning[1:]
+        if self._vpd == HOSTING:
+            text = f"{self._name(issue.vpd)}: {text}"
+        details = []
+        if issue.number > 1:
+            details.append(f"{issue.number} affected")
+        if issue.code:
+            details.append(issue.code)
+        if details:
+            text += f" ({'; '.join(details)})"
+        return f"{text}."
 
     def _advise(self, issue: Issue) -> str:
-        line, url = f"{self._describe(issue)} {issue.what.advice}", self._config.console.address
+        line = f"{self._describe(issue)} {issue.what.advice}"
+        url = self._config.console.address
         if not url:
             return line
         if self._config.trust(issue.vpd) is None:
@@ -148,8 +158,12 @@ class MessageWriter:
 
 def _state_result(issues: int, unavailable: Sequence[str], night: NightStats) -> str:
     if issues:
-        return f"{_count(issues, 'issue')} {'needs' if issues == 1 else 'need'} attention"
-    return "status unknown" if unavailable else "no files received" if _has_no_file(night) else "no issues"
+        return format_count(issues, "issue needs attention", "issues need attention")
+    if unavailable:
+        return "status unknown"
+    if _has_no_file(night):
+        return "no files received"
+    return "no issues"
 
 
 def _has_no_file(night: NightStats) -> bool:
@@ -160,31 +174,36 @@ def _add_stats(nights: Sequence[NightStats]) -> NightStats:
     """Sum the statistics, omitting any total with missing data because a partial sum would be misleading."""
     files = [astuple(night.files) for night in nights if night.files]
     sent = [astuple(night.sent) for night in nights if night.sent]
-    return NightStats(
-        FileStats(*map(sum, zip(*files, strict=True))) if 0 < len(files) == len(nights) else None,
-        SentStats(*map(sum, zip(*sent, strict=True))) if 0 < len(sent) == len(nights) else None,
-    )
+    total_files = total_sent = None
+    if 0 < len(files) == len(nights):
+        total_files = FileStats(*map(sum, zip(*files, strict=True)))
+    if 0 < len(sent) == len(nights):
+        total_sent = SentStats(*map(sum, zip(*sent, strict=True)))
+    return NightStats(total_files, total_sent)
 
 
 def _outline_stats(night: NightStats) -> str:
-    parts = [_count(night.files.files, "file"), _count(night.files.records, "record")] if night.files else []
-    parts += [f"{_count(night.sent.sent, 'completion')} sent"] if night.sent else []
+    parts = []
+    if night.files:
+        parts += [format_count(night.files.files, "file"), format_count(night.files.records, "record")]
+    if night.sent:
+        parts.append(f"{format_count(night.sent.sent, 'completion')} sent")
     return f" ({', '.join(parts)})" if parts else ""
 
 
-def _detail_stats(night: NightStats) -> list[str]:
-    files, sent = night
-    return [
+def _describe_files(files: FileStats | None) -> str:
+    if files is None:
+        return "File statistics are not available."
+    return (
         f"Files in the last 24 hours: {files.files:,} received, {files.complete:,} complete. "
         f"Records: {files.records:,}, of which {files.applied:,} applied and {files.failed:,} failed."
-        if files
-        else "File statistics are not available.",
-        f"Completions since yesterday: {sent.sent:,} sent to ESR, {sent.confirmed:,} confirmed, {sent.refused:,} "
-        "rejected."
-        if sent
-        else "Completion statistics are not available.",
-    ]
+    )
 
 
-def _count(number: int, noun: str) -> str:
-    return f"{number:,} {noun}{'' if number == 1 else 's'}"
+def _describe_sent(sent: SentStats | None) -> str:
+    if sent is None:
+        return "Completion statistics are not available."
+    return (
+        f"Completions since yesterday: {sent.sent:,} sent to ESR, {sent.confirmed:,} confirmed, "
+        f"{sent.refused:,} rejected."
+    )

@@ -82,7 +82,8 @@ class Notifier:
 
     async def poll(self, *, one_shot: bool = False) -> None:
         """Store the current issues, and queue the notifications that are due."""
-        vpds, now = [trust.vpd for trust in self._config.trusts], self._work.clock.now()
+        vpds = [trust.vpd for trust in self._config.trusts]
+        now = self._work.clock.now()
         reported = await fetch_service_issues(self._client)
         unavailable = [service for service, service_issues in reported.items() if service_issues is None]
         async with self._work.engine.begin() as connection:
@@ -151,7 +152,8 @@ class Notifier:
             return []
         from shared.contracts.reporting.board import LIST_MONTH_ENDS  # noqa: PLC0415 - most nights do not need it
 
-        announced, months = await store.list_announced(connection, channel), []
+        announced = await store.list_announced(connection, channel)
+        months = []
         for vpd in (trust.vpd for trust in self._config.trusts if channel.vpd in (HOSTING, trust.vpd)):
             with suppress(ServiceError):  # the next poll asks again
                 months += [(vpd, day) for day in (await self._client.call(LIST_MONTH_ENDS.at(vpd)))[-1:]]

@@ -29,8 +29,13 @@ class Channel:
     @property
     def name(self) -> str:
         """A label showing the channel's settings path and type."""
-        kind = "mail" if self.settings.mail else "webhook" if self.settings.webhook else "address_file"
-        return f"{'console.' if self.vpd == HOSTING else ''}notify.{self.index} ({kind})"
+        section = "console.notify" if self.vpd == HOSTING else "notify"
+        kind = "address_file"
+        if self.settings.mail:
+            kind = "mail"
+        elif self.settings.webhook:
+            kind = "webhook"
+        return f"{section}.{self.index} ({kind})"
 
     @property
     def recipients(self) -> dict[str, str]:

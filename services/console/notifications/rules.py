@@ -73,17 +73,21 @@ def plan_notifications(
     if that was missed. Otherwise a run scheduled for six o'clock would never send one.
     """
     local = now.astimezone(LONDON)
-    time, issues = local.strftime("%H:%M"), {issue.cause: issue for issue in tracked}
+    time = local.strftime("%H:%M")
+    issues = {issue.cause: issue for issue in tracked}
     notifications: list[Notification] = []
     if channel.summary and (one_shot or time >= channel.summary):
-        day = local.date() - timedelta(days=0 if time >= channel.summary else 1)
+        day = local.date()
+        if time < channel.summary:
+            day -= timedelta(days=1)
         if last_summary is None or last_summary < day:
             notifications.append(Notification("summary", [issue.issue for issue in issues.values()], unread, day))
     if channel.quiet is not None and channel.quiet.contains(time):
         return DueNotifications(notifications)
     notifications += [Notification("board_pack", (), month=month) for month in new_months]
-    # Settings from before ``work-stopped`` cannot name it.
-    kinds = (*channel.alerts, IssueKind.WORK_STOPPED) if IssueKind.FILE_STUCK in channel.alerts else channel.alerts
+    kinds = set(channel.alerts)
+    if IssueKind.FILE_STUCK in kinds:
+        kinds.add(IssueKind.WORK_STOPPED)  # settings from before ``work-stopped`` cannot name it
     new = [
         issue
         for cause, issue in issues.items()

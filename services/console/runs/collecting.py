@@ -45,17 +45,19 @@ class PlanCollector:
 
     async def add_chunk(self, connection: AsyncConnection, row: store.AnyRow) -> CollectionProgress:
         """Add the next chunk of dead letters to a plan, each with its forecast."""
-        search = None if row.selection == NO_SEARCH else msgspec.convert(row.selection, Search)
-        letters = await (
-            self._load_by_ids(connection, row) if search is None else self._load_by_search(connection, row, search)
-        )
+        seen = row.collected + CHUNK_SIZE
+        if row.selection == NO_SEARCH:
+            letters = await self._load_by_ids(connection, row)
+            ended = seen >= len(row.ids)
+        else:
+            letters = await self._load_by_search(connection, row, msgspec.convert(row.selection, Search))
+            ended = len(letters) < CHUNK_SIZE
         counts = Counter(row.expected)
         if letters:
             forecasts = await self._forecast_letters(connection, row, letters)
             await _insert_items(connection, row, letters, forecasts)
             counts.update(result.expected for result in forecasts.values())
-        seen = row.collected + CHUNK_SIZE
-        ended = seen >= len(row.ids) if search is None else len(letters) < CHUNK_SIZE
+
         last = letters[-1].id if letters else row.after
         return CollectionProgress(row.total + len(letters), dict(counts), seen, last, ended)
 

@@ -33,7 +33,9 @@ async def count_items(connection: AsyncConnection, vpd: str, number: int) -> dic
     for state in capped:
         by_state[state] = rows[0].place - sum(letters for name, letters in by_state.items() if name != state)
     waiting = rows[0].total - rows[0].place if rows else 0
-    return by_state | ({"waiting": waiting} if waiting else {})
+    if waiting:
+        by_state["waiting"] = waiting
+    return by_state
 
 
 def to_domain(row: store.AnyRow) -> BulkOperation:

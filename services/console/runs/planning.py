@@ -92,6 +92,9 @@ class BulkPlanner:
         if not why.strip():
             raise DeadLetterError("a reason is required")
         options = options or RunOptions()
+        allowed_percent = options.allowed_percent
+        if allowed_percent is None:
+            allowed_percent = self.limits.allowed_percent
         async with self._work.unit() as uow:
             search = await hash_search(uow.connection, vpd, selection.search) if selection.search else None
             values = {
@@ -106,9 +109,7 @@ class BulkPlanner:
                 "ids": sorted(set(selection.ids)),
                 "canary": options.canary or self.limits.canary,
                 "per_second": options.per_second or self.limits.per_second,
-                "allowed_percent": (
-                    self.limits.allowed_percent if options.allowed_percent is None else options.allowed_percent
-                ),
+                "allowed_percent": allowed_percent,
                 "insist": options.insist,
             }
             inserted_id = await uow.connection.scalar(insert(OPERATIONS).values(values).returning(OPERATIONS.c.id))

@@ -75,7 +75,8 @@ class BulkRunner:
         for row in active:
             handled, delay = await self._step(row.vpd, row.id)
             done += handled
-            delays += [delay] if delay else []
+            if delay:
+                delays.append(delay)
         if not done and delays and min(delays) <= MAX_SLEEP_SECONDS:
             await asyncio.sleep(min(delays))
             return 1
@@ -104,7 +105,9 @@ class BulkRunner:
             await self._halt(uow, row, progress)
             return 1, 0.0
         if row.place >= row.stage_end:
-            return (0 if progress.waiting else await self._next_stage(uow, row, progress)), 0.0
+            if progress.waiting:
+                return 0, 0.0
+            return await self._next_stage(uow, row, progress), 0.0
         if row.next_at and row.next_at > now:
             return 0, (row.next_at - now).total_seconds()
         capacity = min(
@@ -166,7 +169,8 @@ class BulkRunner:
             if letter is None:  # erased
                 skipped["CHANGED"].append(item.place)
                 continue
-            if skip_code := self._get_skip_code(row, item, letter):
+            skip_code = self._get_skip_code(row, item, letter)
+            if skip_code:
                 skipped[skip_code].append(item.place)
                 continue
             uow.messages.append(build_replay_message(letter, self._planner.schemas))

@@ -35,7 +35,9 @@ async def _check_mail(server: MailServer) -> str | list[ConnectionCheck]:
 
 async def _check_identity_provider(config: BridgeConfig) -> str:
     provider = create_identity_provider(config)
-    return f"{await provider.check()}: found its keys. Only a sign-in tests the client's secret" if provider else ""
+    if not provider:
+        return ""
+    return f"{await provider.check()}: found its keys. Only a sign-in tests the client's secret"
 
 
 async def check_all_connections(config: BridgeConfig, client: ServiceClient, vpd: str) -> list[ConnectionCheck]:

@@ -183,7 +183,9 @@ class PageRequest:
     def may_open(self, url: str) -> bool:
         """Whether the user can follow a link to a page of the console."""
         path = urlsplit(url).path
-        for pattern, right in self.link_rights if self.session else ():
+        if not self.session:
+            return False
+        for pattern, right in self.link_rights:
             if match := pattern.match(path):
                 return isinstance(right, OpenAccess) or self.caller.may(match["vpd"], right)
         return False
@@ -286,9 +288,9 @@ def _redirect_to_sign_in(request: Request) -> Response:
         page = urlsplit(request.headers.get("referer", ""))
         if page.netloc != request.headers.get("host", "") or not page.path.startswith("/trusts/"):
             return RedirectResponse("/sign-in", 303)
-        path = page.path + (f"?{page.query}" if page.query else "") + "#typed"
+        path = _add_query(page.path, page.query) + "#typed"
         return RedirectResponse(f"/sign-in?{urlencode({'next': path})}", 303)
-    path = request.url.path + (f"?{request.url.query}" if request.url.query else "")
+    path = _add_query(request.url.path, request.url.query)
     if "HX-Request" in request.headers:
         return Response(status_code=401, headers={"HX-Redirect": "/sign-in"})
     return RedirectResponse(f"/sign-in?{urlencode({'next': path})}", 303)
@@ -301,22 +303,16 @@ async def _read_form(request: Request) -> tuple[dict[str, str], dict[str, upload
     if not is_multipart and content_type.partition(";")[0] != "application/x-www-form-urlencoded":
         raise PageError(415, "The form was sent in a format that is not supported.")
     is_file_upload = request.url.path.endswith(("/hand-in", "/spreadsheet"))
-    max_bytes = (
-        uploads.MAX_FILE_FORM_BYTES
-        if is_file_upload
-        else uploads.MAX_TEXT_FORM_BYTES
-        if is_multipart
-        else MAX_FORM_BYTES
-    )
-    body = bytearray()
-    async for chunk in request.stream():
-        body += chunk
-        if len(body) > max_bytes:
-            raise PageError(413, "The form is too large.")
+    max_bytes = MAX_FORM_BYTES
+    if is_file_upload:
+        max_bytes = uploads.MAX_FILE_FORM_BYTES
+    elif is_multipart:
+        max_bytes = uploads.MAX_TEXT_FORM_BYTES
+    body = await _read_body(request, max_bytes)
     files: dict[str, uploads.Upload] = {}
     try:
         if is_multipart:
-            fields, files = await uploads.parse_form(content_type, bytes(body), decode_files=not is_file_upload)
+            fields, files = await uploads.parse_form(content_type, body, decode_files=not is_file_upload)
         else:
             fields = dict(parse_qsl(body.decode("utf-8"), keep_blank_values=True, max_num_fields=MAX_FORM_FIELDS))
     except NotTextError:
@@ -351,3 +347,16 @@ def error_page(context: PageRequest, status: int, sentence: str) -> Response:
     return context.page(
         "frame/error.html", status, title=title.get(status, HTTPStatus(status).phrase), sentence=sentence
     )
+
+
+async def _read_body(request: Request, max_bytes: int) -> bytes:
+    body = bytearray()
+    async for chunk in request.stream():
+        body += chunk
+        if len(body) > max_bytes:
+            raise PageError(413, "The form is too large.")
+    return bytes(body)
+
+
+def _add_query(path: str, query: str) -> str:
+    return f"{path}?{query}" if query else path

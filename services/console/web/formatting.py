@@ -56,7 +56,8 @@ def format_timestamp(value: str | datetime | None) -> str:
         return "not yet"
     parsed = datetime.fromisoformat(value) if isinstance(value, str) else value
     local = parsed.astimezone(LONDON)
-    clock = f"{local.hour % 12 or 12}:{local:%M}{'am' if local.hour < 12 else 'pm'}"
+    suffix = "am" if local.hour < 12 else "pm"
+    clock = f"{local.hour % 12 or 12}:{local:%M}{suffix}"
     return f"{format_date(local.date())}, {clock}"
 
 

@@ -73,7 +73,8 @@ async def submit_action(
 
     The trust's VPD is put before any path values of ``operation``.
     """
-    if not (why := form_reason(context)):
+    why = form_reason(context)
+    if not why:
         return await render(context, 422, (field, REASON_REQUIRED_MESSAGE))
     operation = replace(operation, path_values=(context.vpd, *operation.path_values))
     try:
@@ -166,7 +167,14 @@ def form_field(context: PageRequest, name: str, max_length: int = 255) -> str:
     return context.form.get(name, "").strip()[:max_length]
 
 
+def parse_digits(text: str, max_digits: int) -> int | None:
+    """Parse a whole number of up to so many digits. Return None for any other text."""
+    if text.isascii() and text.isdecimal() and len(text) <= max_digits:
+        return int(text)
+    return None
+
+
 def parse_number(text: str, maximum: int = 999_999) -> int:
     """Parse a whole number, capped at ``maximum``. Return 0 for any other text."""
-    is_valid = text.isascii() and text.isdecimal() and len(text) <= len(str(maximum))
-    return min(int(text), maximum) if is_valid else 0
+    number = parse_digits(text, len(str(maximum)))
+    return min(number or 0, maximum)

@@ -145,8 +145,13 @@ def _transfer(
     for address in recipients:
         if not (use_utf8 or address.isascii()):
             refused[address] = DeliveryFailure(REFUSED, "the mail server only accepts ASCII addresses")
-        elif (status := connection.rcpt(address)[0]) not in (250, 251):
+            continue
+        status, _ = connection.rcpt(address)
+        if status not in (250, 251):
             refused[address] = DeliveryFailure.from_smtp_status(status, "the address")
     check_fences()
-    if len(refused) < len(recipients) and (status := connection.data(content)[0]) != 250:
+    if len(refused) >= len(recipients):
+        return
+    status, _ = connection.data(content)
+    if status != 250:
         raise DeliveryError(DeliveryFailure.from_smtp_status(status, "the message"))

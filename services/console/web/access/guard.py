@@ -87,7 +87,8 @@ def api_guard(bridge_token: str, clients: Sequence[ApiClient], *, shared_token_m
         caller = next((client.caller for client in clients if is_same_token(token, client.token)), None)
         if caller is None and not is_shared_token(token, bridge_token):
             raise create_unauthorized_error()
-        if (operation := get_operation(request)) is None:
+        operation = get_operation(request)
+        if operation is None:
             raise _create_forbidden_error(Right.INTERNAL)
         fields = await _read_fields(request, operation)
         rights = [operation.right]

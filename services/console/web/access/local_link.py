@@ -10,7 +10,7 @@ class SignInLinks:
     """Signs in the user who started the console. Only the latest link works, and only once."""
 
     def __init__(self, who: str, announce: Callable[[str], None]) -> None:
-        """``announce`` receives the path of each new link, and shows it in that user's terminal."""
+        """Set up one user's links. ``announce`` shows the path of each new link in their terminal."""
         self._who = who
         self._announce = announce
         self._code = secrets.token_urlsafe(32)

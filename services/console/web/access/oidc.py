@@ -171,7 +171,8 @@ class IdentityProvider:
         return replace(create_caller(who, name, grants, self._served), identity=identity)
 
     def _are_groups_omitted(self, claims: Mapping[str, Any]) -> bool:
-        claim, elsewhere = self._settings.groups_claim, claims.get("_claim_names")
+        claim = self._settings.groups_claim
+        elsewhere = claims.get("_claim_names")
         if claim in claims:
             return False
         named = isinstance(elsewhere, Mapping) and claim in elsewhere
@@ -198,11 +199,9 @@ class IdentityProvider:
             raise SignInError("the identity provider did not identify the user")
         name = claims.get(self._settings.name_claim)
         groups_claim = claims.get(self._settings.groups_claim, [])
-        groups = (
-            {groups_claim}
-            if isinstance(groups_claim, str)
-            else {group for group in groups_claim if isinstance(group, str)}
-        )
+        if isinstance(groups_claim, str):
+            groups_claim = [groups_claim]
+        groups = {group for group in groups_claim if isinstance(group, str)}
         granted = sorted(groups & {grant.group for grant in self._grants})
         display_name = name if isinstance(name, str) and name else who
         return self.grant_roles(

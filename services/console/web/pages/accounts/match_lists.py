@@ -37,7 +37,8 @@ async def download_masked(context: PageRequest) -> Response:
 
 async def download_revealed(context: PageRequest) -> Response:
     """Download the open matches with names, after auditing who did so and why."""
-    if not (why := form_reason(context)):
+    why = form_reason(context)
+    if not why:
         return _render_spreadsheet(context, 422, ("reveal-why", "Enter why you need to see the values"))
     await context.site.sessions.record_audit(context.vpd, context.caller.who, "revealed", subject="matches", why=why)
     return await _download(context, reveal=True)
@@ -45,7 +46,8 @@ async def download_revealed(context: PageRequest) -> Response:
 
 async def upload(context: PageRequest) -> Response:
     """Store all the decisions in an uploaded spreadsheet, or none."""
-    content, why = context.files.get("file", uploads.Upload()).content, form_reason(context)
+    content = context.files.get("file", uploads.Upload()).content
+    why = form_reason(context)
     if not content.strip():
         return _render_spreadsheet(context, 422, ("file", "Select a spreadsheet"))
     if not why:
@@ -68,7 +70,9 @@ async def list_unmatched(context: PageRequest) -> Response:
 
 async def link_any(context: PageRequest) -> Response:
     """Link any person to any account."""
-    person_id, lms_id, why = form_field(context, "person"), form_field(context, "account"), form_reason(context)
+    person_id = form_field(context, "person")
+    lms_id = form_field(context, "account")
+    why = form_reason(context)
     for value, problem in (
         (person_id, ("person", "Enter the person ID")),
         (lms_id, ("account", "Enter the account's LMS ID")),

@@ -1,6 +1,7 @@
 """Pages for matching people to LMS accounts when the match is uncertain, and for past decisions."""
 
 from dataclasses import dataclass
+from itertools import chain
 from typing import Any, Final
 
 from starlette.responses import RedirectResponse, Response
@@ -88,7 +89,9 @@ async def find(context: PageRequest) -> Response:
         await context.site.sessions.record_audit(
             context.vpd, context.caller.who, "looked up matches", subject=hash_person(person_id)
         )
-    decided = None if None in results else [decision for decisions in results for decision in decisions or ()]
+    decided = None
+    if None not in results:
+        decided = list(chain.from_iterable(filter(None, results)))
     return await _render_list(context, decided=decided, staff=number, people_unavailable=people is None)
 
 
@@ -127,7 +130,9 @@ async def show(context: PageRequest) -> Response:
 
 async def reveal(context: PageRequest) -> Response:
     """Reveal one field of the person and each account, after auditing who viewed it and why."""
-    match, field, why = await _fetch_open_match(context), form_field(context, "field", 100), form_reason(context)
+    match = await _fetch_open_match(context)
+    field = form_field(context, "field", 100)
+    why = form_reason(context)
     if field not in _field_names(match):
         return await _render_match(context, match, 422, problem=("reveal-field", "Select the field you need to see"))
     if not why:
@@ -194,7 +199,8 @@ async def _submit_decision(
 
 async def _fetch_open_match(context: PageRequest) -> OpenMatch:
     """Return the open match identified by the URL."""
-    person_hash, hash_person = _person_hash(context), await load_person_hasher(context)
+    person_hash = _person_hash(context)
+    hash_person = await load_person_hasher(context)
     for match in await fetch(context, accounts.LIST_MATCHES.at(context.vpd)):
         if hash_person(match.person_id) == person_hash:
             return match
@@ -204,7 +210,8 @@ async def _fetch_open_match(context: PageRequest) -> OpenMatch:
 async def _fetch_link(context: PageRequest) -> MatchLink:
     """Return the link identified by the URL. It is fetched by number, so its age does not matter."""
     number = parse_number(form_field(context, "n") or context.query_param("n"), MAX_DECISION_NUMBER)
-    for view in (await _fetch_decisions(context, after=number + 1, limit=1) or ()) if number else ():
+    views = await _fetch_decisions(context, after=number + 1, limit=1) if number else None
+    for view in views or ():
         if (view.stored.number, view.handle) == (number, _person_hash(context)) and view.can_undo:
             return MatchLink(view.stored.subject, view.handle, number)
     raise PageError(404, "This person has no link that can be undone.")
@@ -225,7 +232,8 @@ async def _fetch_decisions(
 
 
 async def _render_match(context: PageRequest, match: OpenMatch, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
-    variables, question = {"problem": None, "field": ""} | extra, Question(match, _person_hash(context))
+    variables = {"problem": None, "field": ""} | extra
+    question = Question(match, _person_hash(context))
     choices = [(f"link:{candidate.lms_id}", f"Link to account {candidate.lms_id}") for candidate in match.candidates]
     return context.page(
         "accounts/match.html",
@@ -247,21 +255,26 @@ def _person_hash(context: PageRequest) -> str:
 
 def _field_names(match: OpenMatch) -> list[str]:
     """Return the unique field names of the person, followed by those of the candidate accounts."""
-    names = [*match.person, *(name for candidate in match.candidates for name in candidate.account)]
+    names = list(match.person)
+    for candidate in match.candidates:
+        names += candidate.account
     return list(dict.fromkeys(names))
 
 
 def _with_field_revealed(match: OpenMatch, shown: OpenMatch, field: str) -> OpenMatch:
     """Return the match with one field revealed and the others masked."""
     revealed = {candidate.lms_id: candidate.account.get(field, "") for candidate in shown.candidates}
-    person = match.person | ({field: shown.person[field]} if field in shown.person else {})
-    candidates = [
-        candidate.model_copy(update={"account": candidate.account | {field: revealed[candidate.lms_id]}})
-        if field in candidate.account
-        else candidate
-        for candidate in match.candidates
-        if candidate.lms_id in revealed
-    ]
+    person = dict(match.person)
+    if field in shown.person:
+        person[field] = shown.person[field]
+    candidates = []
+    for candidate in match.candidates:
+        if candidate.lms_id not in revealed:
+            continue
+        account = dict(candidate.account)
+        if field in account:
+            account[field] = revealed[candidate.lms_id]
+        candidates.append(candidate.model_copy(update={"account": account}))
     return match.model_copy(update={"person": person, "candidates": candidates})
 
 

@@ -47,12 +47,7 @@ async def fetch_questions(context: PageRequest) -> list[Question] | None:
 
 async def submit_answers(context: PageRequest, render: Render, done_url: str) -> Response:
     """Store all the decisions that were selected in the list, or none."""
-    decisions = [
-        PersonDecision(person_id=name.removeprefix(_DECISION_FIELD)[:255], decision=verdict, lms_id=lms_id[:255])
-        for name, value in context.form.items()
-        for choice, _, lms_id in (value.partition(":"),)
-        if name.startswith(_DECISION_FIELD) and (verdict := _VERDICTS.get(choice))
-    ]
+    decisions = _read_decisions(context)
     if not decisions:
         return await render(context, 422, ("decisions", "Select a decision for at least one person"))
 
@@ -62,3 +57,14 @@ async def submit_answers(context: PageRequest, render: Render, done_url: str) ->
     return await submit_action(
         context, accounts.DECIDE_MATCHES, "decide-why", show_problem, done_url, decisions=decisions
     )
+
+
+def _read_decisions(context: PageRequest) -> list[PersonDecision]:
+    decisions = []
+    for name, value in context.form.items():
+        choice, _, lms_id = value.partition(":")
+        verdict = _VERDICTS.get(choice)
+        if verdict and name.startswith(_DECISION_FIELD):
+            person_id = name.removeprefix(_DECISION_FIELD)
+            decisions.append(PersonDecision(person_id=person_id[:255], decision=verdict, lms_id=lms_id[:255]))
+    return decisions

@@ -32,7 +32,8 @@ VIEWS: Final[dict[contract.DifferenceView, str]] = {
 
 async def start_run(context: PageRequest) -> Response:
     """Request a reconciliation, or a dry run."""
-    is_dry_run, done_url = form_field(context, "mode") != "repair", context.path("reconciliation", done="run")
+    is_dry_run = form_field(context, "mode") != "repair"
+    done_url = context.path("reconciliation", done="run")
     return await submit_action(context, contract.START_RUN, "run-why", show, done_url, dry_run=is_dry_run)
 
 
@@ -45,7 +46,8 @@ async def decide_differences(context: PageRequest) -> Response:
         return await show(context, 422, ("selection-1", "Select a difference"))
     if decision not in ("accept", "repair"):
         return await show(context, 422, ("differences-decision", "Select what to do"))
-    fields = {"decision": decision, "expected": expected, "code" if is_group else "id": selected}
+    selector = "code" if is_group else "id"
+    fields = {"decision": decision, "expected": expected, selector: selected}
     done_url = context.path("reconciliation", done=decision)
     return await submit_action(context, contract.DECIDE_DIFFERENCES, "differences-why", show, done_url, **fields)
 

@@ -62,10 +62,11 @@ async def show(context: PageRequest) -> Response:
         _fetch_history(context, query),
     )
     target = get_target(context, statistics, query.subject)
-    bars = [
-        _build_bar(row, query, get_target(context, statistics, row.key) if query.by in ("subject", "level") else target)
-        for row in _sort_lowest_first(statistics.rows)
-    ]
+    rows = _sort_lowest_first(statistics.rows)
+    if query.by in ("subject", "level"):
+        bars = [_build_bar(row, query, get_target(context, statistics, row.key)) for row in rows]
+    else:
+        bars = [_build_bar(row, query, target) for row in rows]
     return context.page(
         "compliance/board.html",
         422 if problem else 200,

@@ -58,7 +58,7 @@ async def download(context: PageRequest) -> Response:
 
 
 def _read_query(context: PageRequest) -> ComplianceQuery:
-    """The comparison is always of today and of all subjects, whatever the page before was showing."""
+    """Return the filters for today and all subjects, whatever the page before was showing."""
     query, _ = parse_query(context.query_param)
     return replace(query, day="", subject="")
 

@@ -109,22 +109,24 @@ async def download_people(context: PageRequest) -> Response:
         **query.params,
     )
     await audit_names(context, "matrix", query, report.total, is_download=True)
-    subjects = (heading for subject in report.subjects for heading in (subject.name, f"{subject.name}, expires on"))
-    rows = [
-        [
-            *exports.list_person_cells(row),
-            *exports.list_contact_cells(row),
-            *(value for cell in row.cells for value in _list_status_cells(cell)),
-        ]
-        for row in report.rows
-    ]
-    table = Sheet(f"People {report.day}", [*exports.PERSON_HEADINGS, *exports.CONTACT_HEADINGS, *subjects], rows)
+    headings = [*exports.PERSON_HEADINGS, *exports.CONTACT_HEADINGS]
+    for subject in report.subjects:
+        headings += [subject.name, f"{subject.name}, expires on"]
+    rows = []
+    for row in report.rows:
+        cells: list[object] = [*exports.list_person_cells(row), *exports.list_contact_cells(row)]
+        for status in row.cells:
+            cells += _list_status_cells(status)
+        rows.append(cells)
+    table = Sheet(f"People {report.day}", headings, rows)
     return await exports.report_response(context, "person-matrix", context.query_param("format"), report, table)
 
 
 def _parse_group_query(context: PageRequest) -> tuple[ComplianceQuery, tuple[str, str] | None]:
     query, problem = parse_query(context.query_param)
-    return query if query.by in ROW_KINDS else replace(query, by="organisation"), problem
+    if query.by not in ROW_KINDS:
+        query = replace(query, by="organisation")
+    return query, problem
 
 
 def _list_status_cells(cell: compliance.RequirementStatus | None) -> tuple[str, date | None]:

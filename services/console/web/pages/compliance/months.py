@@ -57,6 +57,7 @@ async def _fetch_month(context: PageRequest) -> contract.MonthStatus:
 
 def _parse_day(context: PageRequest) -> date:
     with suppress(ValueError):
-        if (day := date.fromisoformat(context.query_param("day"))) >= EARLIEST_MONTH:
+        day = date.fromisoformat(context.query_param("day"))
+        if day >= EARLIEST_MONTH:
             return day
     raise PageError(404, _NOT_FOUND)

@@ -59,7 +59,8 @@ async def show_imports(context: PageRequest, status: int = 200, problem: tuple[s
 
 async def download_import(context: PageRequest) -> Response:
     """Download the months as they were after an import, or without a number an empty template."""
-    listed, number = await fetch(context, board.LIST_IMPORTS.at(context.vpd)), context.query_param("number")
+    listed = await fetch(context, board.LIST_IMPORTS.at(context.vpd))
+    number = context.query_param("number")
     months = next((item.months for item in listed.imports if str(item.number) == number), None) if number else []
     if months is None:
         raise PageError(404, "This import was not found.")
@@ -76,7 +77,9 @@ async def upload(context: PageRequest) -> Response:
     except DecisionError as error:
         return await show_imports(context, 422, ("file", error.sentence[:1].upper() + error.sentence[1:]))
     fields: dict[str, Any] = {"rows": rows, "replace": form_field(context, "replace") == "yes"}
-    fields |= {"source": source} if (source := form_field(context, "source", 200)) else {}
+    source = form_field(context, "source", 200)
+    if source:
+        fields["source"] = source
     if form_field(context, "keep_zeros") == "yes":
         fields["keep_zeros"] = True
     field = "file" if form_field(context, "why") else "why"

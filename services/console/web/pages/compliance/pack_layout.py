@@ -1,5 +1,6 @@
 """Lays out the monthly pack, for the console's page and for a file that opens without the console."""
 
+from math import ceil
 from typing import Any, Final
 
 from services.console.web.pages.compliance.plot import build_plot
@@ -64,9 +65,13 @@ def _cut_rows(sheet: Sheet, count: int) -> Sheet:
 def _split_columns(sheet: Sheet) -> list[Sheet]:
     """Split a wide table into parts of about equal width, each with the first column."""
     count = len(sheet.headings) - 1
-    size = -(-count // -(-count // MATRIX_COLUMNS)) if count else 1
-    parts = [slice(start, start + size) for start in range(1, count + 1, size)]
-    return [
-        Sheet(sheet.title, [sheet.headings[0], *sheet.headings[part]], [[row[0], *row[part]] for row in sheet.rows])
-        for part in parts
-    ]
+    if not count:
+        return []
+    part_count = ceil(count / MATRIX_COLUMNS)
+    size = ceil(count / part_count)
+    parts = []
+    for start in range(1, count + 1, size):
+        columns = slice(start, start + size)
+        rows = [[row[0], *row[columns]] for row in sheet.rows]
+        parts.append(Sheet(sheet.title, [sheet.headings[0], *sheet.headings[columns]], rows))
+    return parts

@@ -54,7 +54,8 @@ async def audit_names(
 ) -> None:
     """Record that the user is about to see names. Filters that match nobody are omitted: they could be any text."""
     action = "downloaded names of compliance" if is_download else "revealed names of compliance"
-    subject = ", ".join(part for part in (what, query.audit_subject if matches else "") if part)
+    filters = query.audit_subject if matches else ""
+    subject = ", ".join(filter(None, (what, filters)))
     await context.site.sessions.record_audit(
         context.vpd, context.caller.who, action, subject=subject, why=form_reason(context)
     )

@@ -74,11 +74,15 @@ class Plot:
 
 def build_plot(series: ChartSeries, target: float, width: int, height: int) -> Plot | None:
     """Return a series' chart, or None if it has no points. A month without a figure leaves a gap on the axis."""
-    if not (points := series.points):
+    points = series.points
+    if not points:
         return None
-    limits = [limit for point in points for limit in (point.lower, point.upper) if limit is not None]
-    ticks = _choose_ticks([target, *(point.percent for point in points), *limits])
-    first, count = _number_month(points[0].day), _number_month(points[-1].day) - _number_month(points[0].day) + 1
+    percentages = [target]
+    for point in points:
+        percentages += [value for value in (point.percent, point.lower, point.upper) if value is not None]
+    ticks = _choose_ticks(percentages)
+    first = _number_month(points[0].day)
+    count = _number_month(points[-1].day) - first + 1
     spacing = (width - LEFT - RIGHT) / count
 
     def find_x(month: int) -> float:
@@ -91,6 +95,10 @@ def build_plot(series: ChartSeries, target: float, width: int, height: int) -> P
     starts = [index for index, point in enumerate(points) if point.starts_limits]
     periods = [markers[start:end] for start, end in pairwise([0, *starts, len(markers)])]
     step = next(step for step in (1, 2, 3, 6, 12, count) if step * spacing >= _MONTH_LABEL_WIDTH or step == count)
+    lines = []
+    for period in periods:
+        lines += _list_limits(period, spacing / 2, find_y)
+    lines.append(Line("target", LEFT, width - RIGHT, find_y(target)))
     latest = points[-1]
     imported = " (imported)" * (latest.basis == "imported")
     return Plot(
@@ -98,11 +106,8 @@ def build_plot(series: ChartSeries, target: float, width: int, height: int) -> P
         height=height,
         scale=[Label(find_y(tick), f"{tick}%") for tick in ticks],
         months=[Label(find_x(month), _name_month(month)) for month in range(first + count - 1, first - 1, -step)],
-        lines=[
-            *(line for period in periods for line in _list_limits(period, spacing / 2, find_y)),
-            Line("target", LEFT, width - RIGHT, find_y(target)),
-        ],
-        paths=[" ".join(f"{marker.x:g},{marker.y:g}" for marker in period) for period in periods],
+        lines=lines,
+        paths=[_draw_path(period) for period in periods],
         changes=[round(markers[start].x - spacing / 2, 1) for start in starts],
         markers=markers,
         figures=f"{latest.day:%B %Y}{imported}: {latest.percent:g}%. {describe_limits(latest)}".strip(),
@@ -111,7 +116,9 @@ def build_plot(series: ChartSeries, target: float, width: int, height: int) -> P
 
 def _list_limits(period: Sequence[Marker], margin: float, find_y: Callable[[float], float]) -> list[Line]:
     """Return a period's lines. A limit that no percentage can reach is not drawn."""
-    point, start, end = period[0].point, round(period[0].x - margin, 1), round(period[-1].x + margin, 1)
+    point = period[0].point
+    start = round(period[0].x - margin, 1)
+    end = round(period[-1].x + margin, 1)
     values = (("mean", point.mean if len(period) > 1 else None), ("limit", point.lower), ("limit", point.upper))
     return [Line(kind, start, end, find_y(value)) for kind, value in values if value is not None and 0 <= value <= 100]
 
@@ -130,3 +137,7 @@ def _number_month(day: date) -> int:
 
 def _name_month(number: int) -> str:
     return f"{date(number // 12, number % 12 + 1, 1):%b %y}"
+
+
+def _draw_path(markers: Sequence[Marker]) -> str:
+    return " ".join(f"{marker.x:g},{marker.y:g}" for marker in markers)

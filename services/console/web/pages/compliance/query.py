@@ -133,7 +133,9 @@ def parse_query(get_value: Callable[[str], str]) -> tuple[ComplianceQuery, tuple
     day_text = get_value("day")
     day = parse_form_date(day_text)
     problem = ("day", DATE_FORMAT_MESSAGE) if day_text and day is None else None
-    by, status, page = get_value("by"), get_value("status"), get_value("page")
+    by = get_value("by")
+    status = get_value("status")
+    page = get_value("page")
     return ComplianceQuery(
         day=day.isoformat() if day else "",
         by=by if by in GROUPINGS else "subject",
@@ -149,10 +151,14 @@ def parse_query(get_value: Callable[[str], str]) -> tuple[ComplianceQuery, tuple
 
 def describe_filters(query: ComplianceQuery, report: ComplianceReport) -> list[tuple[str, str]]:
     """Describe the active filters, with the names that the report gives them."""
-    organisation = report.organisation_path[-1].name if report.organisation_path else query.organisation
+    organisation = query.organisation
+    if report.organisation_path:
+        organisation = report.organisation_path[-1].name
+    if query.direct:
+        organisation += " (itself)"
     filters = (
         ("Subject", report.subject_name or query.subject),
-        ("Organisation", f"{organisation} (itself)" if query.direct else organisation),
+        ("Organisation", organisation),
         ("Staff group", query.staff_group),
     )
     return [(label, "none" if name == UNASSIGNED else name) for label, name in filters if name]

@@ -59,10 +59,12 @@ def explain_record(
     # Values may have slipped into other columns, where a date of birth could pass for a name or a start date.
     trusted = {} if code == RecordCode.R111 else fields
     shown = {column: value for column, value in trusted.items() if column in _ON_PERSON_PAGE}
-    names = (trusted.get("first_name"), trusted.get("last_name"))
+    name = ""
+    if message.type.startswith(("person.", "non_staff.")):
+        name = " ".join(filter(None, (trusted.get("first_name"), trusted.get("last_name"))))
     return Explanation(
         person_id=_find_person_id(message, fields),
-        name=" ".join(filter(None, names)) if message.type.startswith(("person.", "non_staff.")) else "",
+        name=name,
         subject=_find_subject(message.type, trusted),
         wrong=[
             WrongValue(
@@ -111,13 +113,20 @@ def _find_person_id(message: Message, fields: Mapping[str, str]) -> str:
     if PREFIX in idnumber:
         return ""
     # Without the prefix it is another system's number, which may equal an unrelated person's ID.
-    return fields.get("person_id", "").strip() or (idnumber.removeprefix(prefix) if idnumber.startswith(prefix) else "")
+    person_id = fields.get("person_id", "").strip()
+    if not person_id and idnumber.startswith(prefix):
+        return idnumber.removeprefix(prefix)
+    return person_id
 
 
 def _find_subject(message_type: str, fields: Mapping[str, str]) -> str:
-    if name := fields.get("competency_name") or fields.get("competence_name"):
+    name = fields.get("competency_name") or fields.get("competence_name")
+    if name:
         return format_competence_name(name)
-    if certification := fields.get("certification_idnumber"):
+    certification = fields.get("certification_idnumber")
+    if certification:
         return f"Certification {certification}"
     entity = message_type.partition(".")[0]
-    return position_title(fields.get("position_name", "")) if entity == "position" else fields.get(f"{entity}_name", "")
+    if entity == "position":
+        return position_title(fields.get("position_name", ""))
+    return fields.get(f"{entity}_name", "")

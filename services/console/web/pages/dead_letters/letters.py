@@ -21,6 +21,7 @@ from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
     form_reason,
     load_person_hasher,
+    parse_digits,
     record_action,
     run_own_action,
 )
@@ -61,7 +62,7 @@ _OPERATIONS: Final[dict[str, AnyOperation]] = {
     "link": contract.LINK_TICKET,
     "note": contract.ADD_NOTE,
 }
-_LINE_DIGITS_LIMIT: Final = 10
+_MAX_LINE_DIGITS: Final = 9
 _VIEW_OWNER: Final = replace(people.GET_PROFILE, audit=Audit("viewed a person's failed record", people=("person_id",)))
 
 
@@ -81,7 +82,7 @@ async def list_dead_letters(context: PageRequest) -> Response:
         raise PageError(404, "This status does not exist.")
     line = context.query_param("line")
     problem = ""
-    if line and not (line.isascii() and line.isdecimal() and len(line) < _LINE_DIGITS_LIMIT):
+    if line and parse_digits(line, _MAX_LINE_DIGITS) is None:
         problem, line = "Enter a line number, for example 17", ""
     criteria = Search(
         state=state,
@@ -110,7 +111,7 @@ def search_from_form(form: Mapping[str, str]) -> Search:
         code=values["code"],
         cause=values["cause"],
         file=values["file"],
-        line=int(line) if line.isascii() and line.isdecimal() and len(line) < _LINE_DIGITS_LIMIT else 0,
+        line=parse_digits(line, _MAX_LINE_DIGITS) or 0,
         assignee=values["assignee"],
         staff_hash=values["staff_hash"],
     )
@@ -179,12 +180,13 @@ async def reveal(context: PageRequest) -> Response:
 
 async def edit(context: PageRequest) -> Response:
     """Change one column of the record, and replay it if requested."""
-    column, expected = context.form.get("column", ""), context.form.get("edits", "")
+    column = context.form.get("column", "")
+    expected = context.form.get("edits", "")
     if not column:
         return await _render_detail(context, 422, problem=("edit-column", "Select the column to change"))
     send = context.form.get("then") == "replay"
     changes = {column: context.form.get("value", "").strip()}
-    expected_edits = int(expected) if expected.isascii() and expected.isdecimal() and len(expected) < 7 else None
+    expected_edits = parse_digits(expected, max_digits=6)
 
     async def act(operator: DeadLetterCommands, letter_id: str, why: str) -> None:
         edit_method = operator.edit_and_replay if send else operator.edit
@@ -302,9 +304,12 @@ async def _find_owner(context: PageRequest, explanation: Explanation, code: str)
     if not context.may(_VIEW_OWNER.right):
         return Owner(note="Your role does not show names")
     organisations = context.organisations_for(_VIEW_OWNER.right)
-    # A name in the record itself cannot be placed in an organisation.
-    own_name = "" if organisations else explanation.name
-    unknown = Owner(own_name, note="Not someone in your organisations" if organisations else "Not known to the bridge")
+    if organisations:  # a name in the record itself cannot be placed in an organisation
+        own_name = ""
+        unknown = Owner(note="Not someone in your organisations")
+    else:
+        own_name = explanation.name
+        unknown = Owner(own_name, note="Not known to the bridge")
     # With these codes, the ID is known to be someone else's.
     if not explanation.person_id or code in (LmsCode.L201, LmsCode.L202):
         return unknown

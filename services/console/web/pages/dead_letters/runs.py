@@ -12,7 +12,7 @@ from services.console.limits import DeadLetterLimits
 from services.console.runs.planning import BulkPlanner, RunOptions
 from services.console.runs.views import get_operation, list_items, list_operations
 from services.console.web.context import Page, PageError, PageRequest
-from services.console.web.page_helpers import REASON_REQUIRED_MESSAGE, form_reason, run_own_action
+from services.console.web.page_helpers import REASON_REQUIRED_MESSAGE, form_reason, parse_digits, run_own_action
 from services.console.web.pages.dead_letters import letters as dead_letter_pages
 from shared.contracts.administration import dead_letter_runs as contract
 from shared.contracts.operation import AnyOperation
@@ -88,7 +88,7 @@ _PACE_FIELDS: Final = {
 async def list_plans(context: PageRequest) -> Response:
     """Show a page of plans and runs, newest first."""
     before = context.query_param("before")
-    last = int(before) if before.isascii() and before.isdecimal() and len(before) < 19 else 0
+    last = parse_digits(before, max_digits=18) or 0
     async with context.site.reader.trust(context.vpd) as connection:
         rows = await list_operations(connection, context.vpd, before=last, limit=PAGE_SIZE + 1)
     return context.page(
@@ -154,7 +154,8 @@ def _parse_pace(form: Mapping[str, str]) -> tuple[RunOptions, tuple[str, str] | 
 def _render_form(
     context: PageRequest, ids: tuple[str, ...], problem: tuple[str, str] | None = None, *, status: int = 0
 ) -> Response:
-    criteria, limits = dead_letter_pages.search_from_form(context.form), DeadLetterLimits()
+    criteria = dead_letter_pages.search_from_form(context.form)
+    limits = DeadLetterLimits()
     search_fields = {name: str(getattr(criteria, name) or "") for name in dead_letter_pages.SEARCH_FIELDS}
     return context.page(
         "dead_letters/run_new.html",
@@ -212,8 +213,10 @@ def _plan_number(context: PageRequest) -> int:
 
 
 async def _render_plan(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
-    number, state, after = _plan_number(context), context.query_param("state"), context.query_param("after")
-    cursor = int(after) if after.isascii() and after.isdecimal() and len(after) < 10 else 0
+    number = _plan_number(context)
+    state = context.query_param("state")
+    after = context.query_param("after")
+    cursor = parse_digits(after, max_digits=9) or 0
     async with context.site.reader.trust(context.vpd) as connection:
         try:
             plan = await get_operation(connection, context.vpd, number)
@@ -258,23 +261,25 @@ def _would_all_fail(plan: contract.RunDetail) -> bool:
 
 def _available_actions(context: PageRequest, plan: contract.RunDetail) -> list[str]:
     """Return the actions available to this user in the plan's current state."""
-    closes = plan.kind == "discard"
     by_state = {
         "collecting": ["stop"],
         "proposed": ["approve", "stop"],
-        "planned": ["stop"] if _would_all_fail(plan) else ["start", "stop"],
+        "planned": ["start", "stop"],
         "running": ["pause", "stop"],
         "paused": ["resume", "stop"],
         "halted": ["resume", "stop"],
-        "done": ["undo"] if closes else [],
-        "stopped": ["undo"] if closes else [],
+        "done": ["undo"],
+        "stopped": ["undo"],
     }
-    offered = [action for action in by_state[plan.state] if context.may(_DECISIONS[action].right)]
+    excluded = set()
+    if _would_all_fail(plan):
+        excluded.add("start")
     if is_same_person(plan.who, context.caller.who):
-        offered = [action for action in offered if action != "approve"]
-    if not plan.letters.get("discarded"):
-        offered = [action for action in offered if action != "undo"]
-    return offered
+        excluded.add("approve")
+    if plan.kind != "discard" or not plan.letters.get("discarded"):
+        excluded.add("undo")
+    possible = [action for action in by_state[plan.state] if action not in excluded]
+    return [action for action in possible if context.may(_DECISIONS[action].right)]
 
 
 PAGES: Final = {

@@ -15,6 +15,7 @@ from services.console.web.page_helpers import (
     call_action,
     form_field,
     form_reason,
+    parse_digits,
 )
 from services.console.web.pages.files.decisions import DECISION_LABELS, SUCCESS_MESSAGES, available_decisions
 from services.console.web.pages.overview.night_summary import (
@@ -87,33 +88,65 @@ async def list_files(context: PageRequest) -> Response:
 
     The LMS is read many times a day, so its batches share one line unless a status or ``source=lms`` is chosen.
     """
-    status, after, before = context.query_param("status"), context.query_param("after"), context.query_param("before")
+    status = context.query_param("status")
+    after = context.query_param("after")
+    before = context.query_param("before")
     if status not in ("", *STATUSES):
         raise PageError(404, "This status does not exist.")
-    filters = {"status": status, "after": after, "before": "" if after else before}
     source = "lms" if context.query_param("source") == "lms" else ""
-    scope = {"folders": False} if source else {} if status else {"requests": False}
-    files = await _fetch_page(context, {name: value for name, value in filters.items() if value} | scope)
-    if filters["before"] and len(files) <= PAGE_SIZE:  # back at the first page, which should be full
-        filters["before"] = ""
-        files = await _fetch_page(context, ({"status": status} if status else {}) | scope)
-    more = len(files) > PAGE_SIZE
-    shown = files[-PAGE_SIZE:] if filters["before"] else files[:PAGE_SIZE]
-    newer = more if filters["before"] else bool(after)
-    older = True if filters["before"] else more
-    latest_batch, stopped_batches = (None, []) if source or status or newer else await _fetch_batches(context)
+    page = await _turn_page(context, _build_filters(status, source), after, before)
+    latest_batch = None
+    stopped_batches: list[ingest.FileSummary] = []
+    if not (source or status or page.has_newer):
+        latest_batch, stopped_batches = await _fetch_batches(context)
     return context.page(
         "files/files.html",
         trust=context.trust,
-        files=[FileView(file) for file in (*stopped_batches, *shown)],
+        files=[FileView(file) for file in (*stopped_batches, *page.files)],
         latest_batch=FileView(latest_batch) if latest_batch else None,
         source=source,
         chosen=status,
         statuses=STATUSES,
-        newer=file_cursor(shown[0]) if newer and shown else "",
-        older=file_cursor(shown[-1]) if older and shown else "",
+        newer=page.newer_cursor,
+        older=page.older_cursor,
         paged=bool(after),
     )
+
+
+@dataclass(frozen=True, slots=True)
+class _FilePage:
+    files: list[ingest.FileSummary]
+    has_newer: bool
+    has_older: bool
+
+    @property
+    def newer_cursor(self) -> str:
+        return file_cursor(self.files[0]) if self.has_newer and self.files else ""
+
+    @property
+    def older_cursor(self) -> str:
+        return file_cursor(self.files[-1]) if self.has_older and self.files else ""
+
+
+def _build_filters(status: str, source: str) -> dict[str, str | bool]:
+    filters: dict[str, str | bool] = {}
+    if status:
+        filters["status"] = status
+    if source:
+        filters["folders"] = False
+    return filters or {"requests": False}
+
+
+async def _turn_page(context: PageRequest, filters: dict[str, str | bool], after: str, before: str) -> _FilePage:
+    """Fetch the page after or before a cursor. Going back to the first page fetches it afresh, so that it is full."""
+    if after:
+        filters = filters | {"after": after}
+    elif before:
+        files = await _fetch_page(context, filters | {"before": before})
+        if len(files) > PAGE_SIZE:
+            return _FilePage(files[-PAGE_SIZE:], has_newer=True, has_older=True)
+    files = await _fetch_page(context, filters)
+    return _FilePage(files[:PAGE_SIZE], has_newer=bool(after), has_older=len(files) > PAGE_SIZE)
 
 
 async def _fetch_batches(context: PageRequest) -> tuple[ingest.FileSummary | None, list[ingest.FileSummary]]:
@@ -169,13 +202,13 @@ async def show(context: PageRequest, status: int = 200, trouble: tuple[str, str]
         raise PageError(404, "No file with this name has been received for this trust.")
     line, outcome, problem = context.query_param("line"), None, ""
     if line:
-        if not (line.isascii() and line.isdecimal() and 0 < int(line[:12]) <= MAX_LINE_NUMBER and len(line) < 12):
+        number = parse_digits(line, max_digits=11)
+        if not number or number > MAX_LINE_NUMBER:
             problem = "Enter a line number, for example 17"
         else:
-            outcome = await _fetch(context, ingest.GET_LINE.at(context.vpd, name, int(line)))
-            problem = (
-                "" if outcome else f"Line {int(line)} has no outcome. It does not exist or is still being processed"
-            )
+            outcome = await _fetch(context, ingest.GET_LINE.at(context.vpd, name, number))
+            if not outcome:
+                problem = f"Line {number} has no outcome. It does not exist or is still being processed"
     shown = [FileView(file, available_decisions(file)) for file in arrivals]
     in_progress = any(view.in_progress for view in shown)
     needs_decision = any(view.choices for view in shown)

@@ -158,8 +158,7 @@ def _name_address(context: PageRequest) -> str:
 
 def _render_form(context: PageRequest, status: int, problem: str) -> Response:
     path = context.form.get("next") or context.query_param("next")
-    site = context.site
-    method = "local" if site.demo else "link" if site.links else "provider" if site.provider else ""
+    method = _name_method(context)
     return context.page("frame/sign_in.html", status, next=safe_path(path), problem=problem, way=method)
 
 
@@ -177,3 +176,14 @@ PAGES: Final = {
     ("GET", "/signed-out"): Page(signed_out, OpenAccess.PUBLIC),
     ("POST", "/sign-out"): Page(sign_out, OpenAccess.SIGNED_IN),
 }
+
+
+def _name_method(context: PageRequest) -> str:
+    """Return how people sign in to this console, or nothing if they cannot."""
+    if context.site.demo:
+        return "local"
+    if context.site.links:
+        return "link"
+    if context.site.provider:
+        return "provider"
+    return ""

@@ -46,11 +46,13 @@ async def make_plan(context: PageRequest) -> Response:
 
 async def apply_stage(context: PageRequest) -> Response:
     """Approve a stage of the plan that the user was shown."""
-    stage, number = _parse_stage(form_field(context, "stage")), parse_number(form_field(context, "plan"), MAX_BIGINT)
+    stage = _parse_stage(form_field(context, "stage"))
+    number = parse_number(form_field(context, "plan"), MAX_BIGINT)
     if stage is None or not number:
         return await show(context, 422, ("apply-stage", "Select the stage to apply"))
     # Nothing is preselected, so that a forgotten choice cannot turn a pilot into the whole trust.
-    if not (ward := form_field(context, "organisation")):
+    ward = form_field(context, "organisation")
+    if not ward:
         return await show(context, 422, ("apply-organisation", "Select a ward, or everyone"))
     fields = {"stage": stage, "plan": number, "organisation": "" if ward == EVERYONE else ward}
     done_url = context.path("plan", done="apply")
@@ -59,7 +61,8 @@ async def apply_stage(context: PageRequest) -> Response:
 
 async def roll_back_stage(context: PageRequest) -> Response:
     """Start the rollback of a stage."""
-    stage, done_url = _parse_stage(form_field(context, "stage")), context.path("plan", done="rollback")
+    stage = _parse_stage(form_field(context, "stage"))
+    done_url = context.path("plan", done="rollback")
     if stage is None:
         return await show(context, 422, ("rollback-stage", "Select the stage to roll back"))
     return await submit_action(context, contract.ROLL_BACK_STAGE, "rollback-why", show, done_url, stage=stage)
@@ -100,7 +103,8 @@ async def show(context: PageRequest, status: int = 200, problem: tuple[str, str]
     wards = {organisation.id: organisation.name for organisation in listed or ()}
     ward = context.query_param("ward") if context.query_param("ward") in wards else ""
     current = await fetch_optional(context, contract.GET_PLAN_STATUS.at(context.vpd), organisation=ward)
-    stage, kind = _parse_stage(context.query_param("stage")), context.query_param("kind")
+    stage = _parse_stage(context.query_param("stage"))
+    kind = context.query_param("kind")
     after = parse_number(context.query_param("after"), contract.MAX_POSITION)
     items = None
     if current and current.plan and stage and kind in current.plan.counts[stage]:

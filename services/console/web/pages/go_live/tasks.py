@@ -116,7 +116,8 @@ def _describe_questions(status: PlanStatus) -> Task:
 
 
 def _describe_stage(stage: StageStatus, status: PlanStatus) -> Task:
-    (title, hint), page = _STAGE_TASKS[stage.stage], f"plan?apply={stage.stage}"
+    title, hint = _STAGE_TASKS[stage.stage]
+    page = f"plan?apply={stage.stage}"
     earlier = status.stages[: status.stages.index(stage)]
     if stage.state == "rolling-back":
         return Task(title, "It is being rolled back.", "In progress", "plan")

@@ -112,7 +112,8 @@ async def show_yaml(context: PageRequest) -> Response:
 async def save_yaml(context: PageRequest) -> Response:
     """Save an uploaded file, or the text entered on the page, as the draft."""
     text = context.form.get("file", "")[:MAX_TEXT_FORM_BYTES]
-    text = text if text.strip() else context.form.get("content", "").replace("\r\n", "\n")
+    if not text.strip():
+        text = context.form.get("content", "").replace("\r\n", "\n")
     _, number, checksum = await fetch_current(context)
     why, seen = form_reason(context), form_field(context, "seen")
     try:
@@ -180,13 +181,15 @@ async def _render_form(
     """Render the mapping form. With ``preselect``, the suggested certification fills an empty choice."""
     display_names = await fetch_names(context)
     key = values["competence_id"] or display_names.competence_id(values["competence"])
-    chosen = values["certification"] or (display_names.fits.get(key, "") if preselect else "")
+    chosen = values["certification"]
+    if preselect and not chosen:
+        chosen = display_names.fits.get(key, "")
     return context.page(
         "mappings/line.html",
         status,
         trust=context.trust,
         number=number,
-        line=str(number) if number else NEW,
+        line=str(number or NEW),
         values=values | {"competence_id": key or values["competence"], "certification": chosen},
         seen=seen,
         directions=DIRECTIONS,

@@ -27,5 +27,4 @@ def describe_effects(people: Mapping[str, PreviewTotals]) -> str:
 
 
 def _count_people(number: int, singular: str = "", plural: str = "") -> str:
-    verb = singular if number == 1 else plural
-    return f"{format_count(number, 'person', 'people')}{f' {verb}' if verb else ''}"
+    return format_count(number, f"person {singular}", f"people {plural}").rstrip()

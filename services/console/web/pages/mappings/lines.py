@@ -40,8 +40,8 @@ def form_values(row: MappingRow) -> dict[str, str]:
         "competence": row.competence,
         "certification": row.certification,
         "direction": row.direction,
-        "from": row.starts.isoformat() if row.starts else "",
-        "until": row.until.isoformat() if row.until else "",
+        "from": str(row.starts or ""),
+        "until": str(row.until or ""),
         "expiry": row.expiry,
         "period": row.period,
     }
@@ -56,10 +56,13 @@ def read_form(values: dict[str, str], before: MappingRow | None) -> tuple[Mappin
     if problem:
         return None, problem
     try:
-        row = MappingRow.model_validate({name: value or None for name, value in values.items() if value})
+        row = MappingRow.model_validate({name: value for name, value in values.items() if value})
     except ValidationError as error:
-        name = str(error.errors()[0]["loc"][0]) if error.errors()[0]["loc"] else "competence_id"
-        return None, (name if name in FIELDS else "competence_id", "This value is not valid")
+        location = error.errors()[0]["loc"]
+        name = "competence_id"
+        if location and location[0] in FIELDS:
+            name = str(location[0])
+        return None, (name, "This value is not valid")
     if before is None:
         return row, None
     is_confirmed = row.is_confirmed_by(before)

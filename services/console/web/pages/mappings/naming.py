@@ -47,11 +47,12 @@ class DisplayNames:
     def competence_choices(self) -> list[Choice]:
         """The competence options, sorted by name."""
         labels = Counter(map(format_competence_name, self.competences.values()))
-        # A national and a local competence can differ only in ESR's prefix.
-        options = (
-            (key, label if labels[label := format_competence_name(name)] == 1 else name)
-            for key, name in self.competences.items()
-        )
+        options = []
+        for key, name in self.competences.items():
+            label = format_competence_name(name)
+            if labels[label] > 1:  # a national and a local competence can differ only in ESR's prefix
+                label = name
+            options.append((key, label))
         return sorted(options, key=lambda item: (item[1].casefold(), item[0]))
 
 
@@ -64,9 +65,12 @@ def choices(certifications: Iterable[mappings.CertificationChoice]) -> list[Choi
 
 def certification_label(certification: mappings.CertificationChoice) -> str:
     """Format a certification as ``Fire safety (FIRE-2Y), 2 years``."""
-    name, idnumber = certification.name, certification.idnumber
-    label = f"{name} ({idnumber})" if name and name != idnumber else idnumber
-    return f"{label}, {format_period(certification.period)}" if certification.period else label
+    label = certification.idnumber
+    if certification.name and certification.name != label:
+        label = f"{certification.name} ({label})"
+    if certification.period:
+        label += f", {format_period(certification.period)}"
+    return label
 
 
 def format_period(text: str) -> str:
@@ -81,8 +85,9 @@ async def fetch_names(context: PageRequest) -> DisplayNames:
         fetch_optional(context, mappings.LIST_DEFINITIONS.at(context.vpd)),
         fetch_optional(context, mappings.GET_PROPOSAL.at(context.vpd)),
     )
-    return DisplayNames(
-        {item.competence_id: item.competence for item in definitions or ()},
-        {item.idnumber: item for item in proposal.certifications} if proposal else {},
-        {item.competence_id: item.certification for item in proposal.competences} if proposal else {},
-    )
+    competences = {item.competence_id: item.competence for item in definitions or ()}
+    if proposal is None:
+        return DisplayNames(competences, {}, {})
+    certifications = {item.idnumber: item for item in proposal.certifications}
+    fits = {item.competence_id: item.certification for item in proposal.competences}
+    return DisplayNames(competences, certifications, fits)

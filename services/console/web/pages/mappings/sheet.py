@@ -50,8 +50,8 @@ def to_rows(mapping_set: MappingSet, names: DisplayNames, proposed: Sequence[Pro
             names.competence(row.competence_id, row.competence),
             certification_cell(row.certification, names),
             DIRECTIONS[row.direction],
-            row.starts.isoformat() if row.starts else "",
-            row.until.isoformat() if row.until else "",
+            str(row.starts or ""),
+            str(row.until or ""),
             EXPIRIES[row.expiry],
             row.period,
             "",
@@ -60,7 +60,8 @@ def to_rows(mapping_set: MappingSet, names: DisplayNames, proposed: Sequence[Pro
     ]
     for proposal in proposed:
         chosen = certification_cell(proposal.certification, names) if proposal.sure else ""
-        note = f"{'Proposed' if chosen else 'Choose a certification'}: {proposal.reason}"
+        advice = "Proposed" if chosen else "Choose a certification"
+        note = f"{advice}: {proposal.reason}"
         fixed = [DIRECTIONS[proposal.direction], "", "", EXPIRIES["lms"], "", note]
         rows.append([proposal.competence_id, proposal.competence, chosen, *fixed])
     return rows
@@ -117,11 +118,13 @@ def _read_values(table: Table, errors: list[str]) -> Iterator[tuple[int, dict[st
         for name in _DATE_FIELDS:
             order.add(values[name], f"row {line.line}, {_FIELDS[name]}")
         days = {name: parse_form_date(values[name]) for name in _DATE_FIELDS if values[name]}
+        corrupted = [name for name, value in values.items() if CELL_ERROR.fullmatch(value)]
+        unreadable = [name for name, day in days.items() if day is None]
         if len(line.cells) > table.width:
             errors.append(f"row {line.line}: wrong number of columns. Put quotes around values that contain a comma")
-        elif corrupted := [name for name, value in values.items() if CELL_ERROR.fullmatch(value)]:
+        elif corrupted:
             errors.append(f"row {line.line}, {_FIELDS[corrupted[0]]}: {LmsCode.L109.meaning}")
-        elif unreadable := [name for name, day in days.items() if day is None]:
+        elif unreadable:
             errors.append(f"row {line.line}, {_FIELDS[unreadable[0]]}: {DATE_FORMAT_MESSAGE.lower()}")
         else:
             yield line.line, values | {name: str(day) for name, day in days.items()}
@@ -139,21 +142,26 @@ def _parse_row(values: dict[str, str], number: int, errors: list[str]) -> Mappin
     try:
         return MappingRow.model_validate({name: value for name, value in values.items() if value})
     except ValidationError as error:
-        first = error.errors()[0]
-        column = _FIELDS.get(str(first["loc"][0]), "") if first["loc"] else ""
-        message = "enter a period like 2 years, 18 months, 6 weeks or 90 days" if column == PERIOD else ""
-        message = message or str(first["msg"]).removeprefix("Value error, ")
-        errors.append(f"row {number}{f', {column}' if column else ''}: {message}")
+        errors.append(_describe_error(error, number))
         return None
+
+
+def _describe_error(error: ValidationError, number: int) -> str:
+    first = error.errors()[0]
+    message = first["msg"].removeprefix("Value error, ")
+    column = first["loc"] and _FIELDS.get(str(first["loc"][0]))
+    if not column:
+        return f"row {number}: {message}"
+    if column == PERIOD:
+        message = "enter a period like 2 years, 18 months, 6 weeks or 90 days"
+    return f"row {number}, {column}: {message}"
 
 
 def _restore_hidden_fields(row: MappingRow, existing: MappingSet) -> MappingRow:
     """Restore what the columns omit: whether the row is identified by id or name, and its own rules."""
-    same = [
-        mapping for mapping in existing.mappings if mapping.competence_id == row.competence_id and row.competence_id
-    ]
-    name = "" if row.competence_id else row.competence
-    row = row.model_copy(update={"competence": same[0].competence if same else name})
+    if row.competence_id:
+        names = (mapping.competence for mapping in existing.mappings if mapping.competence_id == row.competence_id)
+        row = row.model_copy(update={"competence": next(names, "")})
     identity = (row.competence_reference, row.certification, row.direction)
     accept = [
         mapping.accept
@@ -177,8 +185,11 @@ def _certification_aliases(names: DisplayNames) -> list[tuple[str, str]]:
 
 
 def _cell(line: Sequence[str], column: int | None) -> str:
-    text = line[column].strip() if column is not None and column < len(line) else ""
-    return text[1:] if text.startswith("'") and text[1:].startswith(FORMULA_PREFIXES) else text
+    if column is None or column >= len(line):
+        return ""
+    text = line[column].strip()
+    is_escaped_formula = text.startswith("'") and text[1:].startswith(FORMULA_PREFIXES)
+    return text[1:] if is_escaped_formula else text
 
 
 def _normalise(text: str) -> str:

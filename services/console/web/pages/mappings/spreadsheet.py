@@ -40,7 +40,8 @@ async def _render(context: PageRequest, status: int = 200, problem: tuple[str, s
 async def download(context: PageRequest) -> Response:
     """Download the draft or active mappings, with proposals for unmapped competences."""
     content = (await fetch_current(context)).content
-    proposal, display_names = await fetch(context, GET_PROPOSAL.at(context.vpd)), await fetch_names(context)
+    proposal = await fetch(context, GET_PROPOSAL.at(context.vpd))
+    display_names = await fetch_names(context)
     certification_rows = [[label] for _, label in choices(proposal.certifications)]
     lists: dict[str, Any] = {
         sheet.DIRECTION: list(sheet.DIRECTIONS.values()),

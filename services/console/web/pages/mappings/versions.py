@@ -1,6 +1,7 @@
 """Pages for mapping versions: view, check, preview, apply and roll back."""
 
 import asyncio
+from collections.abc import Iterable
 from typing import Any, Final, get_args
 
 from starlette.responses import RedirectResponse, Response
@@ -87,11 +88,11 @@ def _unmapped_items(
         return None
     draft = mappings_from_json(state.draft.content if state.draft else {}).mappings
     in_force = mappings_from_json(state.in_force).mappings
-    return [
-        (item, any(_covers(row, item) for row in draft))
-        for item in missing
-        if not any(_covers(row, item) for row in in_force)
-    ]
+    return [(item, _is_covered(item, draft)) for item in missing if not _is_covered(item, in_force)]
+
+
+def _is_covered(item: mappings.UnmappedTraining, rows: Iterable[MappingRow]) -> bool:
+    return any(_covers(row, item) for row in rows)
 
 
 def _covers(row: MappingRow, missing: mappings.UnmappedTraining) -> bool:
@@ -195,7 +196,8 @@ async def download(context: PageRequest) -> Response:
             content = (await fetch_current(context)).content
     except RefusedError as error:
         raise PageError(404, error.sentence) from None
-    name = f"mappings-{context.vpd}{f'-{number}' if number.isdecimal() else ''}.yaml"
+    suffix = f"-{number}" if number.isdecimal() else ""
+    name = f"mappings-{context.vpd}{suffix}.yaml"
     headers = {"Content-Disposition": f'attachment; filename="{name}"'}
     return Response(mappings_to_yaml(mappings_from_json(content)), media_type="application/yaml", headers=headers)
 
@@ -240,10 +242,12 @@ async def answer(context: PageRequest) -> Response:
     async def render(context: PageRequest, status: int, problem: tuple[str, str] | None) -> Response:
         return await _render_overview(context, status, problem=problem)
 
-    number, choice = parse_number(form_field(context, "number")), form_field(context, "answer")
+    number = parse_number(form_field(context, "number"))
+    choice = form_field(context, "answer")
     if not number or choice not in get_args(mappings.Answer):
         return await render(context, 422, (f"answer-{number}-choice", "Select whether the mapping ended or was wrong"))
-    field, done_url = f"answer-{number}-why", context.path("mappings", done=choice)
+    field = f"answer-{number}-why"
+    done_url = context.path("mappings", done=choice)
     return await submit_action(context, mappings.ANSWER_QUESTION, field, render, done_url, number=number, answer=choice)
 
 

@@ -18,6 +18,7 @@ from shared.contracts.rights import Right
 from shared.formats.spreadsheets import write_csv
 
 PAGE_SIZE: Final = 50
+_SOURCES: Final[dict[str, audit_trail.Source]] = {"letters": "letters", "pages": "pages"}
 COLUMNS: Final = (
     "at",
     "who",
@@ -94,13 +95,16 @@ def _parse_filter(context: PageRequest) -> tuple[AuditFilter, tuple[str, str] | 
         who=context.query_param("who"),
         deed=context.query_param("deed"),
         about=context.query_param("about"),
-        source="letters" if source == "letters" else "pages" if source == "pages" else None,
+        source=_SOURCES.get(source),
     )
     return query.within_days(days["since"], days["until"]), problem
 
 
 def _csv_row(row: dict[str, Any]) -> list[Any]:
     display = audit_trail.describe_entry(row)
+    self_declared = ""
+    if row["credential"]:
+        self_declared = "yes" if row["self_declared"] else "no"
     return [
         row["at"].astimezone(LONDON).isoformat(timespec="seconds"),
         row["who"],
@@ -112,7 +116,7 @@ def _csv_row(row: dict[str, Any]) -> list[Any]:
         json.dumps(row["before"]) if row["before"] else "",
         json.dumps(row["after"]) if row["after"] else "",
         row["credential"],
-        "" if not row["credential"] else "yes" if row["self_declared"] else "no",
+        self_declared,
         row["display_name"],
         row["outcome"],
     ]

@@ -78,11 +78,18 @@ def group_settings(config: dict[str, Any]) -> list[tuple[str, list[Row]]]:
 
 
 def _flatten(path: str, value: Any) -> list[Row]:  # noqa: ANN401 - JSON
+    rows = []
     if isinstance(value, dict) and value:
-        return [row for name, inner in value.items() for row in _flatten(f"{path}.{name}" if path else name, inner)]
-    if isinstance(value, list) and any(isinstance(item, dict | list) for item in value):
-        return [row for index, inner in enumerate(value, 1) for row in _flatten(f"{path} {index}".strip(), inner)]
-    return [(path or "entries", _format_value(path.rpartition(".")[2], value))]
+        prefix = f"{path}." if path else ""
+        for name, inner in value.items():
+            rows += _flatten(f"{prefix}{name}", inner)
+    elif isinstance(value, list) and any(isinstance(item, dict | list) for item in value):
+        for index, inner in enumerate(value, 1):
+            rows += _flatten(f"{path} {index}".strip(), inner)
+    else:
+        name = path.rpartition(".")[2]
+        rows.append((path or "entries", _format_value(name, value)))
+    return rows
 
 
 def _format_value(name: str, value: Any) -> str:  # noqa: ANN401 - JSON

@@ -35,10 +35,13 @@ async def show(context: PageRequest, status: int = 200, problem: tuple[str, str]
 
 async def decide(context: PageRequest) -> Response:
     """Acknowledge the issue as displayed, or withdraw its acknowledgement."""
-    why, code, who = form_reason(context), context.query_param("code"), context.caller.who
+    why = form_reason(context)
+    code = context.query_param("code")
+    who = context.caller.who
     if not why or context.request.path_params["what"] not in list_kinds():
         return await show(context, 422, ("why", REASON_REQUIRED_MESSAGE))
-    what, displayed_count = IssueKind(context.request.path_params["what"]), parse_number(context.form.get("number", ""))
+    what = IssueKind(context.request.path_params["what"])
+    displayed_count = parse_number(context.form.get("number", ""))
     issues = (await context.site.fetch_issues([context.trust])).of(context.vpd)
     operation = (UNACKNOWLEDGE_ISSUE if context.form.get("undo") else ACKNOWLEDGE_ISSUE).at(context.vpd)
     try:

@@ -6,6 +6,7 @@ is also *act*, because its state is unknown.
 """
 
 import re
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import date, datetime
@@ -88,15 +89,8 @@ def summarise_night(data: NightData) -> list[SummarySection]:
     """Return the sections of a trust's nightly summary, in display order."""
     today = data.now.astimezone(LONDON).date()
     return [
-        _unavailable_section("files", "Files from ESR and the LMS", "ingest")
-        if data.files is None
-        else summarise_files(data.files, data.of("files"), today),
-        _unavailable_section("accounted", "Line outcomes", "ingest")
-        if data.files is None
-        else summarise_lines(data.files, today),
-        _unavailable_section("sent", "Completions sent to ESR", "confirmations")
-        if data.nights is None or data.refused is None
-        else summarise_completions(data.nights, data.refused, data.of("sent")),
+        *_summarise_arrivals(data, today),
+        _summarise_sent(data),
         summarise_steps(data.of("steps"), data.unread),
         summarise_dead_letters(data.letters, data.uncounted, data.of("letters")),
         summarise_accounts(data, today),
@@ -105,11 +99,7 @@ def summarise_night(data: NightData) -> list[SummarySection]:
         *_part_if_needed("mappings", "Mappings", data, "mappings"),
         *_part_if_needed("requirements", "Requirements", data, "requirements"),
         *_part_if_needed("notifications", "Notifications", data, "settings"),
-        *(
-            [summarise_settings(data.settings, acknowledged=data.is_acknowledged(IssueKind.SETTINGS))]
-            if data.settings
-            else _part_if_needed("settings", "Settings", data, "settings")
-        ),
+        *_summarise_settings_if_needed(data),
     ]
 
 
@@ -144,11 +134,38 @@ def file_cursor(file: FileSummary) -> str:
 
 def latest_files(files: Sequence[FileSummary], today: date) -> list[FileSummary]:
     """Return the files of the latest date up to today, plus any that are in progress or held."""
-    days = [day for file in files if (day := date_in_file_name(file.name)) and day <= today]
+    days = [day for day in _list_days(files) if day <= today]
     newest = max(days, default=today)
     return [
         file for file in files if date_in_file_name(file.name) == newest or file.status in RUNNING_STATUSES | {"held"}
     ]
+
+
+def _summarise_arrivals(data: NightData, today: date) -> list[SummarySection]:
+    if data.files is None:
+        return [
+            _unavailable_section("files", "Files from ESR and the LMS", "ingest"),
+            _unavailable_section("accounted", "Line outcomes", "ingest"),
+        ]
+    return [summarise_files(data.files, data.of("files"), today), summarise_lines(data.files, today)]
+
+
+def _summarise_sent(data: NightData) -> SummarySection:
+    if data.nights is None or data.refused is None:
+        return _unavailable_section("sent", "Completions sent to ESR", "confirmations")
+    return summarise_completions(data.nights, data.refused, data.of("sent"))
+
+
+def _summarise_settings_if_needed(data: NightData) -> list[SummarySection]:
+    if data.settings:
+        return [summarise_settings(data.settings, acknowledged=data.is_acknowledged(IssueKind.SETTINGS))]
+    return _part_if_needed("settings", "Settings", data, "settings")
+
+
+def _list_days(files: Sequence[FileSummary]) -> list[date]:
+    """Return the dates in the names of those files that have one."""
+    days = [date_in_file_name(file.name) for file in files]
+    return [day for day in days if day]
 
 
 def summarise_files(files: Sequence[FileSummary], issues: Sequence[Issue], today: date) -> SummarySection:
@@ -165,7 +182,7 @@ def summarise_files(files: Sequence[FileSummary], issues: Sequence[Issue], today
         return SummarySection("files", title, "act", describe_issues(issues), facts, "files", running, notes)
     if running or held:
         return SummarySection("files", title, "wait", "Files are being processed.", facts, "files", running, notes)
-    newest = max((day for file in files if (day := date_in_file_name(file.name))), default=None)
+    newest = max(_list_days(files), default=None)
     last = f"The latest is dated {newest.day} {newest:%B %Y}." if newest else "None of the file names include a date."
     return SummarySection("files", title, "good", f"All files received were accepted. {last}", facts, "files")
 
@@ -246,7 +263,7 @@ def summarise_dead_letters(
     """Summarise the open dead letters."""
     title = "Failed records"
     number = sum(by_code.values())
-    ordered = sorted(by_code.items(), key=lambda item: -item[1])
+    ordered = Counter(by_code).most_common()
     facts = [(code, f"more than {letters:,}" if code in uncounted else letters) for code, letters in ordered]
     if issues:
         return SummarySection("letters", title, "act", describe_issues(issues), facts, "dead-letters")
@@ -268,7 +285,11 @@ def summarise_accounts(data: NightData, today: date) -> SummarySection:
     facts = [("People to match", len(data.matches)), ("Suspensions on hold", held)]
     if issues := data.of("accounts"):
         is_coming = any(issue.what is IssueKind.UPCOMING_SUSPENSIONS for issue in issues)
-        page = "guards" if held or is_coming else "matches" if data.matches else ""
+        page = ""
+        if held or is_coming:
+            page = "guards"
+        elif data.matches:
+            page = "matches"
         return SummarySection("accounts", title, "act", describe_issues(issues), facts, page, notes=findings)
     if site and site.waits:
         note = f"Updates to the LMS are paused ({site.code}). They will be retried automatically."

@@ -53,17 +53,22 @@ class TrustRow:
     @property
     def state(self) -> str:
         """``act`` for an urgent issue, ``see`` for any other issue, ``good`` for none."""
-        return "good" if not self.issues else "act" if self.issues[0].what.is_urgent else "see"
+        if not self.issues:
+            return "good"
+        return "act" if self.issues[0].what.is_urgent else "see"
 
     @property
     def page(self) -> str:
         """The page for resolving the most severe issue."""
-        return (self.issues[0].what.page if self.issues else "") or "tonight"
+        if not self.issues:
+            return "tonight"
+        return self.issues[0].what.page or "tonight"
 
 
 async def home(context: PageRequest) -> Response:
     """List the user's trusts, most severe issues first. Redirect if there is only one."""
-    start_pages = [(trust, page) for trust in context.site.config.trusts if (page := find_start_page(context, trust))]
+    candidates = [(trust, find_start_page(context, trust)) for trust in context.site.config.trusts]
+    start_pages = [(trust, page) for trust, page in candidates if page]
     if len(start_pages) == 1:
         return RedirectResponse(start_pages[0][1], 303)
     trusts = [trust for trust, _ in start_pages if context.caller.may(trust.vpd, Right.SEE)]
@@ -72,11 +77,11 @@ async def home(context: PageRequest) -> Response:
         return context.page("overview/choose_trust.html", others=others)
     now = context.site.clock.now()
     needs, nights = await asyncio.gather(context.site.fetch_issues(trusts), _read_nights(context, trusts))
-    lines = [
-        TrustRow(trust, [issue for issue in needs.of(trust.vpd) if not issue.is_transient(now)], nights[trust.vpd])
-        for trust in trusts
-    ]
-    lines.sort(key=lambda line: (not line.issues, rank_issue(line.issues[0]) if line.issues else (), -len(line.issues)))
+    lines = []
+    for trust in trusts:
+        lasting = [issue for issue in needs.of(trust.vpd) if not issue.is_transient(now)]
+        lines.append(TrustRow(trust, lasting, nights[trust.vpd]))
+    lines.sort(key=_rank_trust)
     return context.page(
         "overview/home.html",
         lines=lines,
@@ -190,3 +195,10 @@ PAGES: Final = {
     ("GET", "/switch"): Page(switch, OpenAccess.SIGNED_IN),
     ("GET", "/trusts/{vpd}/tonight"): Page(tonight, Right.SEE),
 }
+
+
+def _rank_trust(line: TrustRow) -> tuple[object, ...]:
+    """Order trusts by their worst issue and then by how many they have. Those without any come last."""
+    if not line.issues:
+        return (1,)
+    return (0, rank_issue(line.issues[0]), -len(line.issues))

@@ -81,7 +81,9 @@ async def reveal(context: PageRequest) -> Response:
     """Reveal one field of both records, after auditing the access for each person."""
     if not context.may(Right.REVEAL):
         raise PageError(403, "You do not have permission to do this at this trust.")
-    pair, field, why = await _fetch_pair(context), form_field(context, "field", 100), form_reason(context)
+    pair = await _fetch_pair(context)
+    field = form_field(context, "field", 100)
+    why = form_reason(context)
     if field not in FIELDS:
         return _render_pair(context, pair, 422, problem=("reveal-field", "Select the field you need to see"))
     if not why:
@@ -97,7 +99,9 @@ async def reveal(context: PageRequest) -> Response:
 
 async def decide(context: PageRequest) -> Response:
     """Record that the two records are or are not the same person, or undo that decision."""
-    pair, decision, why = await _fetch_pair(context), form_field(context, "decision"), form_reason(context)
+    pair = await _fetch_pair(context)
+    decision = form_field(context, "decision")
+    why = form_reason(context)
     if decision not in _available_decisions(pair):
         return _render_pair(context, pair, 422, problem=("decision", "Select a decision"))
     if not why:

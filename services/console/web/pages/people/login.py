@@ -44,9 +44,12 @@ def explain_login(person: PersonProfile, deliveries: Deliveries, match_key: str)
         return Login(False, _explain_absence(person, deliveries, match_key))
     if account.is_suspended:
         return Login(False, _explain_suspension(person, account, deliveries))
-    if code := next((code for code in account.differences if code in _DIFFERENCES), ""):
-        return Login(False, Note("difference", _DIFFERENCES[code], notes.RECONCILIATION))
-    return Login(False, _NO_PASSWORD) if "A105" in account.warnings else Login(True, _find_caveat(account))
+    for code in account.differences:
+        if code in _DIFFERENCES:
+            return Login(False, Note("difference", _DIFFERENCES[code], notes.RECONCILIATION))
+    if "A105" in account.warnings:
+        return Login(False, _NO_PASSWORD)
+    return Login(True, _find_caveat(account))
 
 
 def explain_wait(subject: str, stage: str, deliveries: Deliveries) -> Note:
@@ -100,7 +103,8 @@ def _explain_suspension(person: PersonProfile, account: LearnerAccount, deliveri
 def _find_caveat(account: LearnerAccount) -> Note | None:
     if account.refused:
         return Note("refused", f"The LMS refused the latest change to their account ({account.refused}).", notes.LMS)
-    if code := next((code for code in account.warnings if code in _WARNINGS), ""):
+    code = next((code for code in account.warnings if code in _WARNINGS), "")
+    if code:
         return Note("warning", _WARNINGS[code])
     if account.closes_on:
         return Note("closing", "Their account is due to be suspended because they are leaving or have left.")

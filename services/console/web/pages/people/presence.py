@@ -42,7 +42,8 @@ def find_in_lms(training: Training, deliveries: Deliveries, login: Login) -> Pre
     if training.state == "removed_in_lms":
         return NO
     for item in live:  # a check of the LMS overrules what it reported earlier
-        if (status := _find_status(item, deliveries.to_lms)) and status.difference in _LOST_IN_LMS:
+        status = _find_status(item, deliveries.to_lms)
+        if status and status.difference in _LOST_IN_LMS:
             return Presence("No", Note("removed_from_lms", _LOST_IN_LMS[status.difference], notes.RECONCILIATION))
     if any((item.source == "lms" and not item.is_shared) or item.verdict == "mirror" for item in live):
         return YES
@@ -52,8 +53,10 @@ def find_in_lms(training: Training, deliveries: Deliveries, login: Login) -> Pre
     holder = deliveries.account.person_id if deliveries.account else ""
     bound = [item for item in live if item.verdict in ("certification", "evidence")]
     bound = [item for item in bound if item.person_id == holder] or bound
+    if not bound:
+        return NO
     results = [_follow_to_lms(item, deliveries, login) for item in bound]
-    return next((result for result in results if result != YES), YES if results else NO)
+    return next((result for result in results if result != YES), YES)
 
 
 def _follow_to_lms(decision: RecordDecision, deliveries: Deliveries, login: Login) -> Presence:
@@ -79,7 +82,8 @@ def find_in_esr(training: Training, deliveries: Deliveries) -> Presence:
         return YES
     if training.state != "counts":
         return NO
-    if sent := next((item for item in live if item.verdict == "to_esr"), None):
+    sent = next((item for item in live if item.verdict == "to_esr"), None)
+    if sent:
         return _follow_to_esr(sent, deliveries)
     return _explain_unsent(live)
 

@@ -119,7 +119,8 @@ def _is_valid(row: SubjectRow) -> bool:
 def _build_line(row: SubjectRow, evidence: Evidence) -> SubjectLine:
     shown = row.counting or row.not_counting[:1]
     in_esr = in_lms = Presence("Not known") if shown else NO
-    if (deliveries := evidence.deliveries) is not None and shown:
+    deliveries = evidence.deliveries
+    if deliveries is not None and shown:
         in_esr = _find_worst([find_in_esr(training, deliveries) for training in shown])
         in_lms = _find_worst([find_in_lms(training, deliveries, evidence.login) for training in shown])
     found = list(_explain_uncounted(row, evidence))
@@ -141,12 +142,15 @@ def _find_worst(parts: Sequence[Presence]) -> Presence:
 
 def _explain_uncounted(row: SubjectRow, evidence: Evidence) -> Iterator[Note]:
     """Yield the reasons why training that the person may expect to see does not count."""
-    if failed := next((item for item in evidence.failed if item.is_about(row)), None):
+    failed = next((item for item in evidence.failed if item.is_about(row)), None)
+    if failed:
         yield failed.describe("A record of this training arrived, but")
     if training := _find_relevant(row, evidence):
         template, fix = _NOT_COUNTING[training.state]
         day = format_date(training.achieved_on) if training.achieved_on else "an unknown date"
-        yield Note(training.state, template.format(day=day if training.state == "future" else f"from {day}"), fix)
+        if training.state != "future":
+            day = f"from {day}"
+        yield Note(training.state, template.format(day=day), fix)
     if row.is_met_by_duplicate:
         sentence = "The training is recorded under another ESR record that may be the same person."
         yield Note("duplicate", sentence, notes.DUPLICATES)

@@ -50,7 +50,8 @@ async def _render(context: PageRequest, template: str) -> Response:
     async with context.site.reader.trust(vpd) as connection:
         failed = await load_failed_records(connection, vpd, person)
     hash_person = await load_person_hasher(context)
-    holder = deliveries.account.person_id if deliveries and deliveries.account else person_id
+    account = deliveries.account if deliveries else None
+    holder = account.person_id if account else person_id
     login = explain_login(person, deliveries, hash_person(holder)) if deliveries else _LOGIN_UNKNOWN
     evidence = Evidence(record, deliveries, login, failed)
     return context.page(
@@ -58,7 +59,7 @@ async def _render(context: PageRequest, template: str) -> Response:
         trust=context.trust,
         person=person,
         key=hash_person(person_id),
-        account=deliveries.account if deliveries else None,
+        account=account,
         login=login,
         record=record,
         lines=build_lines(evidence),
@@ -81,7 +82,9 @@ async def fetch_profile(context: PageRequest) -> PersonProfile:
     except PageError as error:
         if error.status == not_found.status:  # they may have been erased
             context.site.person_ids.get(context.vpd, {}).pop(str(context.request.path_params["person"]), None)
-        raise not_found if error.status == not_found.status else error from None
+        if error.status == not_found.status:
+            raise not_found from None
+        raise
     await record_action(context, operation, {}, "done")
     return person
 
@@ -93,7 +96,8 @@ async def _resolve_person_id(context: PageRequest) -> str:
         return key if key.isprintable() and len(key) <= MAX_ID_LENGTH else ""
     known = context.site.person_ids.setdefault(context.vpd, {})
     if key not in known:
-        hash_person, hashed = await load_person_hasher(context), set(known.values())
+        hash_person = await load_person_hasher(context)
+        hashed = set(known.values())
         person_ids = await fetch(context, people.LIST_PERSON_IDS.at(context.vpd))
         known.update((hash_person(person_id), person_id) for person_id in person_ids if person_id not in hashed)
     return known.get(key, "")

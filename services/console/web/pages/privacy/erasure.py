@@ -97,7 +97,8 @@ async def erase(context: PageRequest) -> Response:
     progress_url = await _build_progress_url(context, report.person_ids[0])
     if report.erased_on:  # the form was sent twice
         return RedirectResponse(progress_url, 303)
-    if problem := _check_confirmation(context, preview):
+    problem = _check_confirmation(context, preview)
+    if problem:
         return _render_preview(context, preview, 422, problem)
     request = contract.EraseRequest(
         who=context.caller.who[:MAX_WHO_LENGTH],
@@ -121,7 +122,8 @@ async def erase(context: PageRequest) -> Response:
 async def show_progress(context: PageRequest, status: int = 200, problem: Problem | None = None) -> Response:
     """Show which services have erased the person."""
     context.require(contract.GET_PROGRESS.right)
-    requests, key = _open_requests(context), str(context.request.path_params["person"])
+    requests = _open_requests(context)
+    key = str(context.request.path_params["person"])
     person_id = await requests.find_erased(context.vpd, key)
     if not person_id and "HX-Request" in context.request.headers:
         return Response(headers={"HX-Refresh": "true"})  # htmx would ignore an error, and go on showing progress
@@ -144,7 +146,8 @@ async def show_progress(context: PageRequest, status: int = 200, problem: Proble
 
 async def readmit(context: PageRequest) -> Response:
     """Accept records under an erased person's ID again."""
-    operation, requests = contract.READMIT_PERSON.at(context.vpd), _open_requests(context)
+    operation = contract.READMIT_PERSON.at(context.vpd)
+    requests = _open_requests(context)
     person_id = await requests.find_erased(context.vpd, str(context.request.path_params["person"]))
     if not person_id or not form_reason(context):
         return await show_progress(context, 422, ("why", REASON_REQUIRED_MESSAGE))
@@ -176,7 +179,8 @@ def _check_confirmation(context: PageRequest, preview: Preview) -> Problem | Non
 
 async def _load_preview(context: PageRequest) -> Preview:
     """Return the preview for the form's person, and audit it."""
-    operation, person_id = contract.PREVIEW_ERASURE.at(context.vpd), form_field(context, "person", MAX_ID_LENGTH + 1)
+    operation = contract.PREVIEW_ERASURE.at(context.vpd)
+    person_id = form_field(context, "person", MAX_ID_LENGTH + 1)
     context.require(operation.right)
     not_found = PageError(404, "No data is stored under this person ID. Go back and search by name.")
     if not 0 < len(person_id) <= MAX_ID_LENGTH:

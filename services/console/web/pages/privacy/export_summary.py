@@ -5,6 +5,7 @@ The summary is read from the export alone, so it never says more than the detail
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from operator import itemgetter
 from typing import Any, Final
 
 from services.console.web.formatting import capitalise_first, format_external_date, humanise
@@ -140,10 +141,13 @@ def _describe_post(assignment: Row) -> tuple[str, ...]:
 
 def _describe_account(written: Row, observed: Row) -> Facts:
     account = written or observed
+    status = ""
+    if account:
+        status = "Suspended" if account.get("suspended") else "Open"
     return _drop_empty(
         ("User name", account.get("username")),
         ("Email address", account.get("email")),
-        ("Status", ("Suspended" if account.get("suspended") else "Open") if account else ""),
+        ("Status", status),
         ("Last login", _format_day(observed.get("last_login"))),
     )
 
@@ -157,27 +161,25 @@ def _list_training(decisions: Iterable[Row]) -> list[tuple[str, ...]]:
             subject = decision.get("competence_name") or decision.get("certification") or decision.get("need") or ""
             is_removed = row.get("verdict") in ("removed", "withdrawn")
             trainings.setdefault((day, format_competence_name(subject), is_removed), []).append(decision)
-    return [
-        (
-            subject or "Not named",
-            _format_day(day),
-            _format_day(max(record.get("expires_on", "") for record in records)) or "No date",
-            capitalise_first(" and ".join(sorted({_SOURCES.get(record["source"], "") for record in records})))
-            + (", since removed" if is_removed else ""),
-        )
-        for (day, subject, is_removed), records in sorted(trainings.items(), key=lambda item: item[0], reverse=True)
-    ]
+    lines: list[tuple[str, ...]] = []
+    for day, subject, is_removed in sorted(trainings, reverse=True):
+        records = trainings[day, subject, is_removed]
+        expires_on = max(record.get("expires_on", "") for record in records)
+        sources = sorted({_SOURCES.get(record["source"], "") for record in records})
+        origin = capitalise_first(" and ".join(sources))
+        if is_removed:
+            origin += ", since removed"
+        lines.append((subject or "Not named", _format_day(day), _format_day(expires_on) or "No date", origin))
+    return lines
 
 
 def _list_sent(items: Iterable[Row], completions: Iterable[Row]) -> list[tuple[str, ...]]:
     names = {completion["key"]: completion["competence_name"] for completion in completions}
-    return [
-        (
-            format_competence_name(names.get(item["key"]) or f"Competence {item['competence_id']}")
-            + ("" if item["change"] == "new" else f", {item['change']}"),
-            _format_day(item["achieved_on"]),
-            _format_day(item["sent_on"]),
-            _SEND_RESULTS.get(item["state"]) or humanise(item["state"]),
-        )
-        for item in sorted(items, key=lambda item: item["sent_at"], reverse=True)
-    ]
+    lines: list[tuple[str, ...]] = []
+    for item in sorted(items, key=itemgetter("sent_at"), reverse=True):
+        subject = format_competence_name(names.get(item["key"]) or f"Competence {item['competence_id']}")
+        if item["change"] != "new":
+            subject += f", {item['change']}"
+        result = _SEND_RESULTS.get(item["state"]) or humanise(item["state"])
+        lines.append((subject, _format_day(item["achieved_on"]), _format_day(item["sent_on"]), result))
+    return lines

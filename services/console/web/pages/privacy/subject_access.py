@@ -136,22 +136,20 @@ def _created_at(export: dict[str, Any]) -> datetime:
 
 def _display_export(export: dict[str, Any]) -> dict[str, Any]:
     """Return the export with its summary, and each row as a list of name, value and, for a code, its meaning."""
-
-    def display_section(service: str, section: dict[str, Any]) -> dict[str, Any]:
-        rows = (
-            [(name, value, explain_code_field(service, name, value)) for name, value in subject_access.flatten(row)]
-            for row in section["rows"]
-        )
-        return section | {"rows": list(rows)}
-
-    services = [
-        {
-            "title": SERVICE_TITLES[service["service"]],
-            "sections": [display_section(service["service"], entry) for entry in service["sections"]],
-        }
-        for service in export["services"]
-    ]
+    services = []
+    for part in export["services"]:
+        service = part["service"]
+        sections = [_display_section(service, section) for section in part["sections"]]
+        services.append({"title": SERVICE_TITLES[service], "sections": sections})
     return export | {"services": services, "summary": summarise_for_person(export)}
+
+
+def _display_section(service: str, section: dict[str, Any]) -> dict[str, Any]:
+    rows = []
+    for row in section["rows"]:
+        fields = subject_access.flatten(row)
+        rows.append([(name, value, explain_code_field(service, name, value)) for name, value in fields])
+    return section | {"rows": rows}
 
 
 def _render(
@@ -163,16 +161,17 @@ def _render(
     problem: tuple[str, str] | None = None,
     shown: bool = False,
 ) -> Response:
-    masked = (
-        [entry | {"title": SERVICE_TITLES[entry["service"]]} for entry in subject_access.summarise_export(export)]
-        if export
-        else []
-    )
+    person_id = ""
+    masked = []
+    if export:
+        person_id = export["person_id"]
+        entries = subject_access.summarise_export(export)
+        masked = [entry | {"title": SERVICE_TITLES[entry["service"]]} for entry in entries]
     return context.page(
         "privacy/subject_access.html",
         status,
         trust=context.trust,
-        person_id=export["person_id"] if export else "",
+        person_id=person_id,
         masked=masked,
         file=_display_export(export) if export and shown else None,
         not_included=subject_access.NOT_INCLUDED,

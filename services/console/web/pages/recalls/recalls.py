@@ -90,7 +90,8 @@ async def download(context: PageRequest) -> Response:
 
 async def decide(context: PageRequest) -> Response:
     """Approve, reject or undo a recall, for everyone or for the people named."""
-    number, decision = _read_number(context), form_field(context, "decision")
+    number = _read_number(context)
+    decision = form_field(context, "decision")
     only = context.form.get("only", "").replace(",", " ").split()
     done_url = context.path("recalls", str(number), done=decision)
     if decision == "undo":

@@ -57,11 +57,7 @@ async def save(context: PageRequest) -> Response:
             change = f"Removed a level of {levels.pop(number - 1)['title']}"
         else:
             _validate(level)
-            saved = number or len(levels) + 1
-            key = _find_key(level["title"], levels, levels[number - 1]["key"] if number else "")
-            levels[saved - 1 : saved] = [level | {"key": key}]
-            levels = [entry | {"title": level["title"]} if entry["key"] == key else entry for entry in levels]
-            change = f"{'Changed' if number else 'Added'} a level of {level['title']}"
+            change = _put_level(levels, number, level)
         _require_unused(editable.content, levels)
         return await save_draft(context, editable.to_json() | {"subjects": _group_levels(levels)}, change, "title")
     except FormError as error:
@@ -78,15 +74,34 @@ def _validate(level: Json) -> None:
         raise FormError("all_of", "Tick at least one competence")
 
 
+def _put_level(levels: list[Json], number: int, level: Json) -> str:
+    """Replace the level with this number, or without one add it, and retitle its subject. Return what was done."""
+    title = level["title"]
+    if number:
+        key = _find_key(title, levels, levels[number - 1]["key"])
+        levels[number - 1] = level | {"key": key}
+        change = f"Changed a level of {title}"
+    else:
+        key = _find_key(title, levels, "")
+        levels.append(level | {"key": key})
+        change = f"Added a level of {title}"
+    for index, entry in enumerate(levels):
+        if entry["key"] == key:
+            levels[index] = entry | {"title": title}
+    return change
+
+
 def _find_key(title: str, levels: list[Json], current: str) -> str:
     """Return the key of the subject with this title. A new title renames the current subject, or starts one."""
     titles: dict[str, str] = SUBJECT_TITLES | {level["key"]: level["title"] for level in levels}
-    if named := [key for key, other in titles.items() if other.casefold() == title.casefold()]:
-        return named[0]
+    for key, other in titles.items():
+        if other.casefold() == title.casefold():
+            return key
     if current and current not in SUBJECT_TITLES:
         return current
     key = re.sub(r"[^a-z0-9]+", "_", title.casefold()).lstrip("_0123456789").rstrip("_")[:50] or "subject"
-    return next(name for name in (key, *(f"{key}_{n}" for n in range(2, len(titles) + 3))) if name not in titles)
+    numbered = [f"{key}_{number}" for number in range(2, len(titles) + 3)]
+    return next(name for name in (key, *numbered) if name not in titles)
 
 
 def _require_unused(content: RequirementSet, levels: list[Json]) -> None:

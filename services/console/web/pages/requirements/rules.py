@@ -49,17 +49,24 @@ async def save(context: PageRequest) -> Response:
     document = editable.to_json()
     rules = document["rules"]
     number = read_item_number(context, len(rules))
-    audience = {field: values for field in AUDIENCE_FIELDS if (values := read_ticked(context, field))}
-    training, applies_to = _parse_training(form_field(context, "training", 2000)), form_field(context, "applies_to")
+    ticked = {field: read_ticked(context, field) for field in AUDIENCE_FIELDS}
+    audience = {field: values for field, values in ticked.items() if values}
+    training = _parse_training(form_field(context, "training", 2000))
+    applies_to = form_field(context, "applies_to")
     try:
         if number and form_field(context, "action") == "remove":
             _remove(rules, number, uses_lms=editable.content.uses_lms)
             return await save_draft(context, document, f"Removed rule {number}", "training")
         _validate(training, applies_to, audience)
-        saved = number or len(rules) + 1
-        rules[saved - 1 : saved] = [training | audience | {"match": "all" if applies_to == "all" else "any"}]
-        change = f"{'Changed' if number else 'Added'} rule {saved}"
-        return await save_draft(context, document, change, "training", rule=str(saved))
+        match = "all" if applies_to == "all" else "any"
+        rule = training | audience | {"match": match}
+        if number:
+            rules[number - 1] = rule
+            change = f"Changed rule {number}"
+        else:
+            rules.append(rule)
+            change = f"Added rule {len(rules)}"
+        return await save_draft(context, document, change, "training", rule=str(number or len(rules)))
     except FormError as error:
         return await _render(context, editable, number, training | audience, applies_to, error)
 
@@ -97,7 +104,8 @@ def _parse_training(value: str) -> Json:
 
 def _list_options(choices: list[contract.AudienceChoice], ticked: list[str]) -> list[Json]:
     """Return a list's checkboxes. A value that was written another way stays, so that saving does not lose it."""
-    offered, chosen = {choice.value.casefold() for choice in choices}, {value.casefold() for value in ticked}
+    offered = {choice.value.casefold() for choice in choices}
+    chosen = {value.casefold() for value in ticked}
     kept = [{"value": value, "label": value, "ticked": True} for value in ticked if value.casefold() not in offered]
     return [*kept, *(choice.to_json() | {"ticked": choice.value.casefold() in chosen} for choice in choices)]
 

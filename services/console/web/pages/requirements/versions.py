@@ -100,7 +100,8 @@ async def show_preview(context: PageRequest, error: FormError | None = None) -> 
 
 async def save_source(context: PageRequest) -> Response:
     """Set where requirements come from. The rules are kept, and the assumed subjects do not become rules."""
-    editable, choice = await fetch_editable(context), form_field(context, "source")
+    editable = await fetch_editable(context)
+    choice = form_field(context, "source")
     if choice not in SOURCES:
         raise FormError("source", "Choose where requirements come from")
     document = editable.content.to_json() | {"source": choice}
@@ -121,7 +122,8 @@ def _find_source(content: RequirementSet) -> str:
 
 async def save_options(context: PageRequest) -> Response:
     """Set how the rules combine with ESR's requirements, and whether higher levels count."""
-    editable, mode = await fetch_editable(context), form_field(context, "esr_requirements")
+    editable = await fetch_editable(context)
+    mode = form_field(context, "esr_requirements")
     if mode not in get_args(EsrRequirements):
         raise FormError("esr_requirements", "Choose how the rules combine with ESR's requirements")
     options = {"esr_requirements": mode, "higher_levels": form_field(context, "higher_levels") == "yes"}
@@ -130,7 +132,8 @@ async def save_options(context: PageRequest) -> Response:
 
 async def apply(context: PageRequest) -> Response:
     """Activate the draft today or on a later date, only if it is unchanged since the user saw it."""
-    editable, day_text = await fetch_editable(context), form_field(context, "day", 30)
+    editable = await fetch_editable(context)
+    day_text = form_field(context, "day", 30)
     day = parse_form_date(day_text)
     if day_text and day is None:
         raise FormError("apply-day", f"{DATE_FORMAT_MESSAGE}, or leave it blank")
@@ -154,7 +157,8 @@ async def undo(context: PageRequest) -> Response:
 async def _run_action(
     context: PageRequest, action: str, operation: AnyOperation, version: int, fields: Json
 ) -> Response:
-    if not (why := form_reason(context)):
+    why = form_reason(context)
+    if not why:
         raise FormError(f"{action}-why", REASON_REQUIRED_MESSAGE)
     try:
         audited = audit_as(operation.at(context.vpd), f"requirements: {action}", f"version {version}")

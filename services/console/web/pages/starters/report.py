@@ -1,6 +1,7 @@
 """The starters page and its download. Names are shown, and audited, for users who may see people's training."""
 
 from datetime import date, timedelta
+from math import ceil
 from typing import Final
 
 from starlette.responses import Response
@@ -64,7 +65,7 @@ async def show(context: PageRequest) -> Response:
         starters=listed.starters[:PAGE_SIZE] if listed else [],
         blocked=sum(report.figures.accounts.get(status, 0) for status in contract.BLOCKED_ACCOUNTS),
         page=page,
-        pages=-(-listed.figures.starters // PAGE_SIZE) if listed else 0,
+        pages=ceil(listed.figures.starters / PAGE_SIZE) if listed else 0,
         periods=list_periods(report.today),
         dates={"first": report.first.isoformat(), "last": report.last.isoformat()},
         words=starters_sheet,

@@ -38,7 +38,8 @@ async def download(context: PageRequest) -> Response:
 
 async def close_entry(context: PageRequest) -> Response:
     """Record that the administrator has made a change."""
-    if not (reference := form_field(context, "reference")):
+    reference = form_field(context, "reference")
+    if not reference:
         return await show_worklist(context, 422, ("reference", "Select the entry that has been done"))
     done_url = context.path("worklist", done="closed")
     return await submit_action(context, CLOSE_WORKLIST_ENTRY, "why", show_worklist, done_url, reference=reference)
