@@ -15,6 +15,7 @@ from services.outbound.model.changes import Change, Operation
 from services.outbound.model.copies import make_copy
 from services.outbound.model.drift import DifferenceCode, Drift
 from services.outbound.model.holds import Dependency, HoldKind
+from services.outbound.model.jobs import set_job_values
 from services.outbound.model.keys import make_unlinked_idnumber
 from services.outbound.model.limits import Limit, NoLimit
 from services.outbound.rules.reversal import merge_observed
@@ -121,6 +122,11 @@ def decide_undo(
     current = current or written
     if drift.has_link:
         drift = replace(drift, lms_id=current.lms_id)  # the account may have been created again since
+    if drift.job and not drift.job.snapshot:
+        job = set_job_values(drift.job.job, drift.values_in_lms)
+        # A driver leaves an empty value as it is, unless it is named as cleared.
+        job = replace(job, organisation="", position="", manager="", manager_job="", cleared=tuple(drift.values_in_lms))
+        return drift, Change(drift.person_id, "put_job_assignment", job, NoLimit.REVERSAL, cause="reversal")
     if drift.job:
         return drift, Change(drift.person_id, "restore_jobs", drift.job, NoLimit.REVERSAL, cause="reversal")
     if drift.code is DifferenceCode.IDNUMBER_CHANGED and not drift.has_link:

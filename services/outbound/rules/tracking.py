@@ -73,6 +73,11 @@ def _follow(
     change: Drift, own: Sequence[Difference], previous: Mapping[str, Difference], now: datetime
 ) -> Iterator[Difference]:
     """Rejected or undone edits are a difference apart, so that they outlast other news, and hold no repair back."""
+    undo = _rebase_job_undo(previous.get(change.id), change)
+    if undo:
+        yield undo
+        yield Difference(replace(change, source_key=join_names(change.values)), "held", now)
+        return
     others = list(own)
     for before in own:
         if not before.is_settled or (before.drift.code, before.drift.subject) != (change.code, change.subject):
@@ -93,6 +98,20 @@ def _follow(
     earlier = previous.get(change.id) or _find_other_edits(change, others)
     is_accepted = earlier is not None and earlier.is_accepted and not _is_edited_again(earlier.drift, change)
     yield replace(_advance(earlier, change, now), is_rejected=False, is_accepted=is_accepted)
+
+
+def _rebase_job_undo(before: Difference | None, change: Drift) -> Difference | None:
+    """Return an undo of a title or date that builds on the job as it is now, if only its other values differ.
+
+    It has no snapshot, because restoring that would overwrite them.
+    """
+    if before is None or before.state != "undoing" or change.job is None:
+        return None
+    undone = before.drift.values_in_lms.keys()
+    if not undone <= {"full_name", "start", "end"} - change.values_in_lms.keys():
+        return None
+    job = replace(change.job, snapshot="")
+    return replace(before, drift=replace(before.drift, job=job))
 
 
 def _is_edited_again(accepted: Drift, change: Drift) -> bool:

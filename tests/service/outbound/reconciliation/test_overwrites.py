@@ -115,3 +115,15 @@ async def test_undone_idnumber_is_settled_in_an_account_that_was_created_again(s
     await outbound.receive(outbound.person())
     await undo(outbound, only=FERN)
     assert (outbound.site.account("typed").first_name, await outbound.issues()) == ("Fern", set())
+
+
+async def test_undo_of_a_job_title_leaves_a_later_edit_of_its_dates(start):
+    outbound = await start(accounts={"jobs": True})
+    await outbound.receive(outbound.person(jobs=(events.Job("41", position_name="Porter", start="2020-01-01"),)))
+    outbound.site.edit_job(IDNUMBER, "999-41", name="Head porter")
+    await outbound.reconcile()
+    outbound.site.edit_job(IDNUMBER, "999-41", start=date(2019, 1, 1))
+    await undo(outbound, only=FERN)
+    await outbound.next_night()
+    assert [(job.name, job.start) for job in outbound.site.jobs(IDNUMBER)] == [("Head porter", date(2019, 1, 1))]
+    assert (await list_overwritten(outbound), await outbound.issues()) == ([], {("repairs", 1, "")})

@@ -24,7 +24,7 @@ EXPIRY = Drift(
     "1", Code.EXPIRY_CHANGED, "certification", "FIRE", DAY, values=(EditedValue("expires_on", "2030", "2027"),)
 )
 EVIDENCE = replace(EXPIRY, kind="evidence", reference="key")
-JOB = ExistingJob("3", JobAssignment("999-5", "999-1", "Edited"), "")
+JOB = ExistingJob("3", JobAssignment("999-5", "999-1", "Edited"), "{}")
 JOB_EDIT = Drift("1", Code.JOB_CHANGED, "job", "999-5", values=(EditedValue("full_name", "Edited", "Porter"),), job=JOB)
 
 
