@@ -41,6 +41,7 @@ _ACCOUNT_WORDS: Final = {
 _TRAINING_WORDS: Final = {
     "wanted": "waiting to be written", "delivered": "written", "refused": "refused by the LMS",
     "withdrawing": "being withdrawn", "held": "waiting for approval to be withdrawn",
+    "unapproved": "on hold or rejected",
 }  # fmt: skip
 _COMPLETION_WORDS: Final = {
     "waiting": "waiting to be sent", "written": "in a file that is not delivered yet", "sent": "not confirmed yet",

@@ -7,6 +7,7 @@ import pytest
 
 from services.outbound.holds.trust_holds import TrustHolds
 from services.outbound.store import counter_store
+from services.outbound.store.reports import report_store
 from shared import events
 from tests.service.outbound.bench import FEED, VPD, make_person
 from tests.service.outbound.decisions import apply_stage, count_issues, decide, make_plan
@@ -71,6 +72,9 @@ async def test_surge_waits_from_its_first_batch_and_follows_decisions(open_trust
         await run_night(outbound, train("1", day) + train("2", "2026-03-01", key=day))
         assert [list_certified(outbound, each) for each in (OLD, "2026-03-01", day)] == ["1", "2", "3456"]
         assert await count_issues(outbound) == {}
+        async with outbound.work.reading() as connection:
+            counts = (await report_store.count_by_state(connection, outbound.trust.vpd))["certification"]
+        assert (counts.get("wanted"), counts.get("unapproved")) == (None, 1)
 
 
 @pytest.mark.parametrize("day", [RECENT, "2025-12-01"])

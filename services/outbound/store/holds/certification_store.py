@@ -121,7 +121,7 @@ def _to_pending(row: Row[Any]) -> PendingCertification:
         person_id=row.person_id,
         fingerprint=row.fingerprint,
         subject=row.name,
-        before="; ".join(copies) or "not written",
+        before="; ".join(copies) or "this record is not in the LMS",
         after=f"{format_dates(row.achieved_on, row.expires_on)}, as {target}",
         state="new" if row.is_writable else "unsettled",
         group=row.certification or target,

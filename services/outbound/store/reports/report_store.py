@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.store.conditions import IS_UNDECIDED, build_stage_condition
+from services.outbound.store.conditions import IS_TRAINING_HELD, IS_UNDECIDED, build_stage_condition
 from services.outbound.store.schema import (
     HAS_TASKS,
     IS_QUESTION,
@@ -87,7 +87,7 @@ _ACCOUNT_WARNINGS: Final = text(
     "WHERE vpd = :vpd AND warnings <> '' AND NOT (seen->>'suspended')::boolean GROUP BY 1 ORDER BY 1"
 )
 
-_STATES: Final = text("""
+_STATES: Final = text(f"""
 SELECT 'accounts', CASE WHEN refused <> '' THEN 'refused' WHEN seen IS NULL AND dirty THEN 'waiting'
     WHEN matched = 'handed-over' THEN matched
     WHEN seen IS NULL AND holder NOT IN ('', vpd || '-' || person_id) THEN 'merged' WHEN seen IS NULL THEN 'none'
@@ -95,7 +95,8 @@ SELECT 'accounts', CASE WHEN refused <> '' THEN 'refused' WHEN seen IS NULL AND 
     WHEN seen->>'account_type' = 'TEMP' THEN 'temporary' ELSE 'permanent' END, count(*)
 FROM outbound.accounts WHERE vpd = :vpd GROUP BY 2
 UNION ALL
-SELECT kind, state, count(*) FROM outbound.deliveries WHERE vpd = :vpd AND NOT (state = 'wanted'
+SELECT kind, CASE WHEN state = 'wanted' AND {IS_TRAINING_HELD} THEN 'unapproved' ELSE state END, count(*)
+FROM outbound.deliveries d WHERE vpd = :vpd AND NOT (state = 'wanted'
     AND person_id IN (SELECT person_id FROM outbound.accounts WHERE vpd = :vpd AND person->>'same_as' <> ''))
 GROUP BY 1, 2
 UNION ALL
