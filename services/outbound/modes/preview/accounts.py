@@ -160,6 +160,10 @@ class AccountPreview(SyncWorker):
         decision, code = decide_with_taken_values(
             self._trust, page.decisions[person_id], taken, match, self._abilities, self._work.clock.today()
         )
+        if code and decision.desired.suspended:  # the night suspends a leaver whose last values were refused
+            refused = replace(decision.row, refused=code)
+            closing = decide_account(self._trust, refused, self._abilities, self._work.clock.today())
+            decision = replace(decision, steps=closing.steps)
         page.decisions[person_id] = decision
         if code and decision.row.seen:
             page.items[person_id].append(Item("refused", "account", after=code))

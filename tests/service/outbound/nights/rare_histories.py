@@ -60,6 +60,14 @@ ACCIDENTS = {
 }
 
 RARE_HISTORIES = {
+    "a plan suspends a merged leaver whose user name a restore gave away": [
+        ("merge_or_undo", "43"),
+        NIGHT,
+        ("restore",),
+        NIGHT,
+        ("leave", "34", -1),
+        ("run_planned_night",),
+    ],
     "a plan withdraws one merged record's evidence and leaves the other's of the same day": [
         ("merge_or_undo", "12"),
         NIGHT,
