@@ -4,8 +4,8 @@ from datetime import timedelta
 
 import pytest
 
-from tests.acceptance.test_repairs import WHY, decide, list_issues
 from tests.acceptance.trust import FIRE, LOCAL
+from tests.support.acceptance.decisions import WHY, decide, list_issues
 
 DECISIONS = ["undo", "reject"]
 

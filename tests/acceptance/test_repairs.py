@@ -5,17 +5,7 @@ from datetime import timedelta
 import pytest
 
 from tests.acceptance.trust import FIRE, LOCAL, account
-
-WHY = ("--why", "checked")
-
-
-def list_issues(trust):
-    return {issue["what"]: issue["number"] for issue in trust.report["trusts"][trust.vpd]["needs_somebody"]}
-
-
-def decide(trust, verdict):
-    (hold,) = trust.run("approvals list", "--json")["holds"]
-    trust.run(f"approvals {verdict}", hold["id"], "--checksum", hold["checksum"], *WHY, "--json", code=None)
+from tests.support.acceptance.decisions import WHY, decide, list_issues
 
 
 def test_deleted_account_is_a_question(trust):

@@ -7,9 +7,10 @@ import pytest
 from shared.db.releases import SERVICES
 
 ROOT = Path(__file__).parents[2]
+LAYERS = {"outbound": {"rules", "store", "api"}, "competency": {"training", "reporting"}}
 
 
 @pytest.mark.parametrize("service", SERVICES)
 def test_every_service_has_the_standard_modules(service):
     modules = {path.stem for path in (ROOT / "services" / service).iterdir()}
-    assert {"rules" if service == "outbound" else "domain", "store", "handlers", "api", "main"} <= modules
+    assert {"main", "features", "handlers"} | LAYERS.get(service, {"domain", "store", "api"}) <= modules

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from sqlalchemy import ColumnElement, Text, func, select, text
-
 from services.outbound.store import schema
 from services.outbound.store.reports import issue_store, report_store
+from services.outbound.store.to_lms.site_store import is_import_state
 from shared.common.json_types import Json
 from shared.contracts.attention.issues import IssueKind
 from shared.db.conditions import one_of
@@ -16,25 +15,12 @@ from shared.platform.service.component import Context
 from shared.platform.subject_access import (
     KEPT_INDEFINITELY,
     KEPT_WHILE_CURRENT,
-    DataSubject,
     PersonalDataTable,
     by_person,
 )
 
 if TYPE_CHECKING:
     from fastapi import APIRouter
-
-
-def _is_import_state(who: DataSubject) -> ColumnElement[bool]:
-    """A linked account's entries are under its own idnumber, which a ``user-key`` entry maps to the bridge's."""
-    memory = schema.SITE_MEMORY.alias()
-    own_idnumbers = select(func.substr(memory.c.key, len("user-key/") + 1)).where(
-        memory.c.vpd == who.vpd,
-        memory.c.key.startswith("user-key/"),
-        memory.c.said.op("#>>", return_type=Text)(text("'{}'")).in_(who.idnumbers),
-    )
-    idnumber = func.substr(schema.SITE_MEMORY.c.key, func.strpos(schema.SITE_MEMORY.c.key, "/") + 1)
-    return schema.SITE_MEMORY.c.key.startswith("user") & (idnumber.in_(who.idnumbers) | idnumber.in_(own_idnumbers))
 
 
 async def _count_warnings(request: StatusRequest) -> Json:
@@ -101,7 +87,7 @@ FEATURE: Final = Feature(
             schema.SITE_MEMORY,
             "when the person's row for Totara's HR Import last changed, and a digest of it",
             KEPT_WHILE_CURRENT,
-            _is_import_state,
+            is_import_state,
         ),
     ),
 )

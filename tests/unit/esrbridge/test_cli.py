@@ -14,6 +14,7 @@ import importlib, sys
 from esrbridge.cli import LazyCommands
 LazyCommands()["serve"]
 importlib.import_module("services.{service}.main")
+importlib.import_module("shared.platform.features.declaration").load_service("{service}")
 print(*sorted({{name.split(".")[1] for name in sys.modules if name.startswith("services.")}}))
 """
 
@@ -27,7 +28,9 @@ for words in {words}:
         command([*words, "--help"], prog_name="esrbridge")
     except SystemExit as end:
         assert end.code == 0, words
-print("READ", *sorted({{name.split(".")[0] for name in sys.modules}} & {heavy}))
+# Commands are also found through the services' lists of features, which are packages, and in features' contracts.
+code = [name for name, module in sys.modules.items() if not hasattr(module, "__path__") and name[-9:] != ".contract"]
+print("READ", *sorted({{name.split(".")[0] for name in code}} & {heavy}))
 """
 
 HEAVY_MODULES = {"services", "sandbox", "fastapi", "starlette", "sqlalchemy", "asyncpg", "alembic", "httpx2"}

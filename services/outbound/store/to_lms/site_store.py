@@ -10,7 +10,7 @@ from time import monotonic
 from typing import Any, Final
 
 import msgspec
-from sqlalchemy import Row, select, text
+from sqlalchemy import ColumnElement, Row, Text, func, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from services.outbound.lms.circuit import Circuit
@@ -24,6 +24,7 @@ from shared.db.conditions import any_of, has_rows
 from shared.db.engine import autocommit
 from shared.lms.driver_state import StateEntries
 from shared.lms.writer_port import Account, Finding, SiteProblem
+from shared.platform.subject_access import DataSubject
 
 
 @dataclass(slots=True)
@@ -268,3 +269,18 @@ UNION
 SELECT c->>'certification' FROM outbound.training_history, jsonb_array_elements(completions) c
 WHERE vpd = :vpd AND c->>'mapped' = 'true' AND c->>'certification' = ANY(CAST(:certifications AS text[]))
 """)
+
+
+def is_import_state(who: DataSubject) -> ColumnElement[bool]:
+    """Select what a driver has stored about these people.
+
+    A linked account's entries are under its own idnumber, which a ``user-key`` entry maps to the bridge's.
+    """
+    memory = SITE_MEMORY.alias()
+    own_idnumbers = select(func.substr(memory.c.key, len("user-key/") + 1)).where(
+        memory.c.vpd == who.vpd,
+        memory.c.key.startswith("user-key/"),
+        memory.c.said.op("#>>", return_type=Text)(text("'{}'")).in_(who.idnumbers),
+    )
+    idnumber = func.substr(SITE_MEMORY.c.key, func.strpos(SITE_MEMORY.c.key, "/") + 1)
+    return SITE_MEMORY.c.key.startswith("user") & (idnumber.in_(who.idnumbers) | idnumber.in_(own_idnumbers))

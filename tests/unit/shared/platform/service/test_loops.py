@@ -105,7 +105,7 @@ async def test_cancelled_shutdown_leaves_no_task_running() -> None:
 
     async def run_service() -> None:
         async with ServiceLoops(
-            replace(component(BackgroundTask("one", work)), leave=leave), interval_seconds=LONG_SECONDS
+            replace(component(BackgroundTask("one", work)), releases=(leave,)), interval_seconds=LONG_SECONDS
         ).running():
             await eventually(lambda: events)
 
@@ -131,7 +131,9 @@ async def test_resources_are_released_after_the_tasks_end() -> None:
         events.append("left")
         raise LmsUnavailableError("nobody there")  # must not block shutdown
 
-    loops = ServiceLoops(replace(component(BackgroundTask("one", work)), leave=leave), interval_seconds=LONG_SECONDS)
+    loops = ServiceLoops(
+        replace(component(BackgroundTask("one", work)), releases=(leave,)), interval_seconds=LONG_SECONDS
+    )
     async with loops.running():
         await eventually(lambda: events)
     assert events == ["at work", "done", "left"]
@@ -254,7 +256,9 @@ async def test_a_successor_inherits_before_the_rest_is_released() -> None:
 
     old: Any = "the old part"
     new: Any = SimpleNamespace(inherit=events.append)
-    loops = ServiceLoops(replace(component(), leave=leave, reloadables={"one": old}), interval_seconds=LONG_SECONDS)
+    loops = ServiceLoops(
+        replace(component(), releases=(leave,), reloadables={"one": old}), interval_seconds=LONG_SECONDS
+    )
     async with loops.running():
         loops.successor = replace(component(), reloadables={"one": new, "added": new})
     assert events == [old, "left"]
