@@ -3,7 +3,7 @@
 import pytest
 
 from tests.acceptance.established import LINK_BY_NUMBER
-from tests.acceptance.trust import FIRE
+from tests.acceptance.trust import FIRE, account
 from tests.support.acceptance.plans import WHY, apply, list_items
 from tests.support.acceptance.training import set_up_trained_people
 
@@ -67,3 +67,21 @@ def test_withdrawals_of_a_rollback_are_not_changes_in_esr(trust):
     trust.run_nights()
     assert [entry["code"] for entry in trust.run("reconciliation list")] == ["changed-in-esr"]
     assert trust.received_by_esr() == [("NEW", day), ("WITHDRAWAL", None), ("NEW", day)]
+
+
+def test_rollback_removes_training_whose_withdrawal_is_on_hold(trust):
+    trust.settings |= {"mode": "plan", "reconciliation": {"max_changes_always": 1}}
+    people = [trust.employ(), trust.employ()]
+    elements = [trust.esr.add(person, FIRE, trust.ago(40)) for person in people]
+    trust.run_nights()
+    trust.apply_mappings(on_removal="withdraw")
+    trust.run("plan", "--json")
+    for stage in ("accounts", "training"):
+        apply(trust, stage)
+    for element in elements:
+        trust.esr.delete(element)
+    trust.run_nights()
+    assert "lms-withdrawals" in [hold["id"] for hold in trust.run("approvals list", "--json")["holds"]]
+
+    trust.run("rollback", "--stage", "training", *WHY, code=None)
+    assert [trust.lms.completions(account(person), "FIRE") for person in people] == [set(), set()]
