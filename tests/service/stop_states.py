@@ -101,6 +101,7 @@ STOP_STATES = {
     "surge: of completions": "esr-completions",
     "surge: of account updates": "account-updates",
     "surge: of job updates": "job-updates",
+    "surge: of certifications": "lms-completions",
     "assignment: the bridge's own, offered for removal or not removed": "assignment-removals",
     "assignment: the bridge's own, in use by a learner": "retried",  # offered when they have finished or given up
     "trust: assigns people as before 0.4, and has not chosen": "training-assigns",

@@ -263,6 +263,7 @@ EXAMPLES = {
     "surge: of completions": [[("outbound.held_surges", {"kind": "esr-completions", "state": "held"})]],
     "surge: of account updates": [[("outbound.held_surges", {"kind": "account-updates", "state": "held"})]],
     "surge: of job updates": [[("outbound.held_surges", {"kind": "job-updates", "state": "held"})]],
+    "surge: of certifications": [[("outbound.held_surges", {"kind": "lms-completions", "state": "held"})]],
     "assignment: the bridge's own, offered for removal or not removed": [
         [("outbound.held_surges", {"kind": "assignment-removals", "state": "held"})]
     ],
