@@ -14,7 +14,7 @@ from esrbridge.embedded import as_role
 from services.confirmations import schema, store
 from services.confirmations.handlers import ConfirmationHandlers
 from services.confirmations.monitor import ConfirmationMonitor
-from services.confirmations.subject_access import DELETED_DATA, erase
+from services.confirmations.subject_access import PERSONAL_DATA, erase
 from shared import events, records
 from shared.accounting import Fate
 from shared.common.clock import FixedClock
@@ -149,7 +149,9 @@ class ConfirmationsRig:
     async def erase(self, person_id: str) -> None:
         """Erase a person's rows, without the register."""
         async with self.work.unit() as uow:
-            await erase(uow, DataSubject(VPD, (person_id,)), partial(Eraser(self.work, DELETED_DATA)._delete_rows, uow))
+            await erase(
+                uow, DataSubject(VPD, (person_id,)), partial(Eraser(self.work, PERSONAL_DATA)._delete_rows, uow)
+            )
 
     async def read(self, query: Any) -> Any:
         async with self.reader.trust(VPD) as connection:
