@@ -39,7 +39,9 @@ def test_a_folder_runs_its_step_and_reports_its_issues(tmp_path):
 
 async def test_a_service_runs_its_step_and_the_inbox_shows_its_decision(serve, module_database, passwords):
     async with serve("people") as people, open_console_rig(module_database, passwords["console"]) as console:
-        await people.wait_for_json("/v1/trusts/991/attention", lambda found: [one["what"] for one in found] == KINDS)
+        await people.wait_for_json(
+            "/v1/trusts/991/attention", lambda issues: [issue["what"] for issue in issues] == KINDS
+        )
         assert (await people.client.get("/v1/trusts/991/headcount")).json() == {}
         use_real_services(console, people=people.client)
         await console.sign_in("operator")
