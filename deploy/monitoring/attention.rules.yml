@@ -3,6 +3,17 @@
 groups:
   - name: esrbridge-attention
     rules:
+      - alert: Incident
+        expr: >-
+          max by (vpd, what) (max_over_time(esrbridge_attention_category{category="incident", what!~"trust-removed|work-stopped|feed-silent|file-stuck|profile-incomplete"}[4m])
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 10m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: there is an incident ({{ $labels.what }})"
+          description: "Run `esrbridge status`, and follow its advice."
+          runbook_url: docs/runbook.md#incident
       - alert: TrustRemoved
         expr: >-
           max by (vpd) (esrbridge_attention{what="trust-removed"}
@@ -71,8 +82,10 @@ groups:
           runbook_url: docs/runbook.md#fileheld
       - alert: FilesHeldForADay
         expr: >-
-          max by (vpd) (esrbridge_attention_seconds{what="file-held"}
-          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 86400
+          (max by (vpd) (esrbridge_attention_seconds{what="file-held"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 86400)
+          unless on (vpd) (esrbridge_attention_category{what="file-held"}
+          unless on (vpd) esrbridge_attention_category{what="file-held", category="incident"})
         for: 5m
         labels:
           severity: critical
@@ -302,8 +315,10 @@ groups:
           runbook_url: docs/runbook.md#deadletterswaittoolong
       - alert: DeadLettersForgotten
         expr: >-
-          max by (vpd) (esrbridge_dead_letter_oldest_seconds) > 259200
-          unless on (vpd) esrbridge_attention_acknowledged{what="dead-letters"}
+          (max by (vpd) (esrbridge_dead_letter_oldest_seconds) > 259200
+          unless on (vpd) esrbridge_attention_acknowledged{what="dead-letters"})
+          unless on (vpd) (esrbridge_attention_category{what="dead-letters"}
+          unless on (vpd) esrbridge_attention_category{what="dead-letters", category="incident"})
         for: 5m
         labels:
           severity: critical

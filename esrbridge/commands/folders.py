@@ -86,16 +86,14 @@ def status(
 
 def _report_services(url: str, trust: str, *, json_: bool) -> NoReturn:
     from shared.contracts.administration import console as contract
-    from shared.contracts.attention.issues import has_current_issues
+    from shared.contracts.attention.issues import list_alarms
 
     destination = create_target(url, trust)
     if trust:
         trusts = {trust: run_async(destination.read(contract.GET_ATTENTION))}
     else:
         trusts = run_async(destination.read(contract.GET_ALL_ATTENTION))
-    needs_attention = any(
-        has_current_issues(issues["needs_somebody"]) or issues["unread"] for issues in trusts.values()
-    )
+    needs_attention = any(list_alarms(issues) or issues["unread"] for issues in trusts.values())
     report: dict[str, Any] = {"exit": ATTENTION if needs_attention else SUCCESS, "trusts": trusts}
     if json_:
         print_json(report)

@@ -7,7 +7,7 @@ from inspect import cleandoc
 from typing import Final
 
 from esrbridge.documents.markdown import read_template, render_page, render_prose
-from shared.contracts.attention.declaration import Alert, Topic
+from shared.contracts.attention.declaration import Alert, Category, Topic
 from shared.contracts.attention.issue_kinds import IssueKind, list_kinds
 
 _RULES_HEADER: Final = """\
@@ -35,7 +35,8 @@ _RULE: Final = """\
 
 def render_alert_rules() -> str:
     """Return the Prometheus rule file with the alerts of every kind of issue."""
-    return _RULES_HEADER + "".join(_render_rule(kind, alert) for kind, alert in _list_alerts())
+    rules = [_render_rule(kind, alert) for kind, alert in _list_alerts()]
+    return _RULES_HEADER + _render_incident_rule() + "".join(rules)
 
 
 def render_runbook() -> str:
@@ -57,12 +58,41 @@ def _list_alerts() -> Iterator[tuple[IssueKind, Alert]]:
             yield kind, kind.declaration.escalation
 
 
+def _render_incident_rule() -> str:
+    """Return the critical alert for the incidents whose own alert was released as a warning."""
+    critical = "|".join(kind for kind in list_kinds() if kind.declaration.alert.critical)
+    incidents = f'esrbridge_attention_category{{category="incident", what!~"{critical}"}}'
+    return _RULE.format(
+        name="Incident",
+        # An unavailable LMS drops out of the metric during each retry.
+        query=f"max by (vpd, what) (max_over_time({incidents}[4m])\n"
+        "          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0",
+        after="10m",
+        severity="critical",
+        summary=json.dumps("Trust {{ $labels.vpd }}: there is an incident ({{ $labels.what }})"),
+        advice=json.dumps("Run `esrbridge status`, and follow its advice."),
+        anchor="incident",
+    )
+
+
+def _exclude_tasks(kind: IssueKind, query: str) -> str:
+    """Return a critical alert's query without the trusts for which this kind is no incident."""
+    declared = kind.declaration
+    if declared.category is Category.INCIDENT and not declared.category_by_code:
+        return query
+    issues = f'esrbridge_attention_category{{what="{kind}"}}'
+    incidents = f'esrbridge_attention_category{{what="{kind}", category="incident"}}'
+    return f"({query}) unless on (vpd) ({issues} unless on (vpd) {incidents})"
+
+
 def _render_rule(kind: IssueKind, alert: Alert) -> str:
     labels, code = ("vpd, code", "; {{ $labels.code }}") if alert.by_code else ("vpd", "")
     query = alert.query or (
         f'max by ({labels}) (esrbridge_attention{{what="{kind}"}} '
         "unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0"
     )
+    if alert.critical:
+        query = _exclude_tasks(kind, query)
     summary = alert.summary or kind.meaning + " ({{ $value }} in total" + code + ")"
     return _RULE.format(
         name=alert.name,
@@ -76,7 +106,21 @@ def _render_rule(kind: IssueKind, alert: Alert) -> str:
 
 
 def _render_entry(kind: IssueKind, alert: Alert) -> str:
-    facts = f"Kind: `{kind}`{', urgent' if kind.is_urgent else ''}."
+    facts = f"Kind: `{kind}`{', urgent' if kind.is_urgent else ''}. {_describe_category(kind)}"
     if command := kind.declaration.command:
         facts += f" Next command: `{f'esrbridge {command.words} TARGET {command.options}'.strip()}`."
     return f"### {alert.name}\n\n{render_prose(facts)}\n\n{cleandoc(alert.runbook or kind.declaration.runbook)}"
+
+
+def _describe_category(kind: IssueKind) -> str:
+    declared = kind.declaration
+    names = {
+        Category.INCIDENT: "an incident",
+        Category.TASK: f"a task ({declared.owner.label})",
+        Category.NOTE: "a note",
+    }
+    clauses = [f"It is {names[declared.category]}"]
+    for category, name in names.items():
+        if codes := [f"`{code}`" for code, other in declared.category_by_code.items() if other is category]:
+            clauses.append(f"{name} with {', '.join(codes)}")
+    return ", or ".join(clauses) + "."

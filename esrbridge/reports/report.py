@@ -23,7 +23,8 @@ from services.console.issues import acknowledgements
 from services.console.schema import NIGHT_ISSUES
 from shared.common.clock import LONDON, Clock
 from shared.config import BridgeConfig, TrustConfig
-from shared.contracts.attention.issues import Issue, IssueKind, has_current_issues
+from shared.config.defaults import INCIDENTS_ONLY
+from shared.contracts.attention.issues import Issue, IssueKind, list_alarms
 from shared.db.conditions import check_conditions, has_rows
 from shared.platform.features.declaration import StatusRequest, load_services
 from shared.platform.features.issues import IssueFinder
@@ -132,6 +133,7 @@ async def collect_report(bridge: ReportSource, vpd: str = "", on_issues: OnIssue
             trusts[trust.vpd] = {
                 "name": trust.name,
                 "mode": trust.mode,
+                "incidents_only": trust.has_default(INCIDENTS_ONLY),
                 "complete_up_to": _describe_marks(work, trust.vpd),
                 "late_steps": late.get(trust.vpd, []),
                 "needs_somebody": _describe_issues(unacknowledged, now),
@@ -165,19 +167,17 @@ def needs_attention(trust: dict[str, Any]) -> bool:
     Running services report unfinished work only after a grace period. A one-shot run has already ended, so no grace
     period applies.
     """
-    if has_current_issues(trust["needs_somebody"]):
+    if list_alarms(trust):
         return True
     acknowledged = {issue["what"] for issue in trust["acknowledged"]}
     statuses = {file["status"] for file in trust["files"]}
-    unfinished = (
-        (
-            trust["accounts"].get("waiting") and trust.get("mode") != "plan",
-            {IssueKind.LMS_WAITS, IssueKind.ACCOUNTS_MISSING, IssueKind.MATCHES, IssueKind.SUSPENSIONS},
-        ),
-        (trust["dead_letters"], {IssueKind.DEAD_LETTERS}),
-        (
-            statuses - {"complete", "discarded", "held", "quarantined", "refused"},
-            {IssueKind.FILE_STUCK, IssueKind.FILE_LOST},
-        ),
-    )
-    return any(work and acknowledged.isdisjoint(causes) for work, causes in unfinished)
+    unfinished = statuses - {"complete", "discarded", "held", "quarantined", "refused"}
+    if unfinished and acknowledged.isdisjoint({IssueKind.FILE_STUCK, IssueKind.FILE_LOST}):
+        return True
+    if trust.get("incidents_only"):
+        return False
+    if trust["dead_letters"] and IssueKind.DEAD_LETTERS not in acknowledged:
+        return True
+    is_waiting = bool(trust["accounts"].get("waiting")) and trust.get("mode") != "plan"
+    causes = {IssueKind.LMS_WAITS, IssueKind.ACCOUNTS_MISSING, IssueKind.MATCHES, IssueKind.SUSPENSIONS}
+    return is_waiting and acknowledged.isdisjoint(causes)

@@ -81,12 +81,20 @@ TRAINING_LIMIT: Final = ChangedDefault(
     "starters and go-lives (docs/approvals.md)",
 )
 
+INCIDENTS_ONLY: Final = ChangedDefault(
+    "incidents-only",
+    "0.5",
+    "only incidents change the exit code, turn a page red or raise a critical alert, and tasks go to their owners in "
+    "a digest (docs/tasks.md)",
+)
+
 CHANGED_DEFAULTS: Final[tuple[ChangedDefault, ...]] = (
     SITE_IDNUMBERS,
     SHORT_BREAKS,
     TOTARA_RENEWALS,
     SHORT_RECORDS_END,
     TRAINING_LIMIT,
+    INCIDENTS_ONLY,
 )
 
 

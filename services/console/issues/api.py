@@ -4,6 +4,7 @@ from fastapi import APIRouter, Depends, HTTPException
 
 from services.console.issues import acknowledgements
 from services.console.issues.collection import AttentionReport, collect_issues
+from shared.config.defaults import INCIDENTS_ONLY
 from shared.contracts.administration import console as contract
 from shared.contracts.attention.issues import Issue
 from shared.network.service_client import ServiceClient
@@ -35,6 +36,7 @@ def make_attention_router(context: Context, client: ServiceClient, read_own_issu
             needs_somebody=[_explain(issue) for issue in report.of(vpd) if not issue.is_transient(now)],
             acknowledged=[_describe_acknowledged(item) for item in report.acknowledged_in(vpd)],
             unread=list(report.unread),
+            incidents_only=trust is not None and trust.has_default(INCIDENTS_ONLY),
         )
 
     @handle(router, contract.GET_ALL_ATTENTION)
@@ -77,7 +79,13 @@ def make_attention_router(context: Context, client: ServiceClient, read_own_issu
 def _explain(issue: Issue | acknowledgements.Acknowledgement) -> contract.ExplainedIssue:
     what = issue.what
     return contract.ExplainedIssue(
-        what=what.value, meaning=what.meaning, advice=what.advice, number=issue.number, code=issue.code
+        what=what.value,
+        meaning=what.meaning,
+        advice=what.advice,
+        number=issue.number,
+        code=issue.code,
+        category=what.get_category(issue.code),
+        owner=what.get_owner(issue.code),
     )
 
 

@@ -36,6 +36,12 @@ ATTENTION: Final = SnapshotGauge(
 ATTENTION_SECONDS: Final = SnapshotGauge(
     "esrbridge_attention_seconds", "Age of the oldest issue that needs attention.", ("vpd", "what", "code")
 )
+CATEGORIES: Final = SnapshotGauge(
+    "esrbridge_attention_category",
+    "The issues of trusts that have defaults 0.5, as `incident`, `task` or `note`. "
+    "One that usually resolves itself is left out for its first hour.",
+    ("vpd", "what", "code", "category"),
+)
 ACKNOWLEDGED: Final = SnapshotGauge(
     "esrbridge_attention_acknowledged", "Issues that an operator has acknowledged.", ("vpd", "what", "code")
 )
@@ -60,7 +66,8 @@ class SnapshotCollector(Collector):
 
     def __init__(self) -> None:
         self._values: dict[SnapshotGauge, GaugeValues] = {
-            gauge: {} for gauge in (ATTENTION, ATTENTION_SECONDS, ACKNOWLEDGED, COMPLETE_UP_TO, TRUSTS, FILES, LINES)
+            gauge: {}
+            for gauge in (ATTENTION, ATTENTION_SECONDS, CATEGORIES, ACKNOWLEDGED, COMPLETE_UP_TO, TRUSTS, FILES, LINES)
         }
 
     def replace_values(self, reading: GaugeReading) -> None:

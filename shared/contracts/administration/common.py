@@ -42,6 +42,7 @@ class Issue(ResponseModel):
     code: str = ""
     since: Timestamp | None = None
     latest: Timestamp | None = None
+    category: str = ""
 
 
 class ManualRun(Attributed):

@@ -98,13 +98,15 @@ class AuditPage(ResponseModel):
 
 
 class ExplainedIssue(ResponseModel):
-    """An issue with an explanation and advice."""
+    """An issue with an explanation and advice. ``category`` is ``incident``, ``task`` or ``note``."""
 
     what: str
     meaning: str
     advice: str
     number: int
     code: str
+    category: str = ""
+    owner: str = ""
 
 
 class AcknowledgedIssue(ExplainedIssue):
@@ -122,6 +124,7 @@ class TrustAttention(ResponseModel):
     needs_somebody: list[ExplainedIssue]
     acknowledged: list[AcknowledgedIssue]
     unread: list[str]
+    incidents_only: bool = False
 
 
 class Acknowledged(ResponseModel):

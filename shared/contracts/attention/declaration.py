@@ -4,14 +4,48 @@ Status lines, notifications and the console read these declarations. ``make docs
 runbook from them.
 """
 
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import timedelta
 from enum import Enum, StrEnum, auto
-from typing import NamedTuple
+from typing import Final, NamedTuple
+
+
+class Category(StrEnum):
+    """What an issue asks of people."""
+
+    INCIDENT = "incident"
+    """Work has stopped, or fails for an unusual share of people. The hosting team is told at once."""
+    TASK = "task"
+    """Its owner must decide or correct something."""
+    NOTE = "note"
+    """There is nothing to do."""
+
+
+class Owner(StrEnum):
+    """The team that can do a task."""
+
+    LEARNING = "learning"
+    ESR = "esr"
+    HR = "hr"
+    HOSTING = "hosting"
+
+    @property
+    def label(self) -> str:
+        """The team's name in a list."""
+        return _OWNER_LABELS[self]
+
+
+_OWNER_LABELS: Final = {
+    Owner.LEARNING: "Learning team",
+    Owner.ESR: "ESR administrator",
+    Owner.HR: "HR",
+    Owner.HOSTING: "Hosting team",
+}
 
 
 class Severity(Enum):
-    """How soon a kind of issue needs attention."""
+    """How soon a kind of issue needs attention. From defaults 0.5, its category decides exit codes and alerts."""
 
     URGENT = auto()
     """It cannot wait until the next morning, so by default it raises a notification."""
@@ -71,7 +105,14 @@ class Declaration:
     runbook: str
     """The runbook's entry, in Markdown. Links are relative to ``docs/``."""
     needs_decision: bool = field(kw_only=True)
-    """Whether the bridge waits for someone to choose, and not for a fault to be fixed. The inbox lists these."""
+    """Whether the bridge waits for someone to choose, and not for a fault to be fixed."""
+    category: Category = field(kw_only=True)
+    category_by_code: Mapping[str, Category] = field(default_factory=dict)
+    """The codes that have another category."""
+    owner: Owner = Owner.LEARNING
+    """Who does it if it is a task."""
+    owner_by_code: Mapping[str, Owner] = field(default_factory=dict)
+    """The codes that have another owner."""
     severity: Severity = Severity.NORMAL
     notify_after: timedelta = timedelta(minutes=10)
     """How long a notification waits, because many issues resolve themselves."""

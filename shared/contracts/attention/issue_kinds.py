@@ -7,7 +7,7 @@ from pydantic.json_schema import JsonSchemaValue
 from pydantic_core import CoreSchema
 
 from shared.common.feature_lists import import_feature_contracts
-from shared.contracts.attention.declaration import Declaration, Severity
+from shared.contracts.attention.declaration import Category, Declaration, Owner, Severity
 from shared.contracts.attention.topics import (
     completions,
     failed_records,
@@ -75,7 +75,17 @@ class IssueKind(StrEnum):
         """Whether it cannot wait until the next morning."""
         return self.declaration.severity is Severity.URGENT
 
-    # Lists show urgent kinds first, and otherwise follow this order.
+    def get_category(self, code: str) -> Category:
+        """Return whether it is an incident, a task or a note when it has this code."""
+        return self.declaration.category_by_code.get(code, self.declaration.category)
+
+    def get_owner(self, code: str) -> Owner:
+        """Return who deals with it when it has this code."""
+        if self.get_category(code) is Category.INCIDENT:
+            return Owner.HOSTING
+        return self.declaration.owner_by_code.get(code, self.declaration.owner)
+
+    # Lists show incidents and urgent kinds first, and otherwise follow this order.
     TRUST_REMOVED = installation.TRUST_REMOVED
     WORK_STOPPED = installation.WORK_STOPPED
     TRUST_PAUSED = installation.TRUST_PAUSED

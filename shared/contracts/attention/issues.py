@@ -6,9 +6,9 @@ Each feature declares how to find its own issues, for all trusts at once.
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
-from typing import Final
+from typing import Any, Final
 
-from shared.contracts.attention.declaration import Severity
+from shared.contracts.attention.declaration import Category, Severity
 from shared.contracts.attention.issue_kinds import IssueKind, list_kinds
 from shared.errors import LmsUnavailableError
 from shared.esr.faults import FileCode
@@ -19,8 +19,8 @@ __all__ = [
     "Issue",
     "IssueCause",
     "IssueKind",
-    "has_current_issues",
     "is_advance_notice",
+    "list_alarms",
     "merge_issues",
 ]
 
@@ -64,11 +64,22 @@ class Issue:
         return (self.vpd, self.what, self.code)
 
     @property
+    def category(self) -> Category:
+        """Whether it is an incident, a task or a note."""
+        return self.what.get_category(self.code)
+
+    @property
+    def is_incident(self) -> bool:
+        """Whether work has stopped, or fails for an unusual share of people."""
+        return self.category is Category.INCIDENT
+
+    @property
     def as_json(self) -> dict[str, str | int]:
         """The issue as JSON, with its advice."""
         what = self.what
         description = {"what": what.value, "meaning": what.meaning, "advice": what.advice}
-        return {**description, "number": self.number, "code": self.code}
+        routing = {"category": self.category.value, "owner": what.get_owner(self.code).value}
+        return {**description, "number": self.number, "code": self.code, **routing}
 
     def is_transient(self, now: datetime) -> bool:
         """Whether the issue will probably resolve itself, such as an LMS that is being updated."""
@@ -91,9 +102,12 @@ def merge_issues(issues: Iterable[Issue]) -> list[Issue]:
     return list(merged.values())
 
 
-def has_current_issues(issues: Iterable[Mapping[str, object]]) -> bool:
-    """Return whether any of these issues, given as JSON, is more than an advance notice."""
-    return any(not is_advance_notice(issue["what"]) for issue in issues)
+def list_alarms(trust: Mapping[str, Any]) -> list[Mapping[str, Any]]:
+    """Return the issues of a trust's status, given as JSON, that change the exit code."""
+    issues = trust["needs_somebody"]
+    if trust.get("incidents_only"):
+        return [issue for issue in issues if issue["category"] == Category.INCIDENT]
+    return [issue for issue in issues if not is_advance_notice(issue["what"])]
 
 
 def is_advance_notice(what: object) -> bool:

@@ -43,6 +43,7 @@ def make_attention_router(
                 code=issue.code,
                 since=issue.since,
                 latest=issue.latest,
+                category=issue.category,
             )
             for issue in issues
         ]

@@ -8,9 +8,10 @@ from typing import Final
 
 import structlog
 
-from shared.common.metrics.snapshot import ATTENTION, ATTENTION_SECONDS, COMPLETE_UP_TO, GaugeReading
+from shared.common.metrics.snapshot import ATTENTION, ATTENTION_SECONDS, CATEGORIES, COMPLETE_UP_TO, GaugeReading
 from shared.common.transient_errors import get_error_code, is_transient
 from shared.config import TrustConfig
+from shared.config.defaults import INCIDENTS_ONLY
 from shared.contracts.attention.issues import Issue
 from shared.messaging.broker import Broker
 from shared.platform.progress.store import WorkReader
@@ -77,9 +78,9 @@ class MetricsCollector:
 
     async def _read_attention(self) -> None:
         now = self._component.work.clock.now()
-        self._metrics.snapshots.replace_values(
-            build_issue_gauges(await collect_service_issues(self._component, self._trusts, now), now)
-        )
+        issues = await collect_service_issues(self._component, self._trusts, now)
+        self._metrics.snapshots.replace_values(build_issue_gauges(issues, now))
+        self._metrics.snapshots.replace_values(build_category_gauge(issues, self._trusts, now))
 
     async def _read_progress(self) -> None:
         component = self._component
@@ -112,3 +113,10 @@ def build_issue_gauges(issues: Iterable[Issue], now: datetime) -> GaugeReading:
     }
     ages = {key: (now - issue.since).total_seconds() for key, issue in by_cause.items() if issue.since}
     return {ATTENTION: {key: issue.number for key, issue in by_cause.items()}, ATTENTION_SECONDS: ages}
+
+
+def build_category_gauge(issues: Iterable[Issue], trusts: Sequence[TrustConfig], now: datetime) -> GaugeReading:
+    """Return the gauge by which alert rules tell incidents from the rest. Earlier defaults keep their alerts."""
+    vpds = {trust.vpd for trust in trusts if trust.has_default(INCIDENTS_ONLY)}
+    lasting = [issue for issue in issues if issue.vpd in vpds and not issue.is_transient(now)]
+    return {CATEGORIES: {(*issue.cause, issue.category): issue.number for issue in lasting}}

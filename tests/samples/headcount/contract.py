@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from shared.contracts.attention.declaration import Alert, Declaration, Topic
+from shared.contracts.attention.declaration import Alert, Category, Declaration, Topic
 from shared.contracts.attention.issue_kinds import declare_kind
 from shared.contracts.base import TRUST, Counts, NoParameters
 from shared.contracts.operation import Operation
@@ -15,6 +15,7 @@ NO_EMPLOYEES: Final = declare_kind(
         meaning="the last headcount found no employees",
         advice="Request a full file from ESR.",
         needs_decision=False,
+        category=Category.TASK,
         alert=Alert("NoEmployees"),
         topic=Topic.PEOPLE,
         runbook="ESR has sent no employees. Request a full file.",
@@ -28,6 +29,7 @@ NO_APPLICANTS: Final = declare_kind(
         meaning="the last headcount found no applicants",
         advice="Ask ESR to send applicants, or acknowledge that the trust does without them.",
         needs_decision=True,
+        category=Category.TASK,
         page="tonight",
         alert=Alert("NoApplicants"),
         topic=Topic.PEOPLE,

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from shared.contracts.attention.declaration import Alert, Declaration, NextCommand, Topic
+from shared.contracts.attention.declaration import Alert, Category, Declaration, NextCommand, Owner, Topic
 
 COMPLETIONS: Final = Declaration(
     "completions",
@@ -12,6 +12,10 @@ COMPLETIONS: Final = Declaration(
     section="sent",
     command=NextCommand("completions cases"),
     needs_decision=True,
+    category=Category.TASK,
+    owner=Owner.ESR,
+    owner_by_code=dict.fromkeys(("B202", "B203"), Owner.HR)
+    | dict.fromkeys(("B204", "B205", "B207", "B210", "B212"), Owner.LEARNING),
     alert=Alert("CompletionsNeedSomebody", by_code=True),
     topic=Topic.COMPLETIONS,
     runbook="""
@@ -36,6 +40,8 @@ ESR_WORKLIST: Final = Declaration(
     section="sent",
     command=NextCommand("completions worklist"),
     needs_decision=False,
+    category=Category.TASK,
+    owner=Owner.ESR,
     alert=Alert("EsrWorklistOpen"),
     topic=Topic.COMPLETIONS,
     runbook="""
@@ -54,6 +60,7 @@ ANSWERS_OVERDUE: Final = Declaration(
     section="sent",
     command=NextCommand("completions files"),
     needs_decision=False,
+    category=Category.INCIDENT,
     alert=Alert(
         "CompletionsOverdue",
         after="5m",
@@ -93,6 +100,8 @@ ANSWERS_ODD: Final = Declaration(
     section="sent",
     command=NextCommand("completions unmatched"),
     needs_decision=False,
+    category=Category.TASK,
+    owner=Owner.ESR,
     alert=Alert(
         "ConfirmationsUnmatched",
         after="5m",

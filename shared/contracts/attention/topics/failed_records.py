@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from shared.contracts.attention.declaration import Alert, Declaration, NextCommand, Topic
+from shared.contracts.attention.declaration import Alert, Category, Declaration, NextCommand, Owner, Topic
 
 DEAD_LETTERS: Final = Declaration(
     "dead-letters",
@@ -12,6 +12,8 @@ DEAD_LETTERS: Final = Declaration(
     section="letters",
     command=NextCommand("dead groups"),
     needs_decision=False,
+    category=Category.TASK,
+    owner=Owner.HOSTING,
     alert=Alert(
         "DeadLettersWaitTooLong",
         after="5m",
@@ -52,6 +54,8 @@ REPLAYS: Final = Declaration(
     section="letters",
     command=NextCommand("dead runs"),
     needs_decision=True,
+    category=Category.TASK,
+    owner=Owner.HOSTING,
     alert=Alert("ReplaysWait", by_code=True),
     topic=Topic.FAILED_RECORDS,
     runbook="""

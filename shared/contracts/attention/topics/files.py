@@ -3,7 +3,7 @@
 from datetime import timedelta
 from typing import Final
 
-from shared.contracts.attention.declaration import Alert, Declaration, NextCommand, Severity, Topic
+from shared.contracts.attention.declaration import Alert, Category, Declaration, NextCommand, Owner, Severity, Topic
 
 FILE_LATE: Final = Declaration(
     "file-late",
@@ -13,6 +13,8 @@ FILE_LATE: Final = Declaration(
     section="files",
     command=NextCommand("files alarms"),
     needs_decision=False,
+    category=Category.TASK,
+    owner=Owner.ESR,
     alert=Alert("FileLate", after="5m"),
     topic=Topic.FILES,
     runbook="""
@@ -30,6 +32,7 @@ FEED_SILENT: Final = Declaration(
     section="files",
     command=NextCommand("files alarms"),
     needs_decision=False,
+    category=Category.INCIDENT,
     alert=Alert("FeedSilent", after="5m", critical=True),
     topic=Topic.FILES,
     runbook="""
@@ -48,6 +51,9 @@ FILE_HELD: Final = Declaration(
     section="files",
     command=NextCommand("files list"),
     needs_decision=True,
+    category=Category.INCIDENT,
+    owner=Owner.ESR,
+    category_by_code={"F023": Category.TASK},
     alert=Alert("FileHeld", after="2h", by_code=True),
     topic=Topic.FILES,
     runbook="""
@@ -102,6 +108,9 @@ FILE_QUARANTINED: Final = Declaration(
     section="files",
     command=NextCommand("files list"),
     needs_decision=False,
+    category=Category.INCIDENT,
+    owner=Owner.ESR,
+    category_by_code={"F022": Category.TASK},
     alert=Alert("FileRefused", after="5m", by_code=True),
     topic=Topic.FILES,
     runbook="""
@@ -124,6 +133,7 @@ FILE_STUCK: Final = Declaration(
     section="files",
     command=NextCommand("files list"),
     needs_decision=False,
+    category=Category.INCIDENT,
     alert=Alert("FileStuck", after="10m", critical=True),
     topic=Topic.FILES,
     runbook="""
@@ -141,6 +151,7 @@ FILE_LOST: Final = Declaration(
     section="files",
     command=NextCommand("files list"),
     needs_decision=False,
+    category=Category.INCIDENT,
     alert=Alert("FileLost", after="5m"),
     topic=Topic.FILES,
     runbook="""
@@ -156,6 +167,8 @@ POSTS_STALE: Final = Declaration(
     advice="Deliver a new one. If you have, check why it was not applied.",
     section="files",
     needs_decision=False,
+    category=Category.TASK,
+    owner=Owner.ESR,
     alert=Alert("PostsStale"),
     page="staff-list",
     command=NextCommand("staff-list status"),
@@ -174,6 +187,7 @@ PROFILE_INCOMPLETE: Final = Declaration(
     page="settings",
     section="files",
     needs_decision=False,
+    category=Category.INCIDENT,
     alert=Alert("ProfileIncomplete", after="5m", critical=True),
     topic=Topic.FILES,
     runbook="""
@@ -190,6 +204,8 @@ FULL_FILE_NEEDED: Final = Declaration(
     section="files",
     command=NextCommand("files request", "--why REASON"),
     needs_decision=False,
+    category=Category.TASK,
+    owner=Owner.ESR,
     alert=Alert("FullFileNeeded"),
     topic=Topic.FILES,
     runbook="""

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from shared.contracts.attention.declaration import Alert, Declaration, NextCommand, Severity, Topic
+from shared.contracts.attention.declaration import Alert, Category, Declaration, NextCommand, Owner, Severity, Topic
 
 TRUST_REMOVED: Final = Declaration(
     "trust-removed",
@@ -10,6 +10,7 @@ TRUST_REMOVED: Final = Declaration(
     advice="Add the trust again, or acknowledge that it has left.",
     severity=Severity.URGENT,
     needs_decision=False,
+    category=Category.INCIDENT,
     alert=Alert("TrustRemoved", after="5m", critical=True),
     topic=Topic.INSTALLATION,
     runbook="""
@@ -27,6 +28,7 @@ WORK_STOPPED: Final = Declaration(
     section="stopped",
     command=NextCommand("doctor"),
     needs_decision=False,
+    category=Category.INCIDENT,
     alert=Alert("WorkStopped", after="10m", critical=True, by_code=True),
     topic=Topic.INSTALLATION,
     runbook="""
@@ -53,6 +55,7 @@ TRUST_PAUSED: Final = Declaration(
     meaning="the trust is paused or has been handed over, so nothing is read or written for it here",
     advice="If it has moved, remove it from the settings. To serve it here, run `esrbridge admin resume`.",
     needs_decision=False,
+    category=Category.INCIDENT,
     alert=Alert("TrustPaused"),
     topic=Topic.INSTALLATION,
     since="0.4.0",
@@ -70,6 +73,7 @@ STEP_LATE: Final = Declaration(
     section="steps",
     command=NextCommand("nights show"),
     needs_decision=False,
+    category=Category.INCIDENT,
     alert=Alert(
         "NightlyStepLate",
         after="5m",
@@ -109,6 +113,8 @@ SETTINGS: Final = Declaration(
     page="settings",
     section="settings",
     needs_decision=False,
+    category=Category.TASK,
+    owner=Owner.HOSTING,
     alert=Alert(
         "SettingsFaulty",
         after="5m",
@@ -133,6 +139,8 @@ UPGRADE_UNFINISHED: Final = Declaration(
     advice="Replace or stop the named service's remaining processes, or go back with all the services.",
     section="settings",
     needs_decision=False,
+    category=Category.TASK,
+    owner=Owner.HOSTING,
     alert=Alert("UpgradeUnfinished", after="5m", by_code=True),
     topic=Topic.INSTALLATION,
     runbook="""
@@ -150,6 +158,8 @@ NOTIFICATIONS_FAILING: Final = Declaration(
     page="settings",
     section="notifications",
     needs_decision=False,
+    category=Category.TASK,
+    owner=Owner.HOSTING,
     alert=Alert("NotificationsFailing", after="15m", by_code=True),
     topic=Topic.INSTALLATION,
     runbook="""

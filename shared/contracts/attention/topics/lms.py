@@ -3,7 +3,7 @@
 from datetime import timedelta
 from typing import Final
 
-from shared.contracts.attention.declaration import Alert, Declaration, NextCommand, Severity, Topic
+from shared.contracts.attention.declaration import Alert, Category, Declaration, NextCommand, Owner, Severity, Topic
 
 LMS_WAITS: Final = Declaration(
     "lms-waits",
@@ -14,6 +14,7 @@ LMS_WAITS: Final = Declaration(
     page="lms",
     command=NextCommand("doctor"),
     needs_decision=False,
+    category=Category.INCIDENT,
     alert=Alert(
         "LmsWaits",
         after="30m",
@@ -64,6 +65,8 @@ SUSPENSIONS: Final = Declaration(
     page="guards",
     command=NextCommand("approvals list"),
     needs_decision=True,
+    category=Category.TASK,
+    owner=Owner.ESR,
     alert=Alert("SuspensionsWait", after="15m"),
     topic=Topic.LMS,
     runbook="""
@@ -89,6 +92,7 @@ MATCHES: Final = Declaration(
     page="matches",
     command=NextCommand("accounts matches"),
     needs_decision=True,
+    category=Category.TASK,
     alert=Alert("MatchesWait"),
     topic=Topic.LMS,
     runbook="""
@@ -105,6 +109,7 @@ LINKS_REFUSED: Final = Declaration(
     page="lms",
     command=NextCommand("accounts waiting"),
     needs_decision=True,
+    category=Category.TASK,
     alert=Alert("LinksRefused"),
     topic=Topic.LMS,
     runbook="""
@@ -121,6 +126,7 @@ ACCOUNTS_MISSING: Final = Declaration(
     advice="Check why the LMS did not create the account.",
     page="lms",
     needs_decision=False,
+    category=Category.INCIDENT,
     alert=Alert("AccountsMissing"),
     topic=Topic.LMS,
     runbook="""
@@ -137,6 +143,7 @@ CHANGES_OVERDUE: Final = Declaration(
     page="lms",
     command=NextCommand("doctor"),
     needs_decision=False,
+    category=Category.INCIDENT,
     alert=Alert("ChangesOverdue"),
     topic=Topic.LMS,
     runbook="""
@@ -154,6 +161,7 @@ ACCOUNTS_REFUSED: Final = Declaration(
     page="lms",
     command=NextCommand("accounts waiting"),
     needs_decision=False,
+    category=Category.TASK,
     alert=Alert("AccountsRefused", by_code=True),
     topic=Topic.LMS,
     runbook="""
@@ -168,6 +176,7 @@ LEARNING_REFUSED: Final = Declaration(
     advice="Fix the problem shown by the error code.",
     page="lms",
     needs_decision=False,
+    category=Category.TASK,
     alert=Alert("LearningRefused", by_code=True),
     topic=Topic.LMS,
     runbook="""
@@ -182,6 +191,7 @@ JOBS_REFUSED: Final = Declaration(
     advice="Fix the problem shown by the error code.",
     page="lms",
     needs_decision=False,
+    category=Category.TASK,
     alert=Alert("JobsRefused", by_code=True),
     topic=Topic.LMS,
     runbook="""
@@ -198,6 +208,7 @@ ACCOUNT_UPDATES: Final = Declaration(
     page="guards",
     command=NextCommand("approvals list"),
     needs_decision=True,
+    category=Category.TASK,
     alert=Alert("AccountUpdatesHeld", after="15m"),
     topic=Topic.LMS,
     runbook="""
@@ -218,6 +229,7 @@ JOB_UPDATES: Final = Declaration(
     page="guards",
     command=NextCommand("approvals list"),
     needs_decision=True,
+    category=Category.TASK,
     alert=Alert("JobUpdatesHeld", after="15m"),
     topic=Topic.LMS,
     runbook="""
@@ -234,6 +246,7 @@ VALUES_NOT_CLEARED: Final = Declaration(
     advice="Clear the value in the LMS, then acknowledge this issue.",
     command=NextCommand("accounts waiting"),
     needs_decision=False,
+    category=Category.TASK,
     alert=Alert("ValuesNotCleared"),
     topic=Topic.LMS,
     runbook="""
@@ -251,6 +264,8 @@ UPCOMING_SUSPENSIONS: Final = Declaration(
     page="guards",
     command=NextCommand("approvals list"),
     needs_decision=True,
+    category=Category.TASK,
+    owner=Owner.ESR,
     alert=Alert("UpcomingSuspensionsOverLimit"),
     topic=Topic.LMS,
     runbook="""
@@ -267,6 +282,11 @@ LMS_UNHEALTHY: Final = Declaration(
     advice="Run `esrbridge doctor`, and follow its advice.",
     command=NextCommand("doctor"),
     needs_decision=False,
+    category=Category.TASK,
+    category_by_code=dict.fromkeys(
+        ("cron-stopped", "task-disabled", "task-failing", "function-missing", "completion-tracking-off"),
+        Category.INCIDENT,
+    ),
     alert=Alert("LmsUnhealthy", by_code=True),
     topic=Topic.LMS,
     runbook="""
@@ -283,6 +303,7 @@ CERTIFICATION_MISSING: Final = Declaration(
     advice="Correct its ID number in the LMS, or the mapping.",
     command=NextCommand("mappings check"),
     needs_decision=False,
+    category=Category.TASK,
     alert=Alert("CertificationMissing"),
     topic=Topic.LMS,
     runbook="""
@@ -298,6 +319,8 @@ CANNOT_SIGN_IN: Final = Declaration(
     advice="Add an address in ESR, or set a password in the LMS and acknowledge this issue.",
     command=NextCommand("accounts waiting", "--warnings"),
     needs_decision=False,
+    category=Category.TASK,
+    owner=Owner.HR,
     alert=Alert("CannotSignIn"),
     topic=Topic.LMS,
     runbook="""

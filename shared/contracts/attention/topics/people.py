@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from shared.contracts.attention.declaration import Alert, Declaration, NextCommand, Topic
+from shared.contracts.attention.declaration import Alert, Category, Declaration, NextCommand, Owner, Topic
 
 DUPLICATES: Final = Declaration(
     "duplicates",
@@ -11,6 +11,8 @@ DUPLICATES: Final = Declaration(
     page="duplicates",
     command=NextCommand("people duplicates"),
     needs_decision=True,
+    category=Category.TASK,
+    owner=Owner.ESR,
     alert=Alert("DuplicatesSuspected"),
     topic=Topic.PEOPLE,
     runbook="""
@@ -25,6 +27,8 @@ PLACEMENTS: Final = Declaration(
     advice="List the unlinked placements and follow the advice for each one.",
     command=NextCommand("people links", "--state unlinked"),
     needs_decision=False,
+    category=Category.TASK,
+    owner=Owner.ESR,
     alert=Alert(
         "PlacementsNotLinked",
         query=(
@@ -47,6 +51,8 @@ POSTS_UNMATCHED: Final = Declaration(
     meaning="the staff list or GO feed does not fit the people in ESR's feed, so wards or managers are missing",
     advice="Check the rows and people concerned, and correct the report.",
     needs_decision=False,
+    category=Category.TASK,
+    owner=Owner.ESR,
     alert=Alert("PostsUnmatched", by_code=True),
     page="staff-list",
     command=NextCommand("staff-list status"),
@@ -66,6 +72,8 @@ RESTRICTION: Final = Declaration(
     advice="Check who it affects, then apply it.",
     command=NextCommand("people restriction show"),
     needs_decision=True,
+    category=Category.TASK,
+    owner=Owner.ESR,
     alert=Alert("RestrictionNotApplied"),
     topic=Topic.PEOPLE,
     runbook="""
@@ -80,6 +88,8 @@ ERASURE_UNFINISHED: Final = Declaration(
     advice="Check that the services that have not finished are running. In a folder, the next run finishes it.",
     command=NextCommand("people retention"),
     needs_decision=False,
+    category=Category.TASK,
+    owner=Owner.HOSTING,
     alert=Alert("ErasureUnfinished"),
     topic=Topic.PEOPLE,
     runbook="""
@@ -100,6 +110,8 @@ ERASURES_HELD: Final = Declaration(
     page="guards",
     command=NextCommand("approvals list"),
     needs_decision=True,
+    category=Category.TASK,
+    owner=Owner.ESR,
     alert=Alert("ErasuresHeld"),
     topic=Topic.PEOPLE,
     runbook="""
@@ -117,6 +129,8 @@ ERASURE_RECORD: Final = Declaration(
     advice="Follow the runbook's advice for the code.",
     command=NextCommand("people retention"),
     needs_decision=False,
+    category=Category.TASK,
+    owner=Owner.HOSTING,
     alert=Alert("ErasureRecord", by_code=True),
     topic=Topic.PEOPLE,
     runbook="""

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from shared.contracts.attention.declaration import Alert, Declaration, NextCommand, Topic
+from shared.contracts.attention.declaration import Alert, Category, Declaration, NextCommand, Topic
 
 REPAIRS: Final = Declaration(
     "repairs",
@@ -12,6 +12,7 @@ REPAIRS: Final = Declaration(
     section="reconciliation",
     command=NextCommand("approvals list"),
     needs_decision=True,
+    category=Category.TASK,
     alert=Alert("RepairsHeld", after="5m"),
     topic=Topic.RECONCILIATION,
     runbook="""
@@ -37,6 +38,7 @@ LMS_DIFFERS: Final = Declaration(
     section="reconciliation",
     command=NextCommand("reconcile"),
     needs_decision=False,
+    category=Category.NOTE,
     alert=Alert("LmsDiffers"),
     topic=Topic.RECONCILIATION,
     runbook="""
@@ -53,6 +55,7 @@ DIFFERENCES: Final = Declaration(
     section="reconciliation",
     command=NextCommand("reconciliation list"),
     needs_decision=True,
+    category=Category.TASK,
     alert=Alert("DifferencesNeedDecision"),
     topic=Topic.RECONCILIATION,
     runbook="""
@@ -69,6 +72,7 @@ LMS_UNCHECKED: Final = Declaration(
     section="reconciliation",
     command=NextCommand("reconcile"),
     needs_decision=False,
+    category=Category.INCIDENT,
     alert=Alert("LmsUnchecked"),
     topic=Topic.RECONCILIATION,
     runbook="""
