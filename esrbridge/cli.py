@@ -147,7 +147,7 @@ COMMANDS: Final = _LISTED_FIRST | {
 
 ALIASES: Final = {
     **{name: f"go-live {name}" for name in ("readiness", "plan", "apply", "rollback")},
-    **{name: f"reports {name}" for name in ("compliance", "starters", "audit")},
+    **{name: f"reports {name}" for name in ("compliance", "starters", "outcomes", "audit")},
     **{name: f"admin {name}" for name in ("serve", "migrate", "export", "forget", "simulate", "schema")},
     **{name: f"admin {name}" for name in ("nights", "notify", "resync")},
     "tell-again": "admin resync",

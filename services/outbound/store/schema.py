@@ -475,6 +475,33 @@ ACCEPTED_DIFFERENCES: Final = _define_table(
 )
 """Entries that an operator has accepted. The reasons are in ``decisions``."""
 
+OUTCOME_MISSES: Final = _define_table(
+    "outcome_misses",
+    *_text_keys("person_id", "outcome", "subject"),
+    Column("reason", Text, nullable=False),
+    Column("cause", Text, nullable=False),
+    Column("since", DateTime(timezone=True), nullable=False),
+    Column("due", Date, nullable=False),
+    Column("is_upcoming", Boolean, nullable=False),
+)
+"""The current misses. ``OutcomeMiss`` describes the columns."""
+
+OUTCOME_CHECKS: Final = _define_table(
+    "outcome_checks",
+    Column("begun_on", Date),
+    Column("judged_at", DateTime(timezone=True)),
+    _defaulted("figures", JSONB, "[]"),
+    _defaulted("memory", JSONB, "{}"),
+    _defaulted("assigned", JSONB, "[]"),
+    Column("assigned_at", DateTime(timezone=True)),
+    _flag("has_news"),
+    Column("rests_until", DateTime(timezone=True)),
+)
+"""Each trust's last judgement of the outcomes, and the LMS's user IDs from the last ``AssignmentsRead``.
+
+With ``has_news``, they are judged again after ``rests_until``, which is by the database's clock.
+"""
+
 SUSPECTED_ECHOES: Final = _define_table(
     "suspected_echoes", *_text_keys("person_id", "key"), Column("achieved_on", Text, nullable=False)
 )

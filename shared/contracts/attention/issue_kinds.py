@@ -14,6 +14,7 @@ from shared.contracts.attention.topics import (
     files,
     installation,
     lms,
+    outcomes,
     people,
     reconciliation,
     training,
@@ -97,6 +98,7 @@ class IssueKind(StrEnum):
     FILE_LOST = files.FILE_LOST
     STEP_LATE = installation.STEP_LATE
     LMS_WAITS = lms.LMS_WAITS
+    OUTCOME_FAILING = outcomes.OUTCOME_FAILING
     SUSPENSIONS = lms.SUSPENSIONS
     MATCHES = lms.MATCHES
     LINKS_REFUSED = lms.LINKS_REFUSED
@@ -161,6 +163,7 @@ class IssueKind(StrEnum):
     LMS_UNHEALTHY = lms.LMS_UNHEALTHY
     CERTIFICATION_MISSING = lms.CERTIFICATION_MISSING
     CANNOT_SIGN_IN = lms.CANNOT_SIGN_IN
+    OUTCOME_MISSED = outcomes.OUTCOME_MISSED
 
 
 def declare_kind(declaration: Declaration) -> IssueKind:

@@ -1,0 +1,192 @@
+"""HTTP contract of ``outbound`` for the four outcomes, and the people for whom they do not hold."""
+
+from datetime import date, datetime
+from enum import StrEnum
+from typing import Final, NamedTuple
+
+from pydantic import Field
+
+from shared.common.counts import format_count
+from shared.contracts.base import TRUST, Cursor, Limit, NoParameters, RequestModel, ResponseModel
+from shared.contracts.choices import MAX_ROWS
+from shared.contracts.command import Command, Option, Table
+from shared.contracts.operation import Operation
+from shared.contracts.rights import Right
+
+
+class Outcome(StrEnum):
+    """What should be true for people."""
+
+    STARTERS_READY = "starters-ready"
+    LEAVERS_CLOSED = "leavers-closed"
+    ESR_TRAINING_COUNTS = "esr-training-counts"
+    LMS_TRAINING_REACHES_ESR = "lms-training-reaches-esr"
+
+    @property
+    def label(self) -> str:
+        """Its subject, as a heading."""
+        return _WORDING[self].label
+
+
+class MissReason(StrEnum):
+    """What is wrong for a person."""
+
+    NO_ACCOUNT = "no-account"
+    SUSPENDED = "suspended"
+    CANNOT_SIGN_IN = "cannot-sign-in"
+    NOTHING_ASSIGNED = "nothing-assigned"
+    STILL_OPEN = "still-open"
+    NOT_IN_LMS = "not-in-lms"
+    WRONG_VALIDITY = "wrong-validity"
+    STILL_VALID = "still-valid"
+    NOT_SENT = "not-sent"
+    REJECTED = "rejected"
+    UNANSWERED = "unanswered"
+
+    @property
+    def phrase(self) -> str:
+        """The words that follow a person's name in a list."""
+        return _PHRASES[self]
+
+
+_PHRASES: Final = {
+    MissReason.NO_ACCOUNT: "has no account",
+    MissReason.SUSPENDED: "has a suspended account",
+    MissReason.CANNOT_SIGN_IN: "cannot sign in",
+    MissReason.NOTHING_ASSIGNED: "has no training assigned",
+    MissReason.STILL_OPEN: "still has an open account",
+    MissReason.NOT_IN_LMS: "has training in ESR that the LMS does not show",
+    MissReason.WRONG_VALIDITY: "is valid in the LMS for longer or less long than in ESR",
+    MissReason.STILL_VALID: "is valid in the LMS by training that ESR has removed",
+    MissReason.NOT_SENT: "has training that was not sent to ESR",
+    MissReason.REJECTED: "has training that ESR rejected",
+    MissReason.UNANSWERED: "has training that ESR has not confirmed",
+}
+
+
+class _Wording(NamedTuple):
+    label: str
+    of_one: str
+    of_many: str
+    of_nobody: str
+    earlier_one: str = ""
+    earlier_many: str = ""
+
+
+_WORDING: Final = {
+    Outcome.STARTERS_READY: _Wording(
+        "Starters",
+        "{} starter is ready",
+        "{} starters are ready",
+        "No recent starters",
+        "other employee is not ready",
+        "other employees are not ready",
+    ),
+    Outcome.LEAVERS_CLOSED: _Wording(
+        "Leavers",
+        "{} leaver is closed",
+        "{} leavers are closed",
+        "No recent leavers to close",
+        "earlier leaver is still open",
+        "earlier leavers are still open",
+    ),
+    Outcome.ESR_TRAINING_COUNTS: _Wording(
+        "ESR's training",
+        "ESR's training counts for {} person",
+        "ESR's training counts for {} people",
+        "No training from ESR to check",
+    ),
+    Outcome.LMS_TRAINING_REACHES_ESR: _Wording(
+        "The LMS's training",
+        "The LMS's training has reached ESR for {} person",
+        "The LMS's training has reached ESR for {} people",
+        "No recent training is due in ESR",
+    ),
+}
+
+
+def describe_outcome(outcome: Outcome, *, held: int, missed: int, earlier: int = 0, unverified: int = 0) -> str:
+    """Return a sentence such as "41 of 43 starters are ready", without a full stop. See ``OutcomeFigures``."""
+    wording = _WORDING[outcome]
+    recent = held + missed - earlier
+    clauses = []
+    if recent:
+        template = wording.of_one if recent == 1 else wording.of_many
+        clauses.append(template.format(f"{held:,} of {recent:,}"))
+        if unverified:
+            clauses.append(f"{unverified:,} more not verified")
+    elif unverified:
+        clauses.append(f"{wording.label}: {format_count(unverified, 'person', 'people')} not verified")
+    else:
+        clauses.append(wording.of_nobody)
+    if earlier:
+        clauses.append(format_count(earlier, wording.earlier_one, wording.earlier_many))
+    return "; ".join(clauses)
+
+
+class OutcomeFigures(ResponseModel):
+    """For how many people an outcome holds."""
+
+    outcome: Outcome
+    verified: bool = Field(description="If false, the text says why, and all numbers are 0.")
+    judged: int = Field(default=0, description="The sum of held and missed.")
+    held: int = Field(default=0, description="People for whom it holds.")
+    missed: int = Field(default=0, description="People for whom it does not.")
+    earlier: int = Field(default=0, description="Those of the missed who started or left 30 days ago or more.")
+    unverified: int = Field(default=0, description="Further people, of whom the LMS has not shown enough.")
+    text: str
+    judged_on: date | None = None
+
+
+class OutcomeMiss(ResponseModel):
+    """A person for whom an outcome does not hold."""
+
+    person_id: str
+    outcome: Outcome
+    subject: str = Field(description="The certification, for training.")
+    reason: MissReason
+    text: str
+    cause: str = Field(description="The kind of issue that explains it, if one is known.")
+    since: datetime = Field(description="When it was first seen.")
+    due: date = Field(description="The first day, the day on which the account should close, or that of the training.")
+    is_upcoming: bool = Field(description="Whether the person has yet to start. The figures leave them out.")
+    cursor: str
+
+
+class MissQuery(RequestModel):
+    """Query parameters for a page of misses."""
+
+    outcome: Outcome | None = None
+    after: Cursor = ""
+    limit: Limit = MAX_ROWS
+
+
+GET_OUTCOMES: Final = Operation(
+    "outbound", "GET", f"{TRUST}/outcomes", NoParameters, list[OutcomeFigures], right=Right.SEE, since="0.4.0"
+)
+LIST_MISSES: Final = Operation(
+    "outbound", "GET", f"{TRUST}/outcomes/misses", MissQuery, list[OutcomeMiss], right=Right.SEE, since="0.4.0"
+)
+
+COMMANDS: Final = (
+    Command(
+        "reports outcomes",
+        LIST_MISSES,
+        """List the people for whom an outcome does not hold, such as starters who cannot sign in.
+
+        'status' has the figures, and says which outcomes are not verified.
+        """,
+        (Option("outcome", "Only this outcome."), Option("after", "Continue after the entry with this cursor.")),
+        text=Table(
+            {
+                "Person": "{person_id}",
+                "Problem": "{text}[ ({subject})][, before starting{is_upcoming!x}]",
+                "Due": "{due}",
+                "Since": "{since}",
+                "Cause": "{cause}",
+            },
+            empty="No misses are known. 'esrbridge status' says which outcomes were verified.",
+            more="--after '{cursor}'",
+        ),
+    ),
+)

@@ -1,0 +1,41 @@
+"""Kinds of issue about the four outcomes. Only a trust with defaults 0.5 has them. The code is the outcome."""
+
+from typing import Final
+
+from shared.contracts.attention.declaration import Alert, Category, Declaration, NextCommand, Severity, Topic
+
+OUTCOME_FAILING: Final = Declaration(
+    "outcome-failing",
+    since="0.4.0",
+    meaning="an outcome fails for an unusual share of people",
+    advice="Look at what these people have in common, and at what has changed in the LMS or ESR.",
+    page="outcomes",
+    command=NextCommand("outcomes"),
+    needs_decision=False,
+    category=Category.INCIDENT,
+    severity=Severity.URGENT,
+    alert=Alert("OutcomeFailing", after="15m", critical=True, by_code=True),
+    topic=Topic.RECONCILIATION,
+    runbook="""
+    An outcome [fails for many people](outcomes.md#when-it-is-an-incident), and no hold, question or missing address
+    explains it. `esrbridge outcomes TARGET` lists them. If starters have no training, check the LMS's cron, its
+    audiences or cohorts, and the import that gives people their jobs. If ESR rejects training, check the mappings.
+    """,
+)
+
+OUTCOME_MISSED: Final = Declaration(
+    "outcome-missed",
+    since="0.4.0",
+    meaning="an outcome does not hold for a person, and no other task explains it",
+    advice="Look at the person's account and training in the LMS.",
+    page="outcomes",
+    command=NextCommand("outcomes"),
+    needs_decision=False,
+    category=Category.TASK,
+    alert=Alert("OutcomeMissed"),
+    topic=Topic.RECONCILIATION,
+    runbook="""
+    `esrbridge outcomes TARGET` says what is wrong for each person. Usually no audience covers their job, or someone
+    has suspended their account. Correct it in the LMS, and the [miss](outcomes.md) goes with the next night's check.
+    """,
+)
