@@ -88,12 +88,29 @@ INCIDENTS_ONLY: Final = ChangedDefault(
     "a digest (docs/tasks.md)",
 )
 
+ANNOUNCED_LEAVERS: Final = ChangedDefault(
+    "announced-leavers",
+    "0.5",
+    "leavers whose date was known in good time are suspended up to a much higher limit, unless someone objects "
+    "(docs/accounts.md)",
+    concerns=lambda trust: trust.accounts.suspend_on_termination,
+)
+
+SEPARATE_BATCHES: Final = ChangedDefault(
+    "separate-batches",
+    "0.5",
+    "ordinary changes pass a batch that waits for approval, and a week's changes add up towards each limit "
+    "(docs/approvals.md)",
+)
+
 CHANGED_DEFAULTS: Final[tuple[ChangedDefault, ...]] = (
     SITE_IDNUMBERS,
     SHORT_BREAKS,
     TOTARA_RENEWALS,
     SHORT_RECORDS_END,
     TRAINING_LIMIT,
+    ANNOUNCED_LEAVERS,
+    SEPARATE_BATCHES,
     INCIDENTS_ONLY,
 )
 

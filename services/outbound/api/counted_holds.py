@@ -175,7 +175,7 @@ async def describe_upcoming(
             unapproved=day.unapproved,
             accounts=open_accounts,
             allowed=allowed,
-            held=day.is_held(allowed),
+            held=day.is_held(allowed, open_accounts),
             people=[_describe_leaver(item) for item in changes[day.day] if item.key > query.after][: query.limit],
         )
         for day, open_accounts, allowed in suspension_store.forecast_limits(trust, days, active)

@@ -1,6 +1,7 @@
 """Applies a trust's limits, lists the changes on hold, and applies an operator's decisions. Each is one transaction."""
 
 from collections.abc import Collection, Iterable, Sequence
+from dataclasses import replace
 from datetime import date
 from typing import Final, NamedTuple
 
@@ -13,6 +14,7 @@ from services.outbound.store.decision_store import AuditedDecision
 from services.outbound.store.holds import hold_store, suspension_store
 from shared.common.json_types import Json
 from shared.config import TrustConfig
+from shared.config.defaults import ANNOUNCED_LEAVERS
 from shared.contracts.base import Reason
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
@@ -107,6 +109,8 @@ class TrustHolds:
                 only = [change.key for change in hold.changes]
             chosen = choose_changes(hold, shown, verdict, only)
             decided = apply_verdict(hold, chosen, verdict)
+            if verdict == "reject" and hold.day and await self._goes_ahead_unasked(uow, hold.day):
+                decided = [change for change in decided if change.state == "rejected"]
             kind = HoldKind.SUSPENSIONS if hold.day else hold.kind
             await hold_store.close_lists(uow.connection, vpd, hold.id)
             await hold_store.save_changes(uow.connection, vpd, kind, decided)
@@ -123,12 +127,24 @@ class TrustHolds:
     async def revoke(self, day: date, reason: Reason) -> int:
         """Take back the advance approvals of a day's suspensions, and return their number. Raises DecisionError."""
         async with self._work.unit() as uow:
-            keys = [change.key for change in await self._load_day(uow, day) if change.state == "scheduled"]
+            scheduled = [change for change in await self._load_day(uow, day) if change.state == "scheduled"]
+            keys = [change.key for change in scheduled]
             if not keys:
                 raise DecisionError(f"no approved suspensions are waiting for {day}. Check the day")
-            await hold_store.save_changes(uow.connection, self._trust.vpd, HoldKind.SUSPENSIONS, (), keys)
+            withheld = []
+            if self._trust.has_default(ANNOUNCED_LEAVERS):  # or they would go ahead all the same
+                withheld = [replace(change, state="withheld") for change in scheduled]
+            await hold_store.save_changes(uow.connection, self._trust.vpd, HoldKind.SUSPENSIONS, withheld, keys)
             await self._log(uow, HoldKind.SUSPENSIONS, "revoke", reason, {"suspensions": len(keys), "day": str(day)})
         return len(keys)
+
+    async def _goes_ahead_unasked(self, uow: UnitOfWork, day: date) -> bool:
+        """Whether a coming day needs no approval, so that an objection concerns only the people whom it names."""
+        if not self._trust.has_default(ANNOUNCED_LEAVERS):
+            return False
+        today = self._work.clock.today()
+        held = await suspension_store.find_days_to_be_held(uow.connection, [self._trust], today, (day - today).days)
+        return all(other.day != day for other in held)
 
     async def _open(self, uow: UnitOfWork, kind: HoldKind, proposed: Iterable[HeldChange] | None = None) -> OpenHold:
         return await OpenHold.load(uow, self._trust, kind, self._work.clock.now(), proposed)

@@ -51,6 +51,8 @@ class AccountRow:
     closed_on: date | None = None
     """When the bridge last sent a suspension, or found it already suspended when due."""
     suspended_by: str = ""
+    has_notice: bool = False
+    """Whether a leaving date is stored as announced."""
     is_held: bool = False
     """Whether it takes no step, because its suspension is on hold."""
     held_updates: Mapping[str, str] = field(default_factory=dict)

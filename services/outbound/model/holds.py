@@ -7,6 +7,8 @@ from datetime import date, datetime
 from enum import StrEnum
 from typing import Final, Literal, NamedTuple
 
+from shared.common.clock import LONDON
+
 HoldState = Literal["new", "upcoming", "unsettled", "held", "rejected", "approved", "scheduled", "withheld"]
 """A change is proposed as ``new`` (the limit decides), ``held`` (it needs approval whatever the limit), ``upcoming``
 (it is not due yet) or ``unsettled`` (its file is still arriving). ``scheduled`` means approved in advance, and
@@ -105,6 +107,11 @@ class HeldChange:
     def own_key(self) -> str:
         """The key without the person ID that makes it unique in the trust."""
         return self.key.removeprefix(f"{self.person_id}/")
+
+    @property
+    def held_on(self) -> date | None:
+        """The day of its batch."""
+        return self.since.astimezone(LONDON).date() if self.since else None
 
     @property
     def digest(self) -> str:

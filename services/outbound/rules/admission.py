@@ -64,7 +64,8 @@ def choose_changes(
 ) -> list[HeldChange]:
     """Return the changes that a decision covers: those with a digest in ``shown``. Raises DecisionError.
 
-    ``only`` narrows them to some person IDs, keys or groups. An approval covers a rejected change only by naming it.
+    ``only`` narrows them to some person IDs, keys, groups or batches. An approval covers a rejected change only by
+    naming it.
     """
     covered = [change for change in hold.changes if change.digest in shown]
     if not covered:
@@ -106,7 +107,7 @@ def _choose_named(covered: Collection[HeldChange], names: set[str]) -> list[Held
     """A person ID means the person's undecided changes, if there are any. A group means only undecided ones."""
     groups = names - {change.key for change in covered} - {change.person_id for change in covered}
     undecided = [change for change in covered if change.state != "rejected"]
-    unknown = groups - {change.group for change in undecided if change.group}
+    unknown = groups.difference(*map(_list_group_names, undecided))
     if unknown:
         raise DecisionError(
             f"nothing was decided, because no change that was shown still waits for {', '.join(sorted(unknown))}. "
@@ -114,13 +115,18 @@ def _choose_named(covered: Collection[HeldChange], names: set[str]) -> list[Held
             "IDs, keys or groups"
         )
     undecided_people = {change.person_id for change in undecided}
-    keys = names | {change.key for change in undecided if change.group in groups}
+    keys = names | {change.key for change in undecided if groups & _list_group_names(change)}
     chosen = []
     for change in covered:
         needs_key = change.state == "rejected" and change.person_id in undecided_people
         if change.key in keys or (change.person_id in names and not needs_key):
             chosen.append(change)
     return chosen
+
+
+def _list_group_names(change: HeldChange) -> set[str]:
+    """A batch is named by its day."""
+    return {str(name) for name in (change.group, change.held_on) if name}
 
 
 def _carry_over(change: HeldChange, stored: HeldChange | None) -> HeldChange | None:
@@ -140,6 +146,8 @@ def _start_afresh(change: HeldChange, earlier: HeldChange | None) -> HeldChange 
     """A removal with other details is still the removal that was doubted. In a surge, another value is fresh news."""
     if change.state == "upcoming":
         return None
-    if earlier is None or earlier.state in _STATES_ON_THE_DAY or change.group:
+    if earlier is None or earlier.state in _STATES_ON_THE_DAY:
         return change
+    if change.group:
+        return replace(change, since=earlier.since) if earlier.state == "held" else change
     return replace(change, state="held", since=earlier.since)

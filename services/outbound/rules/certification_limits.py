@@ -4,24 +4,23 @@ Loads and renewals are judged apart, so that a load that waits does not stop the
 """
 
 from collections import Counter
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from datetime import date, timedelta
-from math import ceil
 from typing import Final
 
 from services.outbound.model.certifications import CertificationHistory, Flow, PendingCertification, Tally
-from services.outbound.model.holds import ALL_GROUPS, HeldChange, Limits
+from services.outbound.model.holds import HeldChange
 from services.outbound.rules.admission import apply_limits, count_by_group
-from services.outbound.rules.surges import TRUST_MULTIPLE, compute_completion_limits
+from services.outbound.rules.batches import WEEK, Allowance, compute_todays_limits, count_recently_held, list_todays
+from services.outbound.rules.surges import compute_completion_allowances, compute_completion_limits
 from shared.config.surges import SurgePolicy
 
 MONTH: Final = timedelta(days=31)
 """Training is recent for this long, and the parts of a load add up for this long."""
-WEEK: Final = timedelta(days=7)
 _DAY: Final = timedelta(days=1)
-_WEEKLY_SHARE: Final = 0.25
-"""The share of the staff who may renew one certification in a week before its limit is lowered."""
+_LATE_SHARE: Final = 0.1
+"""The part of the limit on loads that is left on any day, for training that is entered late."""
 
 
 def find_flow(pending: PendingCertification, history: CertificationHistory, today: date) -> Flow:
@@ -39,17 +38,14 @@ def judge_certifications(
     today: date,
 ) -> list[HeldChange]:
     """Return the new changes, each approved or held. ``flows`` has the flow of each by key."""
-    groups = {change.group for change in undecided}
     loads = [change for change in undecided if flows[change.key] == "load"]
-    load_limits = compute_completion_limits(policy, groups, history.rates, today)
-    judged_loads = apply_limits(loads, load_limits, _count_admitted(history, "load", today - MONTH))
+    judged_loads = _judge_loads(policy, loads, history, today)
 
-    doubted = {change.group for change in (*undecided, *judged_loads) if change.state == "held"}
-    if len(doubted) > 1:
-        doubted.add(ALL_GROUPS)
+    held = count_recently_held(undecided, today)
+    held_today = [change for change in list_todays(undecided, today) + judged_loads if change.state == "held"]
+    held.update(change.group for change in held_today)
     renewals = [change for change in undecided if flows[change.key] == "renewal" and change.state == "new"]
-    renewal_limits = _compute_renewal_limits(policy, groups, doubted, history, today)
-    judged = apply_limits(renewals, renewal_limits, _count_admitted(history, "renewal", today - _DAY))
+    judged = _judge_renewals(policy, renewals, held, history, today)
 
     surging = {change.group for change in judged if change.state == "held"}
     for change in judged_loads:
@@ -71,27 +67,41 @@ def add_to_tallies(
     return counts
 
 
-def _compute_renewal_limits(
-    policy: SurgePolicy, groups: Collection[str], doubted: Collection[str], history: CertificationHistory, today: date
-) -> Limits:
-    """Return today's limits. Where an accident may be arriving in parts, they leave room for an ordinary day only."""
+def join_doubted_mappings(
+    undecided: Sequence[HeldChange], pending: Iterable[PendingCertification], history: CertificationHistory
+) -> dict[str, HeldChange]:
+    """Return, by key, the new changes that join a batch because it asks whether their mapping is right."""
+    untried = {item.change.key: item.mapping for item in pending if item.mapping not in history.mappings}
+    changes = [change for change in undecided if change.key in untried]
+    doubted_since = {untried[change.key]: change.since for change in changes if change.state == "held"}
+    joined = {}
+    for change in changes:
+        since = doubted_since.get(untried[change.key])
+        if since and change.state == "new":
+            joined[change.key] = replace(change, state="held", since=since)
+    return joined
+
+
+def _judge_loads(
+    policy: SurgePolicy, loads: Sequence[HeldChange], history: CertificationHistory, today: date
+) -> list[HeldChange]:
+    usual = compute_completion_limits(policy, {change.group for change in loads}, history.rates, today)
+    allowances = {group: Allowance.from_limit(limit, _LATE_SHARE) for group, limit in usual.items()}
+    used = _count_admitted(history, "load", today - _DAY)
+    earlier = _count_admitted(history, "load", today - MONTH) - used
+    limits = compute_todays_limits(allowances, earlier, count_recently_held(loads, today))
+    return apply_limits(list_todays(loads, today), limits, used)
+
+
+def _judge_renewals(
+    policy: SurgePolicy, renewals: Sequence[HeldChange], held: Counter[str], history: CertificationHistory, today: date
+) -> list[HeldChange]:
     last_day = max((tally.day for tally in history.admitted if tally.day < today), default=None)
-    usual = compute_completion_limits(policy, groups, replace(history.rates, last_sent_on=last_day), today)
-    lowered = compute_completion_limits(_lower(policy), groups, history.rates, today)
-    earlier = _count_admitted(history, "renewal", today - WEEK) - _count_admitted(history, "renewal", today - _DAY)
-    limits = dict(lowered)
-    for group in usual.keys() - doubted:
-        weekly = int(history.rates.staff * _WEEKLY_SHARE)
-        if group == ALL_GROUPS:
-            weekly *= TRUST_MULTIPLE
-        left_this_week = max(weekly, usual[group]) - earlier[group]
-        limits[group] = max(lowered[group], min(usual[group], left_this_week))
-    return limits
-
-
-def _lower(policy: SurgePolicy) -> SurgePolicy:
-    always = ceil(policy.max_completions_always / 4)
-    return SurgePolicy(max_completions_always=always, max_completions_factor=policy.max_completions_factor / 2)
+    rates = replace(history.rates, last_sent_on=last_day)
+    allowances = compute_completion_allowances(policy, {change.group for change in renewals}, rates, today)
+    used = _count_admitted(history, "renewal", today - _DAY)
+    earlier = _count_admitted(history, "renewal", today - WEEK) - used
+    return apply_limits(renewals, compute_todays_limits(allowances, earlier, held), used)
 
 
 def _count_admitted(history: CertificationHistory, flow: Flow, after: date) -> Counter[str]:

@@ -2,11 +2,14 @@
 
 from collections import Counter
 from collections.abc import Collection, Mapping
+from dataclasses import replace
 from datetime import date, timedelta
+from math import ceil
 from typing import Final
 
 from services.outbound.model.completions import CompletionCase, CompletionHistory
 from services.outbound.model.holds import ALL_GROUPS, HeldChange, HoldState, Limits
+from services.outbound.rules.batches import ORDINARY_SHARE, Allowance
 from shared.config.surges import SurgePolicy
 
 HISTORY_PERIOD: Final = timedelta(days=365)
@@ -19,6 +22,8 @@ _ASSUMED_DAILY_SHARE: Final = 0.01
 """The share of the staff who complete a new course on a busy day, until its own rate is known."""
 TRUST_MULTIPLE: Final = 2
 """The minimum and the assumed rate of all courses together, as a multiple of one course's."""
+_WEEKLY_SHARE: Final = 0.25
+"""The share of the staff who may complete one course in a week before its limit is lowered."""
 _MAX_BACKLOG_DAYS: Final = 31
 _DOUBTFUL: Final = "doubtful"
 """A group of its own, so that approving a course's surge does not cover a mistyped expiry."""
@@ -69,6 +74,26 @@ def compute_completion_limits(
     usual = _find_busy_day(totals, assumed * TRUST_MULTIPLE, today)
     limits[ALL_GROUPS] = max(policy.max_completions_always * TRUST_MULTIPLE, int(usual * factor))
     return limits
+
+
+def compute_completion_allowances(
+    policy: SurgePolicy, courses: Collection[str], history: CompletionHistory, today: date
+) -> dict[str, Allowance]:
+    """Return the allowance of each of these courses, and of all together."""
+    ordinary = compute_completion_limits(lower_policy(policy), courses, replace(history, last_sent_on=None), today)
+    allowances = {}
+    for group, daily in compute_completion_limits(policy, courses, history, today).items():
+        weekly = int(history.staff * _WEEKLY_SHARE)
+        if group == ALL_GROUPS:
+            weekly *= TRUST_MULTIPLE
+        allowances[group] = Allowance(daily, max(weekly, daily), ordinary[group])
+    return allowances
+
+
+def lower_policy(policy: SurgePolicy) -> SurgePolicy:
+    """Return the limits on completions that leave room for an ordinary day only."""
+    always = ceil(policy.max_completions_always * ORDINARY_SHARE)
+    return SurgePolicy(max_completions_always=always, max_completions_factor=policy.max_completions_factor / 2)
 
 
 def _find_busy_day(days: Mapping[date, int], assumed: float, today: date) -> float:

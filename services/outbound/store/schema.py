@@ -111,6 +111,7 @@ ACCOUNTS: Final = _define_table(
     Column("kept_open_since", Date, comment="its suspension waits for a merger"),
     _defaulted("suspended_by", Text, "", comment="administrator, if the bridge found it so"),
     Column("reviewed_until", Date, comment="a stage or a link has approved its pending updates"),
+    Column("notice", JSONB, comment="the leaving date that was known in good time"),
     _flag("has_failed_update", comment="an import refused it"),
     Index("accounts_related", "related", postgresql_using="gin", postgresql_where=text("related <> '{}'")),
     Index("accounts_uncleared", "vpd", "person_id", postgresql_where=text("uncleared <> '{}'")),

@@ -172,3 +172,26 @@ async def test_lowering_the_defaults_leaves_no_hold_that_the_last_release_cannot
         lowered = outbound.trust.model_copy(update={"defaults": "0.4"})
         assert await TrustHolds(outbound.work, lowered).show_all() == []
         assert await count_issues(outbound) == {}
+
+
+async def test_late_entry_passes_a_load_that_waits(open_trust):
+    async with open_trust() as outbound:
+        await run_night(outbound, train("1234", "2025-12-01"))
+        await run_night(outbound, train("5", "2025-12-02"))
+        await run_night(outbound, train("56", "2026-04-10"), days=40)
+        assert (list_certified(outbound, "2026-04-10"), await count_issues(outbound)) == ("56", {HOLD: 4})
+
+
+async def test_later_training_through_a_doubted_mapping_joins_its_batch(open_trust):
+    async with open_trust() as outbound:
+        await run_night(outbound, train("1234", "2025-12-01", name="Other"))
+        await run_night(outbound, train("5", "2026-04-10", name="Other"), days=40)
+        changes = (await outbound.holds.show(HOLD)).changes
+        assert [change.since for change in changes] == [changes[0].since] * 5
+
+
+async def test_rotations_training_may_be_transferred_months_late(open_trust):
+    async with open_trust() as outbound:
+        await run_night(outbound, people=employ("abcdef", hire_date=RECENT))
+        await run_night(outbound, train("abcdef", "2025-12-01"), days=80)
+        assert list_certified(outbound, "2025-12-01") == "abcdef"

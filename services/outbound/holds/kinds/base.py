@@ -5,8 +5,10 @@ from datetime import datetime
 
 from services.outbound.model.holds import ALL_GROUPS, HeldChange, HoldKind, HoldState, Limits, Verdict
 from services.outbound.rules.admission import apply_limits, count_by_group
+from services.outbound.rules.batches import Allowance, compute_todays_limits, count_recently_held, list_todays
 from services.outbound.store.holds import hold_store
 from shared.config import TrustConfig
+from shared.config.defaults import SEPARATE_BATCHES
 from shared.db.unit_of_work import UnitOfWork
 
 
@@ -45,14 +47,31 @@ class HoldSource:
     async def judge(self, undecided: Sequence[HeldChange], limit: int | None) -> list[HeldChange]:
         """Return the new changes, each approved or held. ``limit`` takes the place of the kind's own limits."""
         used = await hold_store.count_admitted(self.connection, self.vpd, self.kind, self.today)
-        if limit is not None:
-            return apply_limits(undecided, {ALL_GROUPS: limit}, used)
-        limits = await self.compute_limits(used + count_by_group(undecided))
-        return apply_limits(undecided, limits, used)
+        if not self.trust.has_default(SEPARATE_BATCHES):
+            limits = await self._choose_limits(used + count_by_group(undecided), limit)
+            return apply_limits(undecided, limits, used)
+        todays = list_todays(undecided, self.today)
+        allowances = await self.compute_allowances(used + count_by_group(todays), limit)
+        earlier = await hold_store.count_earlier_in_week(self.connection, self.vpd, self.kind, self.today)
+        limits = compute_todays_limits(allowances, earlier, count_recently_held(undecided, self.today))
+        return apply_limits(todays, limits, used)
 
     async def add_admitted(self, changes: Sequence[HeldChange]) -> None:
         """Count the changes that have gone ahead without approval."""
-        await hold_store.add_admitted(self.connection, self.vpd, self.kind, self.today, count_by_group(changes))
+        counts = count_by_group(changes)
+        await hold_store.add_admitted(self.connection, self.vpd, self.kind, self.today, counts)
+        if self.trust.has_default(SEPARATE_BATCHES):
+            await hold_store.add_to_week(self.connection, self.vpd, self.kind, self.today, counts)
+
+    async def compute_allowances(self, wanted: Mapping[str, int], limit: int | None) -> Mapping[str, Allowance]:
+        """Return each group's allowance. By default, it follows from the daily limit."""
+        limits = await self._choose_limits(wanted, limit)
+        return {group: Allowance.from_limit(daily) for group, daily in limits.items()}
+
+    async def _choose_limits(self, wanted: Mapping[str, int], limit: int | None) -> Limits:
+        if limit is not None:
+            return {ALL_GROUPS: limit}
+        return await self.compute_limits(wanted)
 
     async def compute_limits(self, wanted: Mapping[str, int]) -> Limits:
         """Return how many changes a day need no approval. ``wanted`` is what each group would come to today."""

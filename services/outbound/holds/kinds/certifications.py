@@ -6,7 +6,12 @@ from dataclasses import replace
 from services.outbound.holds.kinds.base import HoldSource
 from services.outbound.model.certifications import CertificationHistory, Flow, PendingCertification
 from services.outbound.model.holds import HeldChange, HoldState
-from services.outbound.rules.certification_limits import add_to_tallies, find_flow, judge_certifications
+from services.outbound.rules.certification_limits import (
+    add_to_tallies,
+    find_flow,
+    join_doubted_mappings,
+    judge_certifications,
+)
 from services.outbound.store.holds import certification_store
 from shared.config.defaults import TRAINING_LIMIT
 
@@ -32,13 +37,16 @@ class LmsCompletions(HoldSource):
         self._history = await certification_store.load_history(self.connection, self.vpd, self.today)
         self._flows = {item.change.key: find_flow(item, self._history, self.today) for item in self._pending}
         first_load = await self._list_first_load()
-        exempt, limited = [], []
+        joined = join_doubted_mappings(undecided, self._pending, self._history)
+        settled, limited = [], []
         for change in undecided:
             if change.key in first_load and change.state == "new":
-                exempt.append(replace(change, state="approved", is_counted=False))
+                settled.append(replace(change, state="approved", is_counted=False))
+            elif change.key in joined:
+                settled.append(joined[change.key])
             else:
                 limited.append(change)
-        return exempt + judge_certifications(self.trust.surges, limited, self._flows, self._history, self.today)
+        return settled + judge_certifications(self.trust.surges, limited, self._flows, self._history, self.today)
 
     async def add_admitted(self, changes: Sequence[HeldChange]) -> None:
         if any(change.is_counted for change in changes):

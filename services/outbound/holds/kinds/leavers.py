@@ -1,15 +1,20 @@
 """The holds for people who have left."""
 
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
 from typing import Final
 
 from services.outbound.holds.kinds.base import HoldSource
 from services.outbound.model.holds import ALL_GROUPS, SUSPENDED, HeldChange, HoldState, Limits, Verdict
 from services.outbound.rules.admission import compute_suspension_limit
+from services.outbound.rules.announced_leavers import ANNOUNCED, UNANNOUNCED, compute_leaver_allowances
+from services.outbound.rules.batches import Allowance
 from services.outbound.store.accounts import account_store, job_store
 from services.outbound.store.accounts.account_store import Transition
+from services.outbound.store.decision_store import AuditedDecision, record_decision
 from services.outbound.store.holds import hold_store, suspension_store
 from shared import events
+from shared.config.defaults import ANNOUNCED_LEAVERS
 from shared.events.terms import NO_CAUSE
 
 _ALL_PERCENT: Final = 100
@@ -29,6 +34,33 @@ class Suspensions(HoldSource):
         for person_id in await suspension_store.list_staying(self.connection, self.vpd, closing):
             states[person_id] = "held"  # ESR has taken the termination back since the change was decided
         return states
+
+    async def judge(self, undecided: Sequence[HeldChange], limit: int | None) -> list[HeldChange]:
+        if not self.trust.has_default(ANNOUNCED_LEAVERS):
+            return await super().judge(undecided, limit)
+        people = [change.person_id for change in undecided]
+        announced = await suspension_store.list_announced(self.connection, self.vpd, self.today, people)
+        grouped = []
+        for change in undecided:
+            group = ANNOUNCED if change.person_id in announced else UNANNOUNCED
+            grouped.append(replace(change, group=group))
+        return await super().judge(grouped, limit)
+
+    async def compute_allowances(self, wanted: Mapping[str, int], limit: int | None) -> Mapping[str, Allowance]:
+        if self.trust.accounts.max_suspensions_percent >= _ALL_PERCENT:
+            return {}
+        accounts = await suspension_store.count_active(self.connection, self.vpd, closed_on=self.today)
+        if limit is None:
+            limit = compute_suspension_limit(self.trust.accounts, accounts)
+        return compute_leaver_allowances(limit, accounts)
+
+    async def add_admitted(self, changes: Sequence[HeldChange]) -> None:
+        await super().add_admitted(changes)
+        announced = sum(change.group == ANNOUNCED for change in changes)
+        if announced > self.trust.accounts.max_suspensions_always:
+            why = "announced in good time, and nobody objected"
+            decision = AuditedDecision(self.kind.value, "release", "rule", why, {"suspensions": announced})
+            await record_decision(self.connection, self.vpd, decision, self.now)
 
     async def compute_limits(self, wanted: Mapping[str, int]) -> Limits:
         if self.trust.accounts.max_suspensions_percent >= _ALL_PERCENT:

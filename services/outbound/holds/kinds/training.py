@@ -9,9 +9,15 @@ from services.outbound.model.completions import CompletionKey, EsrChange
 from services.outbound.model.copies import RESTORE_KEY_PREFIX, Delivery, keep_copies
 from services.outbound.model.esr_interface import describe_interface
 from services.outbound.model.holds import ALL_GROUPS, HeldChange, HoldState, Limits, Verdict
+from services.outbound.rules.batches import Allowance
 from services.outbound.rules.completions import decide_case
 from services.outbound.rules.dependencies import find_esr_hold
-from services.outbound.rules.surges import compute_completion_limits, describe_completion
+from services.outbound.rules.surges import (
+    compute_completion_allowances,
+    compute_completion_limits,
+    describe_completion,
+    lower_policy,
+)
 from services.outbound.store.accounts import people_store
 from services.outbound.store.holds import surge_store, withdrawal_store
 from services.outbound.store.to_esr import completion_store
@@ -46,6 +52,12 @@ class EsrCompletions(HoldSource):
             return {}  # the history is slow to count
         history = await surge_store.load_history(self.connection, self.vpd, self.today)
         return compute_completion_limits(self.trust.surges, wanted, history, self.today)
+
+    async def compute_allowances(self, wanted: Mapping[str, int], limit: int | None) -> Mapping[str, Allowance]:
+        if wanted.get(ALL_GROUPS, 0) <= lower_policy(self.trust.surges).max_completions_always:
+            return {}
+        history = await surge_store.load_history(self.connection, self.vpd, self.today)
+        return compute_completion_allowances(self.trust.surges, wanted, history, self.today)
 
     async def release(self, changes: Sequence[HeldChange]) -> None:
         await surge_store.requeue_completions(self.connection, self.vpd, changes, is_approved=True)

@@ -153,6 +153,7 @@ SELECT CAST(to_json(r) AS text) FROM (
             WHERE (h.vpd, h.kind, h.key) = (a.vpd, 'suspensions', a.person_id) AND h.state IN ('held', 'rejected'))
             AS is_held,
         {build_held_updates(HoldKind.ACCOUNT_UPDATES)} AS held_updates, reviewed_until, has_failed_update,
+        notice IS NOT NULL AS has_notice,
         {build_kept_edits("account")} AS drift,
         (SELECT p.idnumber_convention FROM outbound.policies p WHERE p.vpd = :vpd) AS convention
     FROM (SELECT * FROM outbound.accounts a WHERE a.vpd = :vpd AND {condition} ORDER BY a.person_id {limit}) a) r

@@ -14,7 +14,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.outbound.model.certifications import CertificationHistory, Flow, PendingCertification, Tally, UsedMapping
 from services.outbound.model.completions import CompletionHistory
 from services.outbound.model.holds import HeldChange, HoldKind, HoldState
-from services.outbound.rules.certification_limits import WEEK
+from services.outbound.rules.batches import WEEK
 from services.outbound.rules.surges import HISTORY_PERIOD, INDUCTION_PERIOD, format_dates
 from services.outbound.store import counter_store
 from services.outbound.store.conditions import (
@@ -29,6 +29,8 @@ from services.outbound.store.holds.surge_store import FIRST_LOAD_DAYS
 from shared.config import TrustConfig
 from shared.db.bulk import build_unnest, execute_bulk
 
+_TRANSFER_DAYS: Final = 183
+"""How long after a hire ESR may still transfer the training from an earlier employer."""
 _TALLY_PREFIX: Final = "lms_completions "
 _COLUMNS: Final = ("person_id", "key", "revision")
 
@@ -125,6 +127,7 @@ def _to_pending(row: Row[Any]) -> PendingCertification:
         after=f"{format_dates(row.achieved_on, row.expires_on)}, as {target}",
         state="new" if row.is_writable else "unsettled",
         group=row.certification or target,
+        is_counted=not row.is_transferred,
         revision=row.revision,
     )
     return PendingCertification(change, UsedMapping(row.name, row.certification), date.fromisoformat(row.achieved_on))
@@ -138,6 +141,8 @@ _ACCOUNT: Final = """CROSS JOIN LATERAL (
     SELECT * FROM outbound.accounts WHERE (vpd, person_id) = (d.vpd, d.person_id) OFFSET 0) a"""
 _IS_STARTER: Final = f"""(a.person->>'state' = 'applicant'
     OR COALESCE(a.person->>'hire_date', '') >= {_build_days_ago(INDUCTION_PERIOD.days)})"""
+_IS_TRANSFERRED: Final = f"""(d.written = '[]' AND a.person->>'hire_date' >= {_build_days_ago(_TRANSFER_DAYS)}
+    AND d.content->>'achieved_on' < a.person->>'hire_date')"""
 _HAS_HAPPENED: Final = f"(d.content->>'achieved_on' <= {_build_days_ago(0)} OR d.withdrawals <> '[]')"
 _REPLACES_CERTIFICATION: Final = """EXISTS (SELECT FROM jsonb_array_elements(d.withdrawals) c
     WHERE c->>'certification' <> '' AND d.written @> jsonb_build_array(c))"""
@@ -155,7 +160,7 @@ _UNADMITTED: Final = text(f"""
 SELECT d.person_id, d.key, d.revision, d.kind, d.written, {TRAINING_FINGERPRINT} AS fingerprint,
     d.content->>'competence_name' AS name, d.content->>'certification' AS certification,
     d.content->>'achieved_on' AS achieved_on, d.content->>'expires_on' AS expires_on,
-    {_IS_WRITABLE} AS is_writable
+    {_IS_WRITABLE} AS is_writable, {_IS_TRANSFERRED} AS is_transferred
 FROM outbound.deliveries d {_ACCOUNT}
 WHERE d.vpd = :vpd AND {_IS_UNADMITTED} AND {_HAS_HAPPENED} AND ({_IS_WRITABLE} AND NOT {_IS_STARTER} OR {_IS_STORED})
 """)

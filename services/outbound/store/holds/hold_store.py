@@ -10,6 +10,7 @@ from sqlalchemy import ColumnElement, Table, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.holds import KINDS_SINCE_0_4, HeldChange, Hold, HoldKind
+from services.outbound.rules.batches import WEEK
 from services.outbound.store import counter_store
 from services.outbound.store.conditions import IS_UNDECIDED
 from services.outbound.store.schema import GUARDS, HELD_CHANGES, HELD_SURGES, HOLD_LISTS
@@ -19,6 +20,7 @@ from shared.db.locks import lock_for_transaction, make_outbound_key
 
 _COLUMNS: Final = ("key", "person_id", "fingerprint", "subject", "before", "after", "state", "since")
 _DAY_SUFFIX: Final = "_day"
+_WEEK_PREFIX: Final = "week {} "
 
 
 async def lock_changes(
@@ -71,6 +73,31 @@ async def add_admitted(connection: AsyncConnection, vpd: str, kind: HoldKind, da
     counters = {f" {group}".rstrip(): count for group, count in counts.items()}
     counters[_DAY_SUFFIX] = day.toordinal()
     await counter_store.replace_family(connection, vpd, _name_counters(kind), counters)
+
+
+async def count_earlier_in_week(connection: AsyncConnection, vpd: str, kind: HoldKind, day: date) -> Counter[str]:
+    """Return how many changes of each group have gone ahead without approval in the six days before a day."""
+    counts: Counter[str] = Counter()
+    for name, count in (await _load_week(connection, vpd, kind, day)).items():
+        admitted_on, _, group = name.partition(" ")
+        if admitted_on < day.isoformat():
+            counts[group] += count
+    return counts
+
+
+async def add_to_week(connection: AsyncConnection, vpd: str, kind: HoldKind, day: date, more: Counter[str]) -> None:
+    """Add to the week's counts, and forget older days. The caller must hold the kind's lock."""
+    if not more:
+        return
+    counters = await _load_week(connection, vpd, kind, day)
+    counters.update({f"{day} {group}": count for group, count in more.items()})
+    await counter_store.replace_family(connection, vpd, _WEEK_PREFIX.format(kind), counters)
+
+
+async def _load_week(connection: AsyncConnection, vpd: str, kind: HoldKind, day: date) -> Counter[str]:
+    counters = await counter_store.load_family(connection, vpd, _WEEK_PREFIX.format(kind))
+    before = (day - WEEK).isoformat()
+    return Counter({name: count for name, count in counters.items() if name.partition(" ")[0] > before})
 
 
 async def save_list(connection: AsyncConnection, vpd: str, hold: Hold, *, is_shown: bool) -> None:

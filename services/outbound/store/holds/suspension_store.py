@@ -12,9 +12,11 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.holds import HeldChange, HoldState
 from services.outbound.rules.admission import compute_suspension_limit
+from services.outbound.rules.announced_leavers import MIN_NOTICE_DAYS, compute_ceiling
 from services.outbound.store.conditions import ACCOUNT_BARRIER, AWAITS_ADMISSION, build_stage_condition
 from services.outbound.store.schema import HAS_LEAVING_DATE
 from shared.config import TrustConfig
+from shared.config.defaults import ANNOUNCED_LEAVERS
 from shared.db.bulk import to_columns
 
 NOTICE_DAYS: Final = 14
@@ -30,10 +32,35 @@ class SuspensionDay(NamedTuple):
     unapproved: int
     has_withheld: bool
     has_rejected: bool
+    announced: int
+    """How many of those without a decision were known in good time."""
 
-    def is_held(self, limit: int) -> bool:
-        """Whether some of them will be held on a day with this limit."""
+    def is_busy(self, limit: int) -> bool:
+        """Whether operators should be told of it in advance."""
         return self.has_withheld or self.unapproved > limit
+
+    def is_held(self, limit: int, accounts: int) -> bool:
+        """Whether some of them will be held on a day with this limit and this many active accounts."""
+        is_over_ceiling = self.announced > compute_ceiling(limit, accounts)
+        return self.has_withheld or is_over_ceiling or self.unapproved - self.announced > limit
+
+
+class BusyDay(NamedTuple):
+    """A coming day with more suspensions than the daily limit."""
+
+    counts: SuspensionDay
+    is_held: bool
+
+
+async def save_notices(connection: AsyncConnection, trust: TrustConfig, today: date, people: Sequence[str]) -> None:
+    """Store these people's leaving dates if they are far enough ahead, and forget those that ESR has changed."""
+    params = {"vpd": trust.vpd, "day": today, "people": people}
+    await connection.execute(_SAVE_NOTICES, params)
+
+
+async def list_announced(connection: AsyncConnection, vpd: str, today: date, people: Sequence[str]) -> set[str]:
+    """Return those of these people who have left as announced."""
+    return set(await connection.scalars(_ANNOUNCED, {"vpd": vpd, "day": today, "people": people}))
 
 
 async def load_due(connection: AsyncConnection, trust: TrustConfig, day: date) -> list[HeldChange]:
@@ -110,7 +137,8 @@ def _to_change(row: Row[Any], state: HoldState) -> HeldChange:
 
 def _build_params(trusts: Sequence[TrustConfig], today: date, last: date) -> dict[str, object]:
     grace = [(item.vpd, item.accounts.suspend_after_days) for item in trusts if item.accounts.suspend_on_termination]
-    return {"day": today, "last": last, **to_columns(("vpds", "grace"), grace)}
+    announcing = [trust.vpd for trust in trusts if trust.has_default(ANNOUNCED_LEAVERS)]
+    return {"day": today, "last": last, "announcing": announcing, **to_columns(("vpds", "grace"), grace)}
 
 
 def forecast_limits(
@@ -125,21 +153,31 @@ def forecast_limits(
 async def find_days_to_be_held(
     connection: AsyncConnection, trusts: Sequence[TrustConfig], today: date, days_ahead: int = NOTICE_DAYS
 ) -> list[SuspensionDay]:
-    """Return the next days whose unapproved suspensions are over the limit."""
+    """Return the next days on which suspensions will be held."""
+    return [day.counts for day in await find_busy_days(connection, trusts, today, days_ahead) if day.is_held]
+
+
+async def find_busy_days(
+    connection: AsyncConnection, trusts: Sequence[TrustConfig], today: date, days_ahead: int = NOTICE_DAYS
+) -> list[BusyDay]:
+    """Return the next days whose unapproved suspensions are over the daily limit."""
     by_vpd = {trust.vpd: trust for trust in trusts}
-    held = []
+    busy = []
     counts = await count_upcoming(connection, trusts, today, today + timedelta(days=days_ahead))
     for vpd, group in groupby(counts, key=attrgetter("vpd")):
         days = list(group)
         policy = by_vpd[vpd].accounts
         most = max(day.unapproved for day in days)
-        if any(day.is_held(policy.max_suspensions_always) for day in days):
+        if any(day.is_busy(policy.max_suspensions_always) for day in days):
             # This runs at every poll, so accounts are counted only until there are enough to allow the busiest day.
-            enough = ceil((most + 1) * 100 / policy.max_suspensions_percent) if policy.max_suspensions_percent else 0
-            limit = enough + sum(day.suspensions for day in days)
+            limit = None
+            if policy.max_suspensions_percent:
+                limit = ceil((most + 1) * 100 / policy.max_suspensions_percent) + sum(day.suspensions for day in days)
             active = await count_active(connection, vpd, limit=limit)
-            held += [day for day, _, allowed in forecast_limits(by_vpd[vpd], days, active) if day.is_held(allowed)]
-    return held
+            for day, accounts, allowed in forecast_limits(by_vpd[vpd], days, active):
+                if day.is_busy(allowed):
+                    busy.append(BusyDay(day, day.is_held(allowed, accounts)))
+    return busy
 
 
 _LAST_DAY: Final = "COALESCE(a.person->'leaving'->>'last_day', a.person->>'termination_date', '')"
@@ -187,9 +225,26 @@ _SUSPENSION_DAY: Final = f"""CASE WHEN a.person->>'state' = 'leaver' THEN a.clos
         CAST(NULLIF(a.person->'leaving'->>'leaver_from', '') AS date),
         CAST(NULLIF({_LAST_DAY}, '') AS date) + 1 + t.grace) END"""
 """What ``suspension_date`` will return once the person is a leaver. GREATEST skips nulls."""
+_NOTICE: Final = f"""jsonb_build_object('last_day', {_LAST_DAY}, 'leaver_from', GREATEST(
+    CAST(NULLIF(a.person->'leaving'->>'leaver_from', '') AS date), CAST(NULLIF({_LAST_DAY}, '') AS date) + 1))"""
+_IS_ANNOUNCED: Final = f"""(COALESCE(a.person->>'same_as', '') = '' AND CASE WHEN a.person->>'state' = 'leaver'
+    THEN a.notice->>'last_day' = {_LAST_DAY} AND CAST(a.notice->>'leaver_from' AS date) <= :day
+    ELSE a.person->>'state' IN ('employee', 'non_staff') AND a.notice = {_NOTICE} END)"""
+_SAVE_NOTICES: Final = text(f"""
+UPDATE outbound.accounts a SET notice = CASE
+    WHEN CAST({_NOTICE}->>'leaver_from' AS date) >= CAST(:day AS date) + {MIN_NOTICE_DAYS} THEN {_NOTICE} END
+WHERE a.vpd = :vpd AND a.person_id = ANY(ARRAY(SELECT a.person_id FROM outbound.accounts a
+    WHERE a.vpd = :vpd AND a.person_id = ANY(CAST(:people AS text[])) AND {_IS_ANNOUNCED} IS NOT TRUE
+    ORDER BY 1 FOR UPDATE))
+""")
+_ANNOUNCED: Final = text(f"""
+SELECT a.person_id FROM outbound.accounts a
+WHERE a.vpd = :vpd AND a.person_id = ANY(CAST(:people AS text[])) AND {_IS_ANNOUNCED}
+""")
+
 _UPCOMING: Final = f"""
 SELECT a.vpd, a.person_id, a.person->>'state' AS state, {_SUSPENSION_DAY} AS day, {_FINGERPRINT} AS fingerprint,
-    {_DECISION} AS decision
+    {_DECISION} AS decision, a.vpd = ANY(CAST(:announcing AS text[])) AND {_IS_ANNOUNCED} AS is_announced
 FROM unnest(CAST(:vpds AS text[]), CAST(:grace AS integer[])) AS t(vpd, grace)
 JOIN outbound.accounts a ON a.vpd = t.vpd {_STORED}
 WHERE {HAS_LEAVING_DATE} AND NOT a.lms_suspends AND COALESCE(a.person->>'same_as', '') = ''
@@ -199,7 +254,8 @@ _PEOPLE: Final = text(f"{_UPCOMING} ORDER BY a.person_id")
 _DAYS: Final = text(f"""
 SELECT vpd, day, count(*) FILTER (WHERE decision <> 'rejected'),
     count(*) FILTER (WHERE decision NOT IN ('scheduled', 'rejected')),
-    bool_or(decision = 'withheld'), bool_or(decision = 'rejected')
+    bool_or(decision = 'withheld'), bool_or(decision = 'rejected'),
+    count(*) FILTER (WHERE is_announced AND decision NOT IN ('scheduled', 'rejected'))
 FROM ({_UPCOMING}) u GROUP BY 1, 2 ORDER BY 1, 2
 """)
 

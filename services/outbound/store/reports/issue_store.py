@@ -41,8 +41,11 @@ async def find_site_issues(connection: AsyncConnection, trusts: Sequence[TrustCo
 
 async def find_upcoming_holds(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Issue]:
     """Return the coming days on which the suspensions would be over the limit."""
-    upcoming = await suspension_store.find_days_to_be_held(connection, trusts, now.astimezone(LONDON).date())
-    return [Issue(day.vpd, IssueKind.UPCOMING_SUSPENSIONS, day.unapproved, day.day.isoformat()) for day in upcoming]
+    issues = []
+    for day, is_held in await suspension_store.find_busy_days(connection, trusts, now.astimezone(LONDON).date()):
+        kind = IssueKind.UPCOMING_SUSPENSIONS if is_held else IssueKind.ANNOUNCED_LEAVERS
+        issues.append(Issue(day.vpd, kind, day.unapproved, day.day.isoformat()))
+    return issues
 
 
 def _count_refusals(codes: str) -> str:

@@ -275,6 +275,25 @@ UPCOMING_SUSPENSIONS: Final = Declaration(
     """,
 )
 
+ANNOUNCED_LEAVERS: Final = Declaration(
+    "announced-leavers",
+    since="0.4.0",
+    meaning="many people leave on a coming day, and their accounts will be suspended unless someone objects",
+    advice="If they are leaving, do nothing. Otherwise reject their suspensions, and have ESR corrected.",
+    severity=Severity.ADVANCE,
+    page="guards",
+    command=NextCommand("accounts upcoming"),
+    needs_decision=False,
+    category=Category.TASK,
+    owner=Owner.ESR,
+    alert=Alert("LeaversAnnounced"),
+    topic=Topic.LMS,
+    runbook="""
+    A day in the next 14 has many [announced leavers](accounts.md#announced-leavers), as at a doctors' rotation. They
+    need no approval. `esrbridge accounts upcoming TARGET` lists them.
+    """,
+)
+
 LMS_UNHEALTHY: Final = Declaration(
     "lms-unhealthy",
     since="0.3.0",

@@ -1,0 +1,26 @@
+"""Leavers whose date was known in good time have a higher limit, because anyone could have objected."""
+
+from typing import Final
+
+from services.outbound.rules.batches import Allowance
+
+MIN_NOTICE_DAYS: Final = 5
+"""A week, less a weekend without a file."""
+ANNOUNCED: Final = "announced"
+UNANNOUNCED: Final = "unannounced"
+_CEILING_FACTOR: Final = 8
+_MAX_SHARE: Final = 0.2
+
+
+def compute_ceiling(limit: int, accounts: int) -> int:
+    """Return how many announced leavers may go without approval, where ``limit`` others may."""
+    ceiling = min(limit * _CEILING_FACTOR, int(accounts * _MAX_SHARE))
+    return max(limit, ceiling)
+
+
+def compute_leaver_allowances(limit: int, accounts: int) -> dict[str, Allowance]:
+    """Return the allowance of each group, so that neither holds the other back."""
+    ceiling = compute_ceiling(limit, accounts)
+    unannounced = Allowance.from_limit(limit)
+    month_end = min(limit, 2 * unannounced.ordinary)
+    return {ANNOUNCED: Allowance(ceiling, ceiling, month_end), UNANNOUNCED: unannounced}
