@@ -30,8 +30,8 @@ MENU: Final = {
         "once": "Process everything that is waiting in a folder.",
         "console": "Open a folder's console in the browser.",
         "status": "Show what needs attention.",
+        "tasks": "List what someone must decide or correct, or set a task aside.",
         "approvals": "Approve or reject the changes that are on hold.",
-        "acknowledge": "Set an issue aside until it gets worse.",
     },
     "Look up and correct": {
         "people": "Find people, resolve duplicates, read a staff list, export or erase a person.",
@@ -43,7 +43,7 @@ MENU: Final = {
     },
     "Report and administer": {
         "reports": "Report on compliance, new starters and the audit trail.",
-        "admin": "Run and migrate services, rerun nightly steps, test notifications, move or delete a trust.",
+        "admin": "Run and migrate services, acknowledge issues, rerun steps, test alerts, move or delete a trust.",
     },
 }
 """What ``--help`` lists, by task. It is plain data so that ``--help`` imports no command."""
@@ -72,7 +72,7 @@ _LISTED_FIRST: Final = {
     "once": "folders.once",
     "console": "setup.console",
     "status": "folders.status",
-    "acknowledge": "attention.acknowledge",
+    "tasks list": "tasks.list_tasks",
     "files validate": "folders.validate",
     "reconciliation run": "reconciliation.reconcile",
     "completions recall show": "recalls.show",
@@ -101,6 +101,7 @@ _LISTED_FIRST: Final = {
 
 COMMANDS: Final = _LISTED_FIRST | {
     "accounts matches": "accounts.matches",
+    "admin acknowledge": "attention.acknowledge",
     "admin nights run": "nights.run",
     "admin nights show": "nights.show",
     "admin notify test": "notify.send_test",
@@ -149,7 +150,7 @@ ALIASES: Final = {
     **{name: f"go-live {name}" for name in ("readiness", "plan", "apply", "rollback")},
     **{name: f"reports {name}" for name in ("compliance", "starters", "outcomes", "audit")},
     **{name: f"admin {name}" for name in ("serve", "migrate", "export", "forget", "simulate", "schema")},
-    **{name: f"admin {name}" for name in ("nights", "notify", "resync")},
+    **{name: f"admin {name}" for name in ("nights", "notify", "resync", "acknowledge")},
     "tell-again": "admin resync",
     "validate": "files validate",
     "reconcile": "reconciliation run",

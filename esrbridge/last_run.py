@@ -10,6 +10,9 @@ from shared.common.clock import Clock, FixedClock
 MAX_RUN_INTERVAL: Final = timedelta(hours=26)
 """A folder is run at least daily. A day may have 25 hours, and the run itself takes time."""
 
+LONG_PAUSE: Final = timedelta(hours=2)
+"""After a longer gap, the folder is evidently not run round the clock."""
+
 _FILE: Final = Path(STATE, "last-run")
 
 
@@ -37,3 +40,9 @@ def read_last_run(folder: Path) -> LastRun | None:
     except (FileNotFoundError, ValueError):
         return None
     return LastRun(business_time, machine_time) if business_time.tzinfo and machine_time.tzinfo else None
+
+
+def is_after_pause(folder: Path, clock: Clock) -> bool:
+    """Return whether the last run was some hours ago."""
+    last_run = read_last_run(folder)
+    return last_run is not None and clock.now() - last_run.business_time > LONG_PAUSE

@@ -9,6 +9,7 @@ from typing import Any
 
 from rich.console import Console
 
+from esrbridge import last_run
 from esrbridge.embedded import Bridge, open_bridge
 from esrbridge.folder import CONFIG, NOW, STATE, clock_at, log_file
 from esrbridge.folder_lock import lock_folder
@@ -43,7 +44,7 @@ async def run_once(
     """
 
     async def work(bridge: Bridge) -> dict[str, Any]:
-        notify = partial(_record_and_notify, bridge)
+        notify = partial(_record_and_notify, bridge, is_after_pause=last_run.is_after_pause(folder, bridge.clock))
         try:
             with progress_bars(screen, shown=bars) as on_progress:
                 await bridge.until_idle(on_progress)
@@ -59,7 +60,9 @@ async def run_once(
     return await with_bridge(folder, clock_at(now), work)
 
 
-async def _record_and_notify(bridge: Bridge, issues: list[Issue], holds: Mapping[str, bool]) -> bool:
+async def _record_and_notify(
+    bridge: Bridge, issues: list[Issue], holds: Mapping[str, bool], *, is_after_pause: bool
+) -> bool:
     """Do at the end of a run what a running console does every minute. Return whether notifications were tried."""
     if issues or holds[acknowledgements.HAS_ACKNOWLEDGEMENTS] or holds[HAS_ISSUE_HISTORY]:
         from services.console.issues import history  # noqa: PLC0415 - imports the API's models
@@ -72,7 +75,7 @@ async def _record_and_notify(bridge: Bridge, issues: list[Issue], holds: Mapping
         return False
     from esrbridge.notifications import create_notifier  # noqa: PLC0415 - imports FastAPI
 
-    await create_notifier(bridge).run_one_shot()
+    await create_notifier(bridge).run_one_shot(is_after_pause=is_after_pause)
     return True
 
 

@@ -25,7 +25,8 @@ def next_step(what: str, target: str, vpd: str) -> str:
     command = IssueKind(what).declaration.command if what in list_kinds() else None
     if command is None:
         return ""
-    return f"esrbridge {command.words} {shlex.quote(target)} --trust {vpd} {command.options}".rstrip()
+    trust = f" --trust {vpd}" if vpd else ""
+    return f"esrbridge {command.words} {shlex.quote(target)}{trust} {command.options}".rstrip()
 
 
 def format_file_steps(

@@ -20,14 +20,16 @@ from esrbridge.reports.late_steps import (
 )
 from services.console.attention import list_paused_issues
 from services.console.issues import acknowledgements
-from services.console.schema import NIGHT_ISSUES
+from services.console.schema import NIGHT_ISSUES, TASK_MARKS
 from shared.common.clock import LONDON, Clock
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.defaults import INCIDENTS_ONLY
+from shared.contracts.attention.declaration import Category
 from shared.contracts.attention.issues import Issue, IssueKind, list_alarms
 from shared.db.conditions import check_conditions, has_rows
 from shared.platform.features.declaration import StatusRequest, load_services
 from shared.platform.features.issues import IssueFinder
+from shared.platform.features.task_causes import find_causes
 from shared.platform.progress.model import Direction, WorkState, find_stopped_work
 
 
@@ -52,6 +54,7 @@ OnIssues = Callable[[list[Issue], Mapping[str, bool]], Awaitable[bool]]
 """Is given the issues and the answers to the report's conditions. Returns whether the issues may have changed since."""
 
 HAS_ISSUE_HISTORY: Final = has_rows(NIGHT_ISSUES.fullname)
+_HAS_TASK_MARKS: Final = has_rows(TASK_MARKS.fullname)
 
 
 class _StatusReader:
@@ -69,7 +72,7 @@ class _StatusReader:
 
     async def check_conditions(self) -> None:
         """Check all conditions in one statement. Most parts are empty on most days, and this saves their queries."""
-        conditions = [acknowledgements.HAS_ACKNOWLEDGEMENTS, HAS_ISSUE_HISTORY]
+        conditions = [acknowledgements.HAS_ACKNOWLEDGEMENTS, HAS_ISSUE_HISTORY, _HAS_TASK_MARKS]
         conditions += self._finder.conditions
         conditions += [part.when for part in self._parts]
         conditions += list_due_conditions(self._services)
@@ -87,6 +90,28 @@ class _StatusReader:
         issues += find_stopped_work(work, issues, self._now)
         vpds = {trust.vpd for trust in self._trusts}
         return [issue for issue in issues if issue.number and issue.vpd in vpds]
+
+    async def count_tasks(
+        self,
+        trust: TrustConfig,
+        issues: Sequence[Issue],
+        acknowledged: Sequence[acknowledgements.Acknowledgement],
+        *,
+        is_run: bool,
+    ) -> dict[str, Any]:
+        """Return the totals of a trust's tasks. A run also records them, which gives new ones their age."""
+        has_tasks = acknowledged or any(issue.category is Category.TASK for issue in issues)
+        if trust not in self._trusts or not (has_tasks or self.holds[_HAS_TASK_MARKS]):
+            return {"open": 0, "due_today": 0, "overdue": 0, "set_aside": 0, "owners": {}, "kinds": {}}
+        from services.console.tasks import rules, store  # noqa: PLC0415 - imports the API's models
+
+        readers = [reader for service in self._services for reader in service.task_causes]
+        causes = await find_causes(readers, self._connection, trust, self._now)
+        sources = rules.TaskSources(issues, causes, acknowledged)
+        tasks = await store.load_tasks(self._connection, trust.vpd, sources, self._now)
+        if is_run:
+            await store.record_tasks(self._connection, trust.vpd, tasks, self._now)
+        return rules.count_tasks(tasks, self._source.clock.today()).to_json()
 
     async def read_parts(self, trust: TrustConfig, issues: Sequence[Issue]) -> dict[str, Any]:
         """Return the keys that the features add to a trust's report."""
@@ -138,6 +163,7 @@ async def collect_report(bridge: ReportSource, vpd: str = "", on_issues: OnIssue
                 "late_steps": late.get(trust.vpd, []),
                 "needs_somebody": _describe_issues(unacknowledged, now),
                 "acknowledged": [item.as_json() for item in acknowledged],
+                "tasks": await reader.count_tasks(trust, unacknowledged, acknowledged, is_run=on_issues is not None),
                 "events": dict(bridge.events.get(trust.vpd, {})),
                 **await reader.read_parts(trust, own_issues),
             }

@@ -14,7 +14,9 @@ from esrbridge.reports.report import needs_attention
 from shared.accounting import WORDS, Fate
 from shared.codes import AccountCode
 from shared.common.counts import format_count
-from shared.contracts.attention.issues import IssueKind, is_advance_notice
+from shared.contracts.attention.declaration import Category
+from shared.contracts.attention.issues import IssueKind, list_alarms
+from shared.contracts.attention.task_wording import describe_totals
 from shared.esr.faults import is_warning
 
 NAME_WIDTH: Final = 40
@@ -55,6 +57,7 @@ def print_report(report: dict[str, Any], screen: Console, target: str) -> None:
     for vpd, reported in report["trusts"].items():
         trust = reported | {"files": merge_batches(reported["files"])}
         _print_heading(f"Trust {vpd} {trust['name']}", screen)
+        _print_outcomes(vpd, trust, screen, target)
         screen.print(_files_table(trust))
         screen.print()
         screen.print(_state_table(trust))
@@ -66,13 +69,14 @@ def print_report(report: dict[str, Any], screen: Console, target: str) -> None:
         _print_issues(vpd, trust, screen, target)
         _print_warnings(trust, screen)
         letters = trust["dead_letter_list"]
+        style = "yellow" if trust.get("incidents_only") else "red"
         for letter in letters[:MAX_DEAD_LETTERS_SHOWN]:
             where = f"{letter['file']} line {letter['line']}"
             screen.print(
-                f"  failed record {letter['id'][:12]}  {where}  {letter['code']}: {letter['reason']}", style="red"
+                f"  failed record {letter['id'][:12]}  {where}  {letter['code']}: {letter['reason']}", style=style
             )
         if len(letters) > MAX_DEAD_LETTERS_SHOWN:
-            screen.print(f"  and {len(letters) - MAX_DEAD_LETTERS_SHOWN:,} more", style="red")
+            screen.print(f"  and {len(letters) - MAX_DEAD_LETTERS_SHOWN:,} more", style=style)
     if len(report["trusts"]) > 1:
         _print_trust_summary(report["trusts"], screen, target)
     if report["waiting_for"]:
@@ -101,9 +105,12 @@ def _print_trust_summary(trusts: dict[str, dict[str, Any]], screen: Console, tar
     summary = format_count(count, "trust needs", "trusts need") if count else "No trusts need"
     _print_heading(f"{summary} attention.", screen)
     for vpd, trust in needing_attention.items():
-        meanings = dict.fromkeys(issue["meaning"] for issue in trust["needs_somebody"])
+        meanings = dict.fromkeys(issue["meaning"] for issue in list_alarms(trust))
         screen.print(f"  {vpd}  {'; '.join(meanings) or 'processing is not finished'}", style="red")
     for vpd, trust in trusts.items():
+        if trust.get("incidents_only"):
+            screen.print(f"  {vpd}  {describe_totals(trust['tasks'])}")
+            continue
         for issue in trust["needs_somebody"] if vpd not in needing_attention else ():
             screen.print(f"  {vpd}  coming up: {issue['meaning']} ({issue['code']})", style="yellow")
     if needing_attention:
@@ -124,6 +131,7 @@ def print_service_report(report: dict[str, Any], screen: Console, target: str) -
     for vpd, trust in report["trusts"].items():
         title = f"Trust {vpd}" if vpd.isdecimal() else "Installation"
         _print_heading(f"{title} {trust['name']}", screen)
+        _print_outcomes(vpd, trust, screen, target)
         _print_issues(vpd, trust, screen, target)
         for service in trust["unread"]:
             screen.print(f"  {service} did not respond. Check its log", style="red")
@@ -131,16 +139,45 @@ def print_service_report(report: dict[str, Any], screen: Console, target: str) -
             screen.print("  Nothing needs attention.")
 
 
+def _print_outcomes(vpd: str, trust: dict[str, Any], screen: Console, target: str) -> None:
+    outcomes = trust.get("outcomes", ())  # older consoles omit this key
+    for outcome in outcomes:
+        screen.print(f"  {outcome['text']}", style="yellow" if outcome["missed"] else "")
+    if any(outcome["missed"] for outcome in outcomes):
+        _print_next_step(f"esrbridge outcomes {shlex.quote(target)} --trust {vpd}", screen)
+    if outcomes:
+        screen.print()
+
+
+def _list_shown_issues(trust: dict[str, Any]) -> list[dict[str, Any]]:
+    """Return the issues. From defaults 0.5 incidents come first, and notes and tasks set aside are left out."""
+    issues: list[dict[str, Any]] = trust["needs_somebody"]
+    if not trust.get("incidents_only"):
+        return issues
+    incidents = [issue for issue in issues if issue["category"] == Category.INCIDENT]
+    tasks = [issue for issue in issues if issue["category"] == Category.TASK]
+    totals = trust.get("tasks")
+    return incidents + [issue for issue in tasks if not totals or issue["what"] in totals["kinds"]]
+
+
 def _print_issues(vpd: str, trust: dict[str, Any], screen: Console, target: str) -> None:
-    for open_issue in trust["needs_somebody"]:
-        style = "yellow" if is_advance_notice(open_issue["what"]) else "red"
-        screen.print(f"  {_describe_issue(open_issue)} {open_issue['advice']} [{open_issue['what']}]", style=style)
+    alarms = list_alarms(trust)
+    for open_issue in _list_shown_issues(trust):
+        style = "red" if open_issue in alarms else "yellow"
+        label = f"{open_issue['category'].capitalize()}: " if trust.get("incidents_only") else ""
+        screen.print(
+            f"  {label}{_describe_issue(open_issue)} {open_issue['advice']} [{open_issue['what']}]", style=style
+        )
         for finding in trust.get("findings", ()) if open_issue["what"] == IssueKind.LMS_WAITS else ():
             screen.print(f"    {finding['code']}: {finding['sentence']}", style="red")
         _print_steps_for_issue(open_issue, trust.get("files", ()), screen, target, vpd)
     for issue in trust.get("acknowledged", ()):  # older consoles omit this key
         note = f"  Acknowledged by {issue['who']}: {_describe_issue(issue)} Reason: {issue['why']} [{issue['what']}]"
         screen.print(note)
+    totals = trust.get("tasks")
+    if trust.get("incidents_only") and totals and totals["open"]:
+        screen.print(f"  {describe_totals(totals)}")
+        _print_next_step(f"esrbridge tasks list {shlex.quote(target)} --trust {vpd}", screen)
 
 
 def _print_steps_for_issue(

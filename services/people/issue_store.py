@@ -27,11 +27,23 @@ async def find_unapplied_restrictions(
     ]
 
 
-DUPLICATES: Final = f"""
-SELECT vpd, count(*) AS number
-FROM (SELECT vpd, state FROM people.duplicates WHERE NOT {IS_IMPLIED}
-    UNION ALL SELECT vpd, state FROM people.links) pairs
-WHERE vpd = ANY(CAST(:vpds AS text[])) AND state = 'open' GROUP BY vpd
+_OPEN_PAIRS: Final = f"""(
+    SELECT vpd, state, person_id, vpd AS other_vpd, other_person_id FROM people.duplicates WHERE NOT {IS_IMPLIED}
+    UNION ALL SELECT vpd, state, person_id, other_vpd, other_person_id FROM people.links) pairs
+WHERE vpd = ANY(CAST(:vpds AS text[])) AND state = 'open'
+"""
+
+DUPLICATES: Final = f"SELECT vpd, count(*) AS number FROM {_OPEN_PAIRS} GROUP BY vpd"
+
+DUPLICATE_CAUSES: Final = f"""
+SELECT DISTINCT concat_ws(' ', person_id, other_vpd, other_person_id) AS subject,
+    CASE WHEN other_vpd = vpd THEN ARRAY[person_id, other_person_id] ELSE ARRAY[person_id] END AS person_ids
+FROM {_OPEN_PAIRS}
+"""
+
+PLACEMENT_CAUSES: Final = """
+SELECT person_id AS subject, ARRAY[person_id] AS person_ids, reason AS code
+FROM people.unlinked_placements WHERE vpd = :vpd
 """
 
 PLACEMENTS: Final = """

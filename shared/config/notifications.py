@@ -3,15 +3,18 @@
 import hashlib
 import os
 from pathlib import Path
-from typing import Annotated, Literal, Self
+from typing import Annotated, Final, Literal, Self
 
 from pydantic import BaseModel, ConfigDict, Field, StringConstraints, model_validator
 
+from shared.contracts.attention.declaration import Owner
 from shared.contracts.attention.issues import URGENT_KINDS, IssueKind
 
 TimeOfDay = Annotated[str, StringConstraints(pattern=r"^([01][0-9]|2[0-3]):[0-5][0-9]$")]
 
 EmailAddress = Annotated[str, StringConstraints(pattern=r"^[^@\s<>,;]+@[^@\s<>,;]+$")]
+
+DEFAULT_ALERTS: Final = tuple(kind for kind in URGENT_KINDS if kind is not IssueKind.WORK_STOPPED)
 
 
 class _Section(BaseModel):
@@ -47,11 +50,13 @@ class NotificationChannel(_Section):
     """A URL to post messages to."""
     secret_file: Path | None = None
     """A file containing the secret (``whsec_...`` or plain text) that signs messages. Required for ``webhook``."""
-    alerts: tuple[IssueKind, ...] = tuple(kind for kind in URGENT_KINDS if kind is not IssueKind.WORK_STOPPED)
-    """The kinds of issue that raise an alert; by default, the urgent ones. ``[]`` turns alerts off.
+    alerts: tuple[IssueKind, ...] = DEFAULT_ALERTS
+    """The kinds of issue that raise an alert. ``[]`` turns alerts off.
 
-    ``file-stuck`` includes ``work-stopped``.
+    By default they are the urgent ones or, from defaults 0.5, all incidents. ``file-stuck`` includes ``work-stopped``.
     """
+    tasks: tuple[Owner, ...] | None = None
+    """The teams whose tasks it is told about. From defaults 0.5, a channel without this gets those that none names."""
     summary: TimeOfDay | Literal[""] = "07:30"
     """The local time of the morning summary. ``""`` turns it off."""
     board_pack: bool = False

@@ -33,7 +33,7 @@ class Right(Enum):
     ERASE = auto()
     """Erase a person from every service. Deciding on held erasures needs it too."""
     MATCH = auto()
-    """Match people to LMS accounts, undo a match, and make a go-live plan."""
+    """Match people to LMS accounts, undo a match, make a go-live plan, and set a task aside."""
     RELEASE = auto()
     """Approve or reject what is on hold, and apply or roll back a stage of a go-live plan."""
     DRAFT = auto()

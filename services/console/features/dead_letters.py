@@ -4,10 +4,14 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Awaitable, Callable
+from datetime import datetime
 from typing import TYPE_CHECKING, Final
+
+from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console import issue_store, store
 from shared.common.json_types import Json
+from shared.config import TrustConfig
 from shared.contracts.attention.issues import IssueKind
 from shared.platform.features.declaration import Feature, IssueQuery, StatusPart, StatusRequest
 from shared.platform.service.component import BackgroundTask, Context, Parts
@@ -21,6 +25,7 @@ if TYPE_CHECKING:
     from services.console.limits import DeadLetterLimits
     from services.console.runs.planning import BulkPlanner
     from services.console.runs.running import BulkRunner
+    from shared.contracts.attention.tasks import TaskCause
     from shared.messaging.consumer import Consumer
 
 
@@ -113,6 +118,12 @@ async def _list_letters(request: StatusRequest) -> Json:
     return {"dead_letters": dict(counts), "dead_letter_list": letters}
 
 
+async def _find_causes(connection: AsyncConnection, trust: TrustConfig, now: datetime) -> list[TaskCause]:
+    from services.console.dead_letters.causes import find_causes
+
+    return await find_causes(connection, trust, now)
+
+
 def _add_routes(router: APIRouter, context: Context) -> None:
     from services.console.api import make_router
     from services.console.runs.api import make_runs_router
@@ -128,6 +139,7 @@ FEATURE: Final = Feature(
         IssueQuery(IssueKind.DEAD_LETTERS, issue_store.DEAD_LETTERS),
         IssueQuery(IssueKind.REPLAYS, issue_store.REPLAYS),
     ),
+    task_causes=(_find_causes,),
     status=(StatusPart(_list_letters, store.HAS_OPEN_LETTERS, {"dead_letters": {}, "dead_letter_list": []}),),
     add_routes=_add_routes,
 )

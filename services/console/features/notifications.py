@@ -1,4 +1,4 @@
-"""Lists all services' issues, and tells people about them."""
+"""Lists all services' issues and tasks, and tells people about them."""
 
 from __future__ import annotations
 
@@ -55,11 +55,13 @@ def _add_routes(router: APIRouter, context: Context) -> None:
     from services.console import attention
     from services.console.issues.api import make_attention_router
     from services.console.notifications.api import make_notifications_router
+    from services.console.tasks.api import make_tasks_router
     from shared.platform.service.peers import create_peer_client
 
     client = context.share(create_peer_client)
     router.routes += make_notifications_router(context.share(_build_notifier)).routes
     router.routes += make_attention_router(context, client, context.share(attention.build_issue_check)).routes
+    router.routes += make_tasks_router(context, client, context.share(attention.build_issue_check)).routes
 
 
 FEATURE: Final = Feature(

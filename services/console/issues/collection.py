@@ -12,6 +12,7 @@ from services.console.issues.acknowledgements import Acknowledgement, load_all, 
 from services.console.peers import SERVICES
 from services.console.schema import ISSUES
 from shared.config import TrustConfig
+from shared.config.defaults import INCIDENTS_ONLY
 from shared.contracts.administration import common
 from shared.contracts.attention.issue_kinds import list_kinds
 from shared.contracts.attention.issues import Issue, IssueKind
@@ -41,9 +42,14 @@ class AttentionReport:
         return sorted((issue for issue in self.issues if issue.vpd == vpd), key=rank_issue)
 
 
-def rank_issue(issue: Issue) -> tuple[int, int]:
-    """Return an issue's sort key, which puts urgent kinds first."""
-    return (not issue.what.is_urgent, list_kinds().index(issue.what))
+def rank_issue(issue: Issue) -> tuple[int, ...]:
+    """Return an issue's sort key, which puts incidents first, and then urgent kinds."""
+    return (not issue.is_incident, not issue.what.is_urgent, list_kinds().index(issue.what))
+
+
+def select_alarms(trust: TrustConfig, issues: Sequence[Issue]) -> list[Issue]:
+    """Return the issues that colour a trust's pages: all of them or, from defaults 0.5, its incidents."""
+    return [issue for issue in issues if issue.is_incident or not trust.has_default(INCIDENTS_ONLY)]
 
 
 async def collect_issues(

@@ -10,6 +10,8 @@ from services.console.notifications.rules import Notification
 from shared.common.counts import format_count
 from shared.config import BridgeConfig
 from shared.contracts.attention.issues import Issue, IssueCause
+from shared.contracts.attention.task_wording import describe_totals
+from shared.contracts.attention.tasks import TaskTotals
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,6 +52,19 @@ class NightStats(NamedTuple):
 
     files: FileStats | None = None
     sent: SentStats | None = None
+    tasks: TaskTotals | None = None
+    """Only from defaults 0.5. Before that, tasks are among the issues."""
+    outcomes: Sequence[str] = ()
+    """A sentence for each."""
+
+
+def name_trust(config: BridgeConfig, vpd: str, *, with_vpd: bool = False) -> str:
+    """Return a trust's name on one line."""
+    trust = config.last_said_of(vpd)
+    if trust is None or not trust.name.strip():
+        return f"Trust {vpd}" if vpd.isdecimal() else "Hosting team"
+    name = " ".join(trust.name.split())
+    return f"{name} ({vpd})" if with_vpd else name
 
 
 class MessageWriter:
@@ -105,33 +120,41 @@ class MessageWriter:
     ) -> NotificationText:
         vpds = [trust.vpd for trust in self._config.trusts] if self._vpd == HOSTING else [self._vpd]
         nights = [stats.get(vpd, NightStats()) for vpd in vpds]
-        total = _add_stats(nights)
+        total = _add_stats(nights) if self._vpd == HOSTING else nights[0]
         lines = [self._advise(issue) for issue in notification.issues]
         if notification.unread:
             lines.append(f"{', '.join(notification.unread)} did not respond, so there may be other issues.")
-        if not lines and _has_no_file(total):
+        if not lines and any(night.tasks for night in nights):
+            lines.append("There are no incidents.")
+        elif not lines and _has_no_file(total):
             lines.append("Nothing needs attention so far, but no files have arrived.")
         elif not lines:
             lines.append("Nothing needs attention.")
-        lines += [_describe_files(total.files), _describe_sent(total.sent)]
+        activity = [_describe_files(total.files), _describe_sent(total.sent)]
+        if total.tasks:
+            lines = [*total.outcomes, *activity, *lines, self._describe_tasks(self._vpd, total.tasks)]
+        else:
+            lines = [*total.outcomes, *lines, *activity]
         if self._vpd == HOSTING:
             for vpd, night in zip(vpds, nights, strict=True):
                 issue_count = sum(issue.vpd == vpd for issue in notification.issues)
-                lines.append(
-                    f"{self._name(vpd)}: "
-                    f"{_state_result(issue_count, notification.unread, night)}{_outline_stats(night)}."
-                )
+                state = _state_result(issue_count, notification.unread, night)
+                sentences = [f"{self._name(vpd)}: {state}{_outline_stats(night)}.", *night.outcomes]
+                if night.tasks:
+                    sentences.append(describe_totals(night.tasks.to_json()))
+                lines.append(" ".join(sentences))
         result = _state_result(len(notification.issues), notification.unread, total)
         return NotificationText(
             f"{self._heading}, {day.day} {day:%b %Y}: {result}{_outline_stats(total)}", tuple(lines)
         )
 
+    def _describe_tasks(self, vpd: str, totals: TaskTotals) -> str:
+        sentence = describe_totals(totals.to_json())
+        url = self._config.console.address
+        return f"{sentence} {url}/trusts/{vpd}/tasks" if url and totals.open else sentence
+
     def _name(self, vpd: str) -> str:
-        trust = self._config.last_said_of(vpd)
-        if trust is None or not trust.name.strip():
-            return f"Trust {vpd}" if vpd.isdecimal() else "Hosting team"
-        name = " ".join(trust.name.split())
-        return f"{name} ({vpd})" if self._vpd == HOSTING else name
+        return name_trust(self._config, vpd, with_vpd=self._vpd == HOSTING)
 
     def _describe(self, issue: Issue) -> str:
         text = issue.what.meaning[:1].upper() + issue.what.meaning[1:]
@@ -157,13 +180,15 @@ class MessageWriter:
 
 
 def _state_result(issues: int, unavailable: Sequence[str], night: NightStats) -> str:
+    if issues and night.tasks:
+        return format_count(issues, "incident")
     if issues:
         return format_count(issues, "issue needs attention", "issues need attention")
     if unavailable:
         return "status unknown"
     if _has_no_file(night):
         return "no files received"
-    return "no issues"
+    return "no incidents" if night.tasks else "no issues"
 
 
 def _has_no_file(night: NightStats) -> bool:

@@ -10,14 +10,18 @@ from typing import TYPE_CHECKING, Final
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.issues import acknowledgements, history
-from services.console.issues.collection import fetch_service_issues, rank_issue
+from services.console.issues.collection import AttentionReport, fetch_service_issues, rank_issue
 from services.console.notifications import health, rules, store
 from services.console.notifications.delivery import Dispatcher
+from services.console.notifications.digests import TaskWatcher
 from services.console.notifications.messages import MessageWriter, NightStats
 from services.console.notifications.night_stats import read_night_stats
 from services.console.notifications.recipients import HOSTING, Channel, list_channels
+from services.console.tasks.collection import collect_tasks
+from services.console.tasks.rules import count_tasks
 from shared.common.clock import LONDON
 from shared.config import BridgeConfig
+from shared.config.defaults import INCIDENTS_ONLY
 from shared.contracts.attention.issues import IssueCause
 from shared.db.conditions import ALWAYS
 from shared.db.unit_of_work import UnitOfWorkFactory
@@ -45,6 +49,8 @@ class Notifier:
         self._read_own_issues = read_own_issues
         self._channels = list_channels(config)
         self._dispatcher = Dispatcher(work, config)
+        self._task_watcher = TaskWatcher(work, config, client)
+        self._incidents_only = {trust.vpd: trust for trust in config.trusts if trust.has_default(INCIDENTS_ONLY)}
         self._next_poll = 0.0
 
     def get_condition(self) -> str:
@@ -73,14 +79,14 @@ class Notifier:
         await self._dispatcher.wait()
         return started
 
-    async def run_one_shot(self) -> None:
+    async def run_one_shot(self, *, is_after_pause: bool = False) -> None:
         """Send all due notifications at the end of ``esrbridge once``. The next run retries any failures."""
         await self._dispatcher.release_all()
-        await self.poll(one_shot=True)
+        await self.poll(one_shot=True, is_after_pause=is_after_pause)
         await self._dispatcher.start_due()
         await self._dispatcher.wait()
 
-    async def poll(self, *, one_shot: bool = False) -> None:
+    async def poll(self, *, one_shot: bool = False, is_after_pause: bool = False) -> None:
         """Store the current issues, and queue the notifications that are due."""
         vpds = [trust.vpd for trust in self._config.trusts]
         now = self._work.clock.now()
@@ -102,7 +108,13 @@ class Notifier:
             issues = await store.list_tracked(connection)
             served = [issue.issue for issue in issues if issue.issue.vpd in vpds]
             await history.record_night_issues(connection, served, now)
-            await self._queue_due(connection, issues, covered, unavailable, now, one_shot=one_shot)
+            stored = await acknowledgements.load_all(connection) if covered else {}
+            unacknowledged, acknowledged = acknowledgements.split_acknowledged(current, stored)
+            report = AttentionReport(unacknowledged, unavailable, acknowledged)
+            await self._queue_due(
+                connection, issues, covered, report, now, one_shot=one_shot, is_after_pause=is_after_pause
+            )
+        await self._task_watcher.check(report, one_shot=one_shot)
 
     async def test_channels(self, vpd: str) -> list["ChannelTest"]:
         """Send a test message to each channel of a trust, or of ``HOSTING``, and return the results."""
@@ -113,11 +125,13 @@ class Notifier:
         connection: AsyncConnection,
         issues: Sequence[rules.TrackedIssue],
         acknowledged: Collection[IssueCause],
-        unavailable: Sequence[str],
+        report: AttentionReport,
         now: datetime,
         *,
         one_shot: bool,
+        is_after_pause: bool,
     ) -> None:
+        unavailable = report.unread
         today = now.astimezone(LONDON).date()
         worst_first = sorted(issues, key=lambda issue: rank_issue(issue.issue))
         stats: dict[str, NightStats] = {}
@@ -134,15 +148,24 @@ class Notifier:
                 last_summary,
                 now,
                 one_shot=one_shot,
+                is_after_pause=is_after_pause,
                 new_months=months,
+                incidents_only=self._incidents_only,
             )
             if any(notice.kind == "summary" for notice in due.notifications):
                 vpds = {trust.vpd for trust in self._config.trusts if channel.vpd in (HOSTING, trust.vpd)}
-                stats |= await read_night_stats(self._client, vpds - stats.keys(), unavailable, now)
+                stats |= await self._read_stats(vpds - stats.keys(), report, now)
             writer = MessageWriter(self._config, channel.vpd, acknowledged)
             await store.queue_notifications(
                 connection, channel, due, [writer.write(n, today, stats) for n in due.notifications], now
             )
+
+    async def _read_stats(self, vpds: set[str], report: AttentionReport, now: datetime) -> dict[str, NightStats]:
+        stats = await read_night_stats(self._client, vpds, report.unread, now)
+        for vpd in vpds & self._incidents_only.keys():
+            found = await collect_tasks(self._client, self._work, self._incidents_only[vpd], report)
+            stats[vpd] = stats[vpd]._replace(tasks=count_tasks(found.tasks, self._work.clock.today()))
+        return stats
 
     async def _list_new_months(
         self, connection: AsyncConnection, channel: Channel, unavailable: Sequence[str]

@@ -1,20 +1,21 @@
 """Decides which notifications are due for a channel. No I/O here.
 
 An alert lists each cause once, however many records it affects, and its resolution is reported too. The morning summary
-lists every open issue, or states that there are none.
+lists every open issue or, from defaults 0.5, every incident.
 """
 
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 from datetime import date, datetime, timedelta
-from typing import Literal
+from typing import Final, Literal
 
 from shared.common.clock import LONDON
-from shared.config.notifications import NotificationChannel
+from shared.config.notifications import DEFAULT_ALERTS, NotificationChannel
 from shared.contracts.attention.issues import Issue, IssueCause, IssueKind
 
-NotificationKind = Literal["alert", "over", "summary", "board_pack"]
+NotificationKind = Literal["alert", "over", "summary", "board_pack", "tasks"]
 
+NIGHT_BEGINS: Final = "20:00"
 
 StoredMonth = tuple[str, date]
 """A trust, and the last day of a month whose compliance figures it has stored."""
@@ -65,33 +66,35 @@ def plan_notifications(
     now: datetime,
     *,
     one_shot: bool = False,
+    is_after_pause: bool = False,
     new_months: Iterable[StoredMonth] = (),
+    incidents_only: Collection[str] = (),
 ) -> DueNotifications:
     """Return the notifications that a channel is due now. ``alerted``: the causes it has had an alert for.
 
     A ``one_shot`` run cannot wait: it alerts without delay, and before the summary's time it sends yesterday's summary
-    if that was missed. Otherwise a run scheduled for six o'clock would never send one.
+    if that was missed. Otherwise a run scheduled for six o'clock would never send one. A run at night that
+    ``is_after_pause`` of some hours is the nightly one, and sends a summary whatever was sent by day.
+    ``incidents_only`` has the trusts whose tasks and notes are not reported here.
     """
     local = now.astimezone(LONDON)
     time = local.strftime("%H:%M")
     issues = {issue.cause: issue for issue in tracked}
     notifications: list[Notification] = []
-    if channel.summary and (one_shot or time >= channel.summary):
-        day = local.date()
-        if time < channel.summary:
-            day -= timedelta(days=1)
-        if last_summary is None or last_summary < day:
-            notifications.append(Notification("summary", [issue.issue for issue in issues.values()], unread, day))
+    day = _find_summary_day(channel.summary, last_summary, local, one_shot=one_shot, is_after_pause=is_after_pause)
+    if day:
+        current = [entry.issue for entry in issues.values()]
+        reported = [issue for issue in current if issue.is_incident or issue.vpd not in incidents_only]
+        notifications.append(Notification("summary", reported, unread, day))
     if channel.quiet is not None and channel.quiet.contains(time):
         return DueNotifications(notifications)
     notifications += [Notification("board_pack", (), month=month) for month in new_months]
-    kinds = set(channel.alerts)
-    if IssueKind.FILE_STUCK in kinds:
-        kinds.add(IssueKind.WORK_STOPPED)  # settings from before ``work-stopped`` cannot name it
     new = [
         issue
         for cause, issue in issues.items()
-        if cause not in alerted and issue.issue.what in kinds and (one_shot or _has_lasted(issue, now))
+        if cause not in alerted
+        and _raises_alert(channel, issue.issue, incidents_only)
+        and (one_shot or _has_lasted(issue, now))
     ]
     resolved = [] if unread else [cause for cause in alerted if cause not in issues]
     if new:
@@ -99,6 +102,28 @@ def plan_notifications(
     if resolved:
         notifications.append(Notification("over", [Issue(vpd, what, 0, code) for vpd, what, code in sorted(resolved)]))
     return DueNotifications(notifications, [issue.cause for issue in new], resolved)
+
+
+def _find_summary_day(
+    summary_time: str, last_summary: date | None, local: datetime, *, one_shot: bool, is_after_pause: bool
+) -> date | None:
+    """Return the day of the summary that is due, if one is."""
+    time = local.strftime("%H:%M")
+    is_early = time < summary_time
+    if not summary_time or (is_early and not one_shot):
+        return None
+    if is_after_pause and (is_early or time >= NIGHT_BEGINS):
+        return local.date()
+    day = local.date() - timedelta(days=1) if is_early else local.date()
+    return day if last_summary is None or last_summary < day else None
+
+
+def _raises_alert(channel: NotificationChannel, issue: Issue, incidents_only: Collection[str]) -> bool:
+    if issue.vpd in incidents_only and channel.alerts == DEFAULT_ALERTS:
+        return issue.is_incident
+    if issue.what is IssueKind.WORK_STOPPED and IssueKind.FILE_STUCK in channel.alerts:
+        return True  # settings from before ``work-stopped`` cannot name it
+    return issue.what in channel.alerts
 
 
 def _has_lasted(issue: TrackedIssue, now: datetime) -> bool:

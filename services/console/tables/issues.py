@@ -33,3 +33,19 @@ def night_issues(metadata: MetaData) -> Table:
         Column("code", Text, primary_key=True),
         Column("number", Integer, nullable=False, comment="the most there were at once"),
     )
+
+
+def task_marks(metadata: MetaData) -> Table:
+    """Define the table of when each task was first seen, and whether it was set aside. A row ends with its task."""
+    return Table(
+        "task_marks",
+        metadata,
+        Column("vpd", Text, primary_key=True),
+        Column("key", Text, primary_key=True),
+        Column("found_at", DateTime(timezone=True), nullable=False),
+        Column("ended_at", DateTime(timezone=True)),
+        Column("number", Integer, nullable=False),
+        Column("who", Text, nullable=False, server_default=""),
+        Column("why", Text, nullable=False, server_default=""),
+        Column("at", DateTime(timezone=True), comment="when it was set aside"),
+    )

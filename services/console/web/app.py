@@ -32,6 +32,7 @@ from services.console.web.pages.recalls import recalls
 from services.console.web.pages.requirements import versions as requirements
 from services.console.web.pages.staff_list import overview as staff_list
 from services.console.web.pages.starters import report as starters
+from services.console.web.pages.tasks import listing as tasks
 from services.console.web.pages.worklist import entries as worklist
 from services.console.web.templates import WEB_DIR
 from shared.common.transient_errors import get_error_code, get_sqlstate, is_transient
@@ -43,7 +44,7 @@ log = structlog.get_logger(__name__)
 PAGES: Final[Mapping[tuple[str, str], Page]] = {
     route: page
     for module in (
-        *(sign_in, tonight, acknowledge, resync, audit, settings),
+        *(sign_in, tonight, tasks, acknowledge, resync, audit, settings),
         *(arrivals, full_file, upload, staff_list, letters, runs, completions, worklist, recalls),
         *(training, duplicates, subject_access, erasure),
         *(inbox, upcoming, task_list, plan, matches, reconciliation, lms),

@@ -52,9 +52,7 @@ MENU: Final = (
         "Who is up to date, by subject and organisation.",
         ("learning manager", "manager", "viewer"),
     ),
-    MenuEntry(
-        "guards", "Approvals", "Everything that waits for a decision.", ("operator", "approver", "learning manager")
-    ),
+    MenuEntry("tasks", "Tasks", "What someone must decide or correct.", ("operator", "approver", "learning manager")),
     MenuEntry("completions", "Completions", "Training sent to ESR, and what ESR did with it.", ("operator",)),
     MenuEntry("requirements", "Requirements", "Who needs which training.", ("learning manager", "approver")),
     MenuEntry(
@@ -62,6 +60,7 @@ MENU: Final = (
     ),
     MenuEntry("matches", "Accounts", "People whose LMS account needs a decision.", ("operator", "learning manager")),
     MenuEntry("files", "Files", "Every file received from ESR and the LMS.", ("viewer",)),
+    MenuEntry("guards", "Approvals", "Changes on hold, coming suspensions and earlier decisions."),
     MenuEntry("staff-list", "Staff list", "Wards and managers, if ESR's feed lacks them."),
     MenuEntry("reconciliation", "Reconciliation", "Differences between the bridge and the LMS."),
     MenuEntry("worklist", "ESR worklist", "Changes that only ESR's administrator can make."),

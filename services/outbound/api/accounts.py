@@ -7,6 +7,7 @@ from fastapi import APIRouter, HTTPException
 from services.outbound.store.reports import report_store, view_store
 from services.outbound.store.to_lms import retry_store, site_store
 from shared.config import BridgeConfig
+from shared.contracts.attention.tasks import GET_STAFF_LABELS, LabelRequest, StaffLabel
 from shared.contracts.base import StrictReason
 from shared.contracts.lms import accounts as contract
 from shared.contracts.reporting import starters, training_record
@@ -30,6 +31,15 @@ def make_people_router(work: UnitOfWorkFactory, reader: TrustReader, config: Bri
             return await view_store.list_pending_accounts(
                 connection, vpd, query.after, query.limit, warnings=query.warnings
             )
+
+    @handle(router, GET_STAFF_LABELS)
+    async def get_staff_labels(vpd: Vpd, query: LabelRequest) -> dict[str, StaffLabel]:
+        """Say who some people are, for the console's list of tasks. The console audits ``reveal``."""
+        async with reader.trust(vpd) as connection:
+            labels = await report_store.load_staff_labels(connection, vpd, query.person_ids)
+        if query.reveal:
+            return {person_id: StaffLabel(**label) for person_id, label in labels.items()}
+        return {person_id: StaffLabel(ward=label["ward"]) for person_id, label in labels.items()}
 
     @handle(router, contract.GET_ACCOUNT)
     async def get_account(vpd: Vpd, person_id: str) -> contract.Account:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from services.outbound.store import schema
-from services.outbound.store.reports import issue_store, report_store
+from services.outbound.store.reports import cause_store, issue_store, report_store
 from services.outbound.store.to_lms.site_store import is_import_state
 from shared.common.json_types import Json
 from shared.contracts.attention.issues import IssueKind
@@ -37,6 +37,7 @@ def _add_routes(router: APIRouter, context: Context) -> None:
 
 
 FEATURE: Final = Feature(
+    task_causes=cause_store.ACCOUNTS,
     issues=(
         IssueQuery(IssueKind.ACCOUNTS_REFUSED, issue_store.ACCOUNTS_REFUSED),
         IssueQuery(IssueKind.JOBS_REFUSED, issue_store.JOBS_REFUSED),

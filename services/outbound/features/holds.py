@@ -6,7 +6,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from services.outbound.store import schema
-from services.outbound.store.reports import issue_store, report_store
+from services.outbound.store.reports import cause_store, issue_store, report_store
 from shared.common.json_types import Json
 from shared.platform.features.declaration import Feature, IssueCheck, IssueQuery, StatusPart, StatusRequest
 from shared.platform.service.component import Context
@@ -33,6 +33,7 @@ def _add_routes(router: APIRouter, context: Context) -> None:
 
 
 FEATURE: Final = Feature(
+    task_causes=(cause_store.HOLDS,),
     issues=(
         IssueCheck(issue_store.find_upcoming_holds),
         IssueQuery(None, issue_store.HELD_CHANGES),

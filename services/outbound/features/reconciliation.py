@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from services.outbound.features.lms_sync import build_syncs
 from services.outbound.store import schema
-from services.outbound.store.reports import issue_store
+from services.outbound.store.reports import cause_store, issue_store
 from shared.common.json_types import Json
 from shared.config import TrustConfig
 from shared.contracts.attention.issues import IssueKind
@@ -60,6 +60,7 @@ def _add_routes(router: APIRouter, context: Context) -> None:
 FEATURE: Final = Feature(
     build_parts=_build_parts,
     steps=(NightlyStep(_schedule_check, _build_check),),
+    task_causes=(cause_store.DIFFERENCES,),
     issues=(
         IssueQuery(IssueKind.LMS_DIFFERS, issue_store.LMS_DIFFERS),
         IssueQuery(IssueKind.LMS_UNCHECKED, issue_store.LMS_UNCHECKED),

@@ -6,7 +6,7 @@ from functools import partial
 from typing import Final
 
 from services.outbound.store import schema
-from services.outbound.store.reports import issue_store
+from services.outbound.store.reports import cause_store, issue_store
 from shared.config import TrustConfig
 from shared.contracts.attention.issues import IssueKind
 from shared.platform.features.declaration import Feature, IssueQuery
@@ -36,6 +36,7 @@ def _list_assigning_unset(trusts: Sequence[TrustConfig], now: datetime) -> dict[
 
 FEATURE: Final = Feature(
     build_parts=_build_parts,
+    task_causes=(cause_store.TRAINING,),
     issues=(
         IssueQuery(IssueKind.LEARNING_REFUSED, issue_store.LEARNING_REFUSED),
         IssueQuery(IssueKind.TRAINING_ASSIGNS, issue_store.TRAINING_ASSIGNS, _list_assigning_unset),

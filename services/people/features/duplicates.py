@@ -12,6 +12,7 @@ from services.people.schema import ACTIONS, DUPLICATES, LINKS, UNLINKED_PLACEMEN
 from shared.contracts.attention.issues import IssueKind
 from shared.db.conditions import one_of
 from shared.platform.features.declaration import Feature, IssueQuery
+from shared.platform.features.task_causes import CauseQuery
 from shared.platform.service.component import Context
 from shared.platform.subject_access import (
     KEPT_INDEFINITELY,
@@ -41,6 +42,10 @@ def _add_routes(router: APIRouter, context: Context) -> None:
 
 
 FEATURE: Final = Feature(
+    task_causes=(
+        CauseQuery(IssueKind.DUPLICATES, issue_store.DUPLICATE_CAUSES),
+        CauseQuery(IssueKind.PLACEMENTS, issue_store.PLACEMENT_CAUSES),
+    ),
     issues=(
         IssueQuery(IssueKind.DUPLICATES, issue_store.DUPLICATES),
         IssueQuery(IssueKind.PLACEMENTS, issue_store.PLACEMENTS),

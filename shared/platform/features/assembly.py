@@ -29,6 +29,7 @@ def build_service(context: Context) -> Component:
         service.name,
         context.work,
         attention=IssueFinder(service).find_all,
+        task_causes=service.task_causes,
         backlogs=service.backlogs,
         build_router=partial(_build_router, service, context),
         sender_routes=service.sender_routes,

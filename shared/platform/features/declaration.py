@@ -1,4 +1,4 @@
-"""The declaration of a feature. Both runtimes, the status and the inbox work from these, and name no feature.
+"""The declaration of a feature. Both runtimes, the status and the list of tasks work from these, and name no feature.
 
 A folder's status imports every declaration and builds nothing. So a declaration's module imports its handlers and
 routes inside the functions that build them.
@@ -21,6 +21,7 @@ from shared.config import TrustConfig
 from shared.contracts.attention.issues import Issue, IssueKind
 from shared.db.conditions import ALWAYS
 from shared.errors import ConfigurationError
+from shared.platform.features.task_causes import CauseReader
 from shared.platform.progress.model import Backlog
 from shared.platform.scheduler.tasks import ScheduledTask, StepSchedule
 from shared.platform.service.component import Context, IssueReader, Parts
@@ -104,7 +105,9 @@ class Feature:
     """Returns its consumers and background tasks. It is called again whenever the settings change."""
     steps: tuple[NightlyStep, ...] = ()
     issues: tuple[IssueQuery | IssueCheck, ...] = ()
-    """Its issues and waiting decisions. A kind's ``needs_decision`` tells them apart."""
+    """Its incidents, tasks and notes, counted by kind and code."""
+    task_causes: tuple[CauseReader, ...] = ()
+    """Divide its issues into tasks for operators, usually one for each person. Otherwise an issue is one task."""
     backlogs: tuple[Backlog, ...] = ()
     """Where its work waits, each with a deadline."""
     status: tuple[StatusPart, ...] = ()
@@ -133,6 +136,11 @@ class Service:
     def issues(self) -> tuple[IssueQuery | IssueCheck, ...]:
         """The issues of all its features."""
         return tuple(source for feature in self.features for source in feature.issues)
+
+    @property
+    def task_causes(self) -> tuple[CauseReader, ...]:
+        """The ``task_causes`` of all its features."""
+        return tuple(reader for feature in self.features for reader in feature.task_causes)
 
     @property
     def backlogs(self) -> tuple[Backlog, ...]:

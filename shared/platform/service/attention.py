@@ -1,4 +1,4 @@
-"""A service's issues that need attention, and the routes that list them. They never identify a person."""
+"""A service's issues that need attention, and the routes that list them. They never name a person."""
 
 from collections.abc import Callable, Sequence
 from datetime import datetime
@@ -9,6 +9,9 @@ from shared.common.upgrade import Upgrade
 from shared.config import TrustConfig
 from shared.contracts.administration import common
 from shared.contracts.attention.issues import Issue, IssueKind
+from shared.contracts.attention.tasks import LIST_TASK_CAUSES, TaskCause
+from shared.db.engine import TrustReader
+from shared.platform.features.task_causes import find_causes
 from shared.platform.service.component import Component
 from shared.platform.service.routing import Vpd, handle
 
@@ -24,10 +27,16 @@ async def collect_service_issues(component: Component, trusts: Sequence[TrustCon
 
 
 def make_attention_router(
-    component: Component, trusts: Callable[[], Sequence[TrustConfig]], upgrade: Upgrade
+    component: Component, reader: TrustReader, trusts: Callable[[], Sequence[TrustConfig]], upgrade: Upgrade
 ) -> APIRouter:
     """Return the issue routes. ``trusts`` returns the trusts currently served."""
     router = APIRouter(tags=["attention"])
+
+    def find_trust(vpd: str) -> TrustConfig:
+        for trust in trusts():
+            if trust.vpd == vpd:
+                return trust
+        raise HTTPException(404, "trust not found")
 
     async def collect_issues(selected: Sequence[TrustConfig]) -> list[common.Issue]:
         issues = await collect_service_issues(component, selected, component.work.clock.now())
@@ -56,9 +65,15 @@ def make_attention_router(
     @handle(router, common.LIST_ISSUES)
     async def list_issues(vpd: Vpd) -> list[common.Issue]:
         """List this service's issues in one trust."""
-        selected = [trust for trust in trusts() if trust.vpd == vpd]
-        if not selected:
-            raise HTTPException(404, "trust not found")
-        return [issue for issue in await collect_issues(selected) if issue.vpd == vpd]
+        return [issue for issue in await collect_issues([find_trust(vpd)]) if issue.vpd == vpd]
+
+    @handle(router, LIST_TASK_CAUSES)
+    async def list_task_causes(vpd: Vpd) -> list[TaskCause]:
+        """List the causes behind this service's issues, from which the console makes tasks."""
+        trust = find_trust(vpd)
+        if not component.task_causes:
+            return []
+        async with reader.trust(vpd) as connection:
+            return await find_causes(component.task_causes, connection, trust, component.work.clock.now())
 
     return router

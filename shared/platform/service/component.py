@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from shared.messaging.audit import AuditEntry
     from shared.messaging.broker import Broker
     from shared.messaging.consumer import Consumer
+    from shared.platform.features.task_causes import CauseReader
     from shared.platform.republish.republisher import StatePublisher, StateRepublisher
     from shared.platform.scheduler.runner import Scheduler
     from shared.settings.service_faults import ServiceFault
@@ -203,6 +204,7 @@ class Component(Parts):
     retelling: StateRepublisher | None = None
     """Runs the ``publishers``, as one of the tasks."""
     attention: IssueReader = _no_issues
+    task_causes: tuple[CauseReader, ...] = ()
     backlogs: tuple[Backlog, ...] = ()
     """Where its work waits, besides the outbox."""
     build_router: Callable[[], APIRouter] = _build_empty_router

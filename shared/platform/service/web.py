@@ -69,7 +69,7 @@ def add_api_routes(
     """Add a service's own routes and the common ones, with auditing. Only in-process callers may have no ``guard``."""
     routers = [component.router]
     if component.guard is None:
-        routers.append(make_attention_router(component, trusts, upgrade))
+        routers.append(make_attention_router(component, reader, trusts, upgrade))
     if component.nights is not None:
         routers.append(make_scheduler_router(component.nights, reader, component.work.clock))
     if component.retelling is not None:

@@ -50,4 +50,6 @@ async def test_a_features_queries_and_conditions_are_valid(context, module):
                 await check_query(connection, source, now)
             else:
                 conditions.append(source.when)
+        for read_causes in feature.task_causes:
+            assert await read_causes(connection, CONFIG.trusts[0], now) == []
         await check_conditions(connection, conditions, now)

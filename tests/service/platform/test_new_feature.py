@@ -1,4 +1,4 @@
-"""A feature's package and one line in its service's list are all that both runtimes, the status and the inbox need."""
+"""A feature's package and one line in its service's list are all that both runtimes, the status and the tasks need."""
 
 import json
 
@@ -37,7 +37,7 @@ def test_a_folder_runs_its_step_and_reports_its_issues(tmp_path):
     assert "headcount" in [step["step"] for step in status["late_steps"]]
 
 
-async def test_a_service_runs_its_step_and_the_inbox_shows_its_decision(serve, module_database, passwords):
+async def test_a_service_runs_its_step_and_the_console_lists_its_tasks(serve, module_database, passwords):
     async with serve("people") as people, open_console_rig(module_database, passwords["console"]) as console:
         await people.wait_for_json(
             "/v1/trusts/991/attention", lambda issues: [issue["what"] for issue in issues] == KINDS
@@ -45,9 +45,9 @@ async def test_a_service_runs_its_step_and_the_inbox_shows_its_decision(serve, m
         assert (await people.client.get("/v1/trusts/991/headcount")).json() == {}
         use_real_services(console, people=people.client)
         await console.sign_in("operator")
-        inbox = await get_page(console, "/trusts/991/guards")
+        tasks = await get_page(console, "/trusts/991/tasks")
         last_night = await get_page(console, "/trusts/991/tonight")
-    assert ("found no applicants" in inbox, "found no employees" in inbox) == (True, False)
+    assert ("found no applicants" in tasks, "found no employees" in tasks) == (True, True)
     assert ("found no applicants" in last_night, "found no employees" in last_night) == (True, True)
 
 

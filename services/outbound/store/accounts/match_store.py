@@ -144,11 +144,15 @@ _OWNERS: Final = text(
 )
 
 _UPSERT_MATCHES: Final = text(f"""
-INSERT INTO outbound.matches (vpd, changed_at, {_COLUMNS})
+INSERT INTO outbound.matches AS held (vpd, changed_at, {_COLUMNS})
 SELECT :vpd, :now, {_COLUMNS} FROM jsonb_populate_recordset(CAST(NULL AS outbound.matches), CAST(:matches AS jsonb))
 ON CONFLICT (vpd, person_id) DO UPDATE SET (changed_at, {_COLUMNS})
-    = (excluded.changed_at, {", ".join(f"excluded.{name}" for name in _COLUMNS.split(", "))})
+    = (CASE WHEN held.state = excluded.state AND (held.state = 'asked'
+            OR (held.reason, excluded.reason) = ('doubtful-link', 'doubtful-link'))
+        THEN held.changed_at ELSE excluded.changed_at END,
+    {", ".join(f"excluded.{name}" for name in _COLUMNS.split(", "))})
 """)
+"""A question that is asked again, perhaps with other candidates, keeps its age."""
 
 _CANCEL_RELINK: Final = text("""
 UPDATE outbound.matches SET state = CASE WHEN lms_id <> '' THEN 'linked' ELSE 'new' END, next_lms_id = '',

@@ -219,10 +219,11 @@ FROM entries e WHERE (view = :view OR state = 'held' AND :view = 'repairs')
 ORDER BY person_id, id LIMIT :limit
 """)
 
-COUNT_QUERY: Final = f"""{_ENTRIES}
-SELECT vpd, code, count(*) AS number FROM entries WHERE view = 'attention'
-    AND state IN ('conflict', 'returned', 'refused') GROUP BY 1, 2 ORDER BY 1, 2
+OPEN_ENTRIES: Final = f"""{_ENTRIES}
+SELECT * FROM entries WHERE view = 'attention' AND state IN ('conflict', 'returned', 'refused')
 """
+
+COUNT_QUERY: Final = f"SELECT vpd, code, count(*) AS number FROM ({OPEN_ENTRIES}) listed GROUP BY 1, 2 ORDER BY 1, 2"
 
 _CHOSEN: Final = text(f"""{_ENTRIES}
 SELECT DISTINCT ON (id) * FROM entries

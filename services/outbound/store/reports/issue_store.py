@@ -103,14 +103,16 @@ FROM ({REFUSED_LINKS}) links
 WHERE vpd = ANY(CAST(:vpds AS text[])) GROUP BY 1, 2
 """
 
-HELD_CHANGES: Final = f"""
-SELECT vpd, replace(kind, 'erasures', '{IssueKind.ERASURES_HELD}') AS what, count(*) AS number
+UNDECIDED_CHANGES: Final = f"""
+SELECT vpd, replace(kind, 'erasures', '{IssueKind.ERASURES_HELD}') AS what, kind, person_id, since
 FROM outbound.held_changes h
 WHERE vpd = ANY(CAST(:vpds AS text[])) AND {IS_UNDECIDED} AND kind NOT IN ('purged-training', 'resets')
     AND (kind <> 'esr-withdrawals' OR EXISTS (SELECT FROM outbound.completions c WHERE {WITHDRAWAL_HELD}
-        AND (c.vpd, c.person_id, c.person_id || '/' || c.key) = (h.vpd, h.person_id, h.key))) GROUP BY 1, 2
+        AND (c.vpd, c.person_id, c.person_id || '/' || c.key) = (h.vpd, h.person_id, h.key)))
 """
 """A hold's kind is that of its issue. Purged training is among the differences, and resets are the site's problems."""
+
+HELD_CHANGES: Final = f"SELECT vpd, what, count(*) AS number FROM ({UNDECIDED_CHANGES}) changes GROUP BY 1, 2"
 
 HELD_SURGES: Final = f"""
 SELECT vpd, kind AS what, count(*) AS number

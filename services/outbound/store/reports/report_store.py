@@ -14,6 +14,7 @@ from services.outbound.store.schema import (
     HAS_TASKS,
     IS_QUESTION,
 )
+from shared.common.json_types import Json
 from shared.db.conditions import any_of, has_rows
 from shared.platform.erasure.findings import Findings
 
@@ -47,6 +48,12 @@ async def load_starter_statuses(
     """Return the status of the accounts of applicants, and of those hired in a period, by person ID."""
     params = {"vpd": vpd, "first": first.isoformat(), "last": last.isoformat()}
     return {row.person_id: row.status for row in await connection.execute(_STATUSES, params)}
+
+
+async def load_staff_labels(connection: AsyncConnection, vpd: str, person_ids: Collection[str]) -> dict[str, Json]:
+    """Return the name, employee number and ward of those of these people who are known."""
+    rows = await connection.execute(_LABELS, {"vpd": vpd, "people": list(person_ids)})
+    return {row.person_id: {"name": row.name, "employee_number": row.employee_number, "ward": row.ward} for row in rows}
 
 
 async def load_labels(
@@ -167,6 +174,7 @@ GROUP BY person_id
 
 _LABELS: Final = text("""
 SELECT a.person_id, concat_ws(' ', a.person->>'first_name', a.person->>'last_name') AS name,
+    COALESCE(a.person->>'employee_number', '') AS employee_number,
     COALESCE(NULLIF(h.said->>'name', ''), a.person->>'organisation_name', a.person->>'organisation_id', '') AS ward
 FROM outbound.accounts a LEFT JOIN outbound.hierarchy h
     ON (h.vpd, h.kind, h.key) = (a.vpd, 'organisation', a.person->>'organisation_id')

@@ -68,36 +68,13 @@ async def test_empty_state_differs_from_an_unavailable_service(
 ) -> None:
     site.responses |= {**list_holds(), "outbound/guards": [], "ingest/files": [VALID_FILE]}
     body = await get_page(site, PAGE)
-    assert ("Nothing needs a decision." in body, 'type="radio"' in body) == (True, False)
+    assert ("Nothing is waiting for approval." in body, 'type="radio"' in body) == (True, False)
     assert (await site.audit_events())[1:] == []
     for route in ("outbound/approvals", "outbound/matches", "ingest/files", "competency/mappings"):
         answer, site.responses[route] = site.responses[route], 503
         body, site.responses[route] = await get_page(site, PAGE), answer
         assert f"These services did not respond: {route.partition('/')[0]}." in body
-        assert "Nothing needs a decision." not in body
-
-
-@pytest.mark.parametrize(
-    ("service", "what", "way_to_decide"),
-    [
-        ("competency", "mapping-replaced", '/trusts/991/mappings">Review'),
-        ("competency", "month-in-doubt", '/trusts/991/compliance/months">Review'),
-        ("competency", "requirements-jump", '/trusts/991/requirements">Review'),
-        ("people", "restriction", "esrbridge people restriction show TARGET --trust 991"),
-    ],
-)
-async def test_a_decision_without_a_section_is_listed(site: ConsoleRig, service, what, way_to_decide) -> None:
-    issues = [{"vpd": "991", "what": kind, "number": 1} for kind in (what, "file-late")]
-    site.responses |= {**list_holds(), "ingest/files": [VALID_FILE], f"{service}/attention": issues}
-    body = await get_page(site, PAGE)
-    assert ("1 decision is waiting" in body, way_to_decide in body) == (True, True)
-
-
-async def test_a_decision_has_a_plain_entry_only_if_its_section_cannot_be_read(site: ConsoleRig) -> None:
-    site.responses["ingest/attention"] = [{"vpd": "991", "what": "file-held", "number": 1, "code": "F017"}]
-    assert "A file is on hold and has not been applied" not in await get_page(site, PAGE)
-    site.responses["ingest/files"] = 503
-    assert "A file is on hold and has not been applied" in await get_page(site, PAGE)
+        assert "Nothing is waiting for approval." not in body
 
 
 async def test_names_are_for_those_with_the_right_and_are_audited(site: ConsoleRig) -> None:
@@ -198,7 +175,7 @@ async def test_page_works_against_the_real_outbound_and_ingest(serve: Serve, sit
     async with serve("outbound") as outbound, serve("ingest") as ingest:
         use_real_services(site, outbound=outbound.client, ingest=ingest.client)
         body = await get_page(site, PAGE)
-        assert "Nothing needs a decision." in body
+        assert "Nothing is waiting for approval." in body
         for path in (*(f"holds/{hold_id}" for hold_id in HOLDS), "upcoming/2099-01-01"):
             response = await site.form(PAGE, f"{PAGE}/{path}", decision="approve", why="a test", checksum=CHECKSUM)
             assert (response.status_code, "has had no such checksum" in response.text) == (409, True)

@@ -5,7 +5,6 @@ from typing import Final
 from services.console.web.context import PageRequest
 from services.console.web.inbox import InboxSection, SectionContent
 from services.console.web.pages.accounts.questions import fetch_questions
-from shared.contracts.attention.issues import IssueKind
 
 
 async def _fetch(context: PageRequest) -> SectionContent | None:
@@ -15,4 +14,4 @@ async def _fetch(context: PageRequest) -> SectionContent | None:
     return SectionContent({"questions": questions})
 
 
-SECTION: Final = InboxSection(40, "outbound", [IssueKind.MATCHES], _fetch)
+SECTION: Final = InboxSection(40, "outbound", _fetch)

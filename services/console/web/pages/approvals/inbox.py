@@ -1,4 +1,4 @@
-"""The approvals page: one inbox for everything that waits for a decision."""
+"""The approvals page: the forms for holds, files, questions and drafts. The list of tasks links to them."""
 
 import asyncio
 from typing import Final

@@ -7,10 +7,7 @@ from services.console.web.context import PageRequest
 from services.console.web.inbox import MAX_ROWS_SHOWN, InboxSection, SectionContent
 from services.console.web.page_helpers import fetch_optional
 from services.console.web.pages.approvals.holds import fetch_hold
-from shared.contracts.attention.issues import IssueKind
 from shared.contracts.lms import accounts, approvals, plan, withdrawals
-
-_KINDS: Final = (IssueKind.REPAIRS, *(kind for kind in IssueKind if kind.page == "guards"))
 
 
 async def _fetch(context: PageRequest) -> SectionContent | None:
@@ -43,4 +40,4 @@ async def _fetch(context: PageRequest) -> SectionContent | None:
     return SectionContent(values, is_complete)
 
 
-SECTION: Final = InboxSection(20, "outbound", _KINDS, _fetch)
+SECTION: Final = InboxSection(20, "outbound", _fetch)

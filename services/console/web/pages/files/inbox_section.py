@@ -7,7 +7,6 @@ from services.console.web.context import PageRequest
 from services.console.web.inbox import InboxSection, SectionContent
 from services.console.web.page_helpers import fetch_optional
 from services.console.web.pages.files.decisions import available_decisions
-from shared.contracts.attention.issues import IssueKind
 from shared.contracts.feeds import ingest
 
 MAX_HELD_FILES: Final = 1000
@@ -26,4 +25,4 @@ async def _fetch(context: PageRequest) -> SectionContent | None:
     return SectionContent({"files": files, "list_file_choices": available_decisions}, is_complete=None not in arrivals)
 
 
-SECTION: Final = InboxSection(10, "ingest", [IssueKind.FILE_HELD], _fetch)
+SECTION: Final = InboxSection(10, "ingest", _fetch)

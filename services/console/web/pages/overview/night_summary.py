@@ -2,29 +2,30 @@
 
 A section is *act* only if an issue needs attention, according to the same list that feeds notifications and metrics. It
 is *wait* while work continues automatically, and *good* if there is nothing to do. A section whose data cannot be read
-is also *act*, because its state is unknown.
+is also *act*, because its state is unknown. From defaults 0.5, one that has tasks and no incident is *task*.
 """
 
 import re
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import date, datetime
 from typing import Final, Literal
 
 from services.console.issues.acknowledgements import Acknowledgement
 from services.console.web import formatting
 from shared.common.clock import LONDON
+from shared.contracts.attention.declaration import Category
 from shared.contracts.attention.issues import Issue, IssueKind
 from shared.contracts.completions.confirmations import NightTotals, RefusalGroup
 from shared.contracts.feeds.ingest import FileSummary
 from shared.contracts.lms.accounts import GuardDay, LmsStatus, OpenMatch
 
-State = Literal["act", "wait", "good"]
+State = Literal["act", "task", "wait", "good"]
 
 RUNNING_STATUSES: Final = frozenset({"received", "checked", "ready", "splitting", "split"})
 _DATE: Final = re.compile(r"(?<!\d)(20\d{6})(?!\d)")
-_RANK: Final[dict[State, int]] = {"act": 0, "wait": 1, "good": 2}
+_RANK: Final[dict[State, int]] = {"act": 0, "task": 1, "wait": 2, "good": 3}
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,6 +74,7 @@ class NightData:
     """Codes whose count is only a lower bound."""
     settings: Sequence[str] = ()
     """Validation errors in the trust's settings."""
+    incidents_only: bool = False
 
     def is_acknowledged(self, what: IssueKind) -> bool:
         """Return whether an issue of this kind has been acknowledged."""
@@ -80,15 +82,15 @@ class NightData:
 
     def of(self, key: str) -> list[Issue]:
         """Return a section's issues, except those that will resolve by themselves."""
-        return [
-            issue for issue in self.issues if issue.what.declaration.section == key and not issue.is_transient(self.now)
-        ]
+        issues = [issue for issue in self.issues if issue.what.declaration.section == key]
+        lasting = [issue for issue in issues if not issue.is_transient(self.now)]
+        return [issue for issue in lasting if not self.incidents_only or issue.category is not Category.NOTE]
 
 
 def summarise_night(data: NightData) -> list[SummarySection]:
     """Return the sections of a trust's nightly summary, in display order."""
     today = data.now.astimezone(LONDON).date()
-    return [
+    parts = [
         *_summarise_arrivals(data, today),
         _summarise_sent(data),
         summarise_steps(data.of("steps"), data.unread),
@@ -101,6 +103,19 @@ def summarise_night(data: NightData) -> list[SummarySection]:
         *_part_if_needed("notifications", "Notifications", data, "settings"),
         *_summarise_settings_if_needed(data),
     ]
+    return [_mark_routine(part, data) for part in parts] if data.incidents_only else parts
+
+
+def _mark_routine(part: SummarySection, data: NightData) -> SummarySection:
+    """Take the alarm off a section that has only tasks, or that is waiting for a new trust's first file."""
+    issues = data.of(part.key)
+    if any(issue.is_incident for issue in issues):
+        return part
+    if issues:
+        return replace(part, state="task")
+    if part.key == "files" and data.files == []:
+        return replace(part, state="wait")
+    return part
 
 
 def sort_by_state(parts: Sequence[SummarySection]) -> list[SummarySection]:

@@ -10,8 +10,10 @@ from starlette.responses import RedirectResponse, Response
 
 from services.console.dead_letters import grouping
 from services.console.issues import history
-from services.console.issues.collection import rank_issue
+from services.console.issues.collection import AttentionReport, rank_issue, select_alarms
 from services.console.issues.history import Night
+from services.console.tasks.collection import collect_tasks
+from services.console.tasks.rules import count_tasks
 from services.console.web.access.rights import OpenAccess
 from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.navigation import find_start_page, list_entries
@@ -27,7 +29,10 @@ from services.console.web.pages.overview.night_summary import (
     worst_state,
 )
 from shared.config import TrustConfig
+from shared.config.defaults import INCIDENTS_ONLY
+from shared.contracts.attention.declaration import Category
 from shared.contracts.attention.issues import Issue
+from shared.contracts.attention.task_wording import describe_totals
 from shared.contracts.completions import confirmations
 from shared.contracts.feeds import ingest
 from shared.contracts.lms import accounts
@@ -49,13 +54,14 @@ class TrustRow:
     trust: TrustConfig
     issues: Sequence[Issue]
     nights: Sequence[Night]
+    has_tasks: bool
 
     @property
     def state(self) -> str:
-        """``act`` for an urgent issue, ``see`` for any other issue, ``good`` for none."""
+        """``act`` for an incident or an urgent issue, ``see`` for any other issue, ``good`` for none."""
         if not self.issues:
             return "good"
-        return "act" if self.issues[0].what.is_urgent else "see"
+        return "act" if self.issues[0].is_incident or self.issues[0].what.is_urgent else "see"
 
     @property
     def page(self) -> str:
@@ -80,7 +86,8 @@ async def home(context: PageRequest) -> Response:
     lines = []
     for trust in trusts:
         lasting = [issue for issue in needs.of(trust.vpd) if not issue.is_transient(now)]
-        lines.append(TrustRow(trust, lasting, nights[trust.vpd]))
+        has_tasks = any(issue.category is Category.TASK for issue in lasting)
+        lines.append(TrustRow(trust, select_alarms(trust, lasting), nights[trust.vpd], has_tasks))
     lines.sort(key=_rank_trust)
     return context.page(
         "overview/home.html",
@@ -110,15 +117,19 @@ async def show_menu(context: PageRequest) -> Response:
 
 async def tonight(context: PageRequest) -> Response:
     """Show a trust's nightly summary. ``updates=off`` disables automatic refresh."""
-    data, nights = await asyncio.gather(_fetch_night_data(context), _read_nights(context, [context.trust]))
+    needs, nights = await asyncio.gather(
+        context.site.fetch_issues([context.trust]), _read_nights(context, [context.trust])
+    )
+    data, tasks = await asyncio.gather(_fetch_night_data(context, needs), _describe_tasks(context, needs))
     parts = summarise_night(data)
     return context.page(
         "overview/tonight.html",
         trust=context.trust,
+        tasks=tasks,
         parts=sort_by_state(parts),
         problems=[part for part in parts if part.state == "act" and not data.of(part.key)],
         state=worst_state(parts),
-        issues=[issue for issue in data.issues if not issue.is_transient(data.now)],
+        issues=[issue for issue in select_alarms(context.trust, data.issues) if not issue.is_transient(data.now)],
         acknowledged=data.acknowledged,
         nights=nights[context.vpd],
         live=context.query_param("updates") != "off",
@@ -130,21 +141,30 @@ async def _read_nights(context: PageRequest, trusts: Sequence[TrustConfig]) -> d
     vpds = [trust.vpd for trust in trusts]
     feed_days = await history.fetch_feed_days(context.site.client, vpds)
     async with context.site.work.reading() as connection:
-        return await history.list_nights(connection, vpds, feed_days, context.site.clock.now())
+        nights = await history.list_nights(connection, vpds, feed_days, context.site.clock.now())
+    for trust in trusts:
+        for night in nights[trust.vpd]:
+            night.issues = select_alarms(trust, night.issues)
+    return nights
 
 
-async def _fetch_night_data(context: PageRequest) -> NightData:
+async def _describe_tasks(context: PageRequest, needs: AttentionReport) -> str:
+    """Return a sentence about the tasks. It is empty before defaults 0.5, when they are shown as issues."""
+    if not context.trust.has_default(INCIDENTS_ONLY):
+        return ""
+    report = await collect_tasks(context.site.client, context.site.work, context.trust, needs)
+    return describe_totals(count_tasks(report.tasks, context.site.clock.today()).to_json())
+
+
+async def _fetch_night_data(context: PageRequest, needs: AttentionReport) -> NightData:
     since = context.site.clock.today() - timedelta(days=7)
-    # Nested because gather's result is typed for up to 6 awaitables.
-    (needs, files), (nights, refused, guards, matches, site) = await asyncio.gather(
-        asyncio.gather(context.site.fetch_issues([context.trust]), _fetch_files(context)),
-        asyncio.gather(
-            fetch_optional(context, confirmations.LIST_NIGHTS.at(context.vpd), since=since),
-            fetch_optional(context, confirmations.LIST_REFUSALS.at(context.vpd)),
-            fetch_optional(context, accounts.LIST_GUARD_DAYS.at(context.vpd)),
-            fetch_optional(context, accounts.LIST_MATCHES.at(context.vpd)),
-            fetch_optional(context, accounts.GET_LMS_STATUS.at(context.vpd)),
-        ),
+    files, nights, refused, guards, matches, site = await asyncio.gather(
+        _fetch_files(context),
+        fetch_optional(context, confirmations.LIST_NIGHTS.at(context.vpd), since=since),
+        fetch_optional(context, confirmations.LIST_REFUSALS.at(context.vpd)),
+        fetch_optional(context, accounts.LIST_GUARD_DAYS.at(context.vpd)),
+        fetch_optional(context, accounts.LIST_MATCHES.at(context.vpd)),
+        fetch_optional(context, accounts.GET_LMS_STATUS.at(context.vpd)),
     )
     async with context.site.reader.trust(context.vpd) as connection:
         letters, uncounted = await grouping.count_open_by_code(connection, context.vpd)
@@ -162,6 +182,7 @@ async def _fetch_night_data(context: PageRequest) -> NightData:
         letters=letters,
         uncounted=uncounted,
         settings=context.settings_faults,
+        incidents_only=context.trust.has_default(INCIDENTS_ONLY),
     )
 
 

@@ -5,7 +5,6 @@ from typing import Final
 from services.console.web.context import PageRequest
 from services.console.web.inbox import InboxSection, SectionContent
 from services.console.web.page_helpers import fetch_optional
-from shared.contracts.attention.issues import IssueKind
 from shared.contracts.training import recalls
 
 
@@ -16,4 +15,4 @@ async def _fetch(context: PageRequest) -> SectionContent | None:
     return SectionContent({"recalls": [recall for recall in listed if recall.waiting]})
 
 
-SECTION: Final = InboxSection(30, "competency", [IssueKind.RECALL_WAITING], _fetch)
+SECTION: Final = InboxSection(30, "competency", _fetch)

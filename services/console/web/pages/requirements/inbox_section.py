@@ -5,7 +5,6 @@ from typing import Final
 from services.console.web.context import PageRequest
 from services.console.web.inbox import InboxSection, SectionContent
 from services.console.web.page_helpers import fetch_optional
-from shared.contracts.attention.issues import IssueKind
 from shared.contracts.reporting import requirements
 
 
@@ -19,4 +18,4 @@ async def _fetch(context: PageRequest) -> SectionContent | None:
     return SectionContent({"draft": versions.draft, "preview": preview})
 
 
-SECTION: Final = InboxSection(60, "competency", [IssueKind.REQUIREMENTS_DRAFT], _fetch)
+SECTION: Final = InboxSection(60, "competency", _fetch)

@@ -1,0 +1,86 @@
+"""``esrbridge tasks list``: what someone must decide or correct."""
+
+from collections.abc import Iterator, Mapping
+from functools import partial
+from pathlib import Path
+from typing import Annotated, Any
+
+import typer
+
+from esrbridge.commands.options import (
+    JsonOption,
+    Now,
+    TargetArgument,
+    Trust,
+    create_target,
+    exit_on_error,
+    print_result,
+    returns,
+    run_async,
+    save_file,
+)
+from esrbridge.exit_codes import ATTENTION
+from esrbridge.reports.next_steps import next_step
+from shared.common.counts import format_count
+from shared.contracts.attention.declaration import Owner
+from shared.contracts.attention.task_wording import describe_totals
+from shared.contracts.attention.tasks import LIST_TASKS
+from shared.errors import ConfigurationError
+
+
+@returns(LIST_TASKS)
+def list_tasks(
+    target: TargetArgument,
+    owner: Annotated[Owner | None, typer.Option(help="Only this team's tasks.")] = None,
+    set_aside: Annotated[bool, typer.Option("--set-aside", help="List the tasks that were set aside.")] = False,
+    reveal: Annotated[bool, typer.Option("--reveal", help="Add names and employee numbers. This is audited.")] = False,
+    output: Annotated[Path | None, typer.Option("--output", help="Write a .csv file.", dir_okay=False)] = None,
+    json_: JsonOption = False,
+    trust: Trust = "",
+    now: Now = None,
+) -> None:
+    """List what someone must decide or correct, by due date.
+
+    The exit code is 1 if a service does not respond, because the list may then be incomplete.
+    """
+    from shared.formats.spreadsheets import write_csv
+    from shared.sheets.task_sheet import build_sheet
+
+    with exit_on_error():
+        if output is not None and (json_ or output.suffix.lower() != ".csv"):
+            raise ConfigurationError("--output needs a file name that ends in .csv, and no --json")
+        destination = create_target(target, trust, now)
+    reading = destination.run_reads(
+        lambda session: session.call(LIST_TASKS, owner=owner, set_aside=set_aside, reveal=reveal)
+    )
+    listed = run_async(reading)
+    if output is None:
+        print_result(LIST_TASKS.to_json(listed), partial(_describe_list, target=target, vpd=trust), as_json=json_)
+    else:
+        sheet = build_sheet(listed.tasks)
+        with exit_on_error():
+            save_file(output, write_csv([sheet.headings, *sheet.rows]).encode("utf-8-sig"))
+        typer.echo(f"{output}: {format_count(len(listed.tasks), 'row')}")
+    if listed.unread:
+        typer.echo(f"The list may be incomplete, because {', '.join(listed.unread)} did not respond.", err=True)
+        raise typer.Exit(ATTENTION)
+
+
+def _describe_list(listed: Mapping[str, Any], target: str, vpd: str) -> Iterator[str]:
+    for task in listed["tasks"]:
+        yield f"Due {task['due']}  {Owner(task['owner']).label}  key {task['key']}"
+        if task["people"]:
+            yield "  " + ": ".join(filter(None, (_describe_people(task), task["consequence"])))
+        code = f" ({task['code']})" if task["code"] else ""
+        yield f"  {task['text']} {task['advice']}{code}"
+        if task["set_aside"]:
+            yield f"  Set aside by {task['set_aside']['who']}: {task['set_aside']['why']}"
+        elif task["owner"] != Owner.HR and (command := next_step(task["what"], target, vpd)):
+            yield f"  next: {command}"
+    yield f"All teams: {describe_totals(listed['totals'])}"
+
+
+def _describe_people(task: Mapping[str, Any]) -> str:
+    if not task["person_id"]:
+        return format_count(task["people"], "person", "people")
+    return ", ".join(filter(None, (f"Person {task['person_id']}", task.get("name"), task.get("ward"))))

@@ -1,0 +1,82 @@
+"""Divides the open dead letters into tasks, each for the team that can correct the record at its source."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from datetime import datetime
+from typing import Final
+
+import msgspec
+from sqlalchemy import text
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.console.dead_letters.wording import describe_kind
+from services.console.issue_store import MAX_COUNTED
+from services.console.store import AnyRow, decode_current
+from shared.config import TrustConfig
+from shared.contracts.attention.declaration import Owner
+from shared.contracts.attention.issues import IssueKind
+from shared.contracts.attention.tasks import TaskCause
+
+MAX_SEPARATE: Final = 20
+"""More lines of one file than this with the same error have a common cause, which is not a typing error."""
+
+_OWNERS: Final = {
+    "person": Owner.HR,
+    "assignment": Owner.HR,
+    "post": Owner.HR,
+    "competency_element": Owner.ESR,
+    "completion": Owner.LEARNING,
+    "certification": Owner.LEARNING,
+    "non_staff": Owner.LEARNING,
+}
+_BAD_VALUE_CODES: Final = ("R1", "L1")
+
+
+class _PersonFields(msgspec.Struct):
+    person_id: str = ""
+    user_idnumber: str = ""
+
+
+async def find_causes(connection: AsyncConnection, trust: TrustConfig, now: datetime) -> list[TaskCause]:
+    """Return a cause for each record, however many files repeat it, and one for each error that is widespread."""
+    groups: dict[str, list[AnyRow]] = defaultdict(list)
+    for row in await connection.execute(_OPEN, {"vpd": trust.vpd, "now": now}):
+        record = "" if row.message is None else row.subject or row.id
+        groups[f"{row.cause} {record}"].append(row)
+    return [_describe(trust.vpd, subject, rows) for subject, rows in groups.items()]
+
+
+def _describe(vpd: str, subject: str, rows: list[AnyRow]) -> TaskCause:
+    newest = rows[-1]
+    cause = TaskCause(what=IssueKind.DEAD_LETTERS, code=newest.code, subject=subject, since=rows[0].first_at)
+    cause.meaning = f"{describe_kind(newest.type)} could not be applied: {newest.reason}"
+    if newest.message is None:
+        cause.number = len(rows)
+        return cause
+    cause.page = f"dead-letters/{newest.id}"
+    cause.person_ids = _list_people(vpd, newest)
+    owner = _OWNERS.get(newest.type.partition(".")[0])
+    if owner and newest.code.startswith(_BAD_VALUE_CODES):
+        cause.owner = owner
+        cause.advice = "Correct the record where it was entered."
+    return cause
+
+
+def _list_people(vpd: str, row: AnyRow) -> list[str]:
+    try:
+        fields = msgspec.json.decode(decode_current(row).body, type=_PersonFields)
+    except msgspec.DecodeError:
+        return []
+    person_id = fields.person_id or fields.user_idnumber.partition(f"{vpd}-")[2]
+    # In a line whose columns have slipped, the field may hold a name or a birth date.
+    return [person_id] if person_id.isdecimal() and row.code != "R111" else []
+
+
+_OPEN: Final = text(f"""
+SELECT id, type, code, reason, cause, subject, first_at, edited,
+    CASE WHEN count(*) OVER (PARTITION BY file, cause) <= {MAX_SEPARATE} THEN message END AS message
+FROM (SELECT * FROM console.dead_letters WHERE vpd = :vpd AND state = 'open'
+    AND (hold_until IS NULL OR hold_until <= :now) ORDER BY first_at, id LIMIT {MAX_COUNTED}) letters
+ORDER BY first_at, id
+""")  # noqa: S608 - constants

@@ -1,0 +1,173 @@
+"""Turns the services' issues and causes into one list of tasks. No I/O here."""
+
+import hashlib
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import date, datetime, timedelta
+from typing import Final
+
+from services.console.issues.acknowledgements import Acknowledgement
+from shared.common.clock import LONDON
+from shared.common.counts import format_count
+from shared.contracts.attention.declaration import Category, Owner
+from shared.contracts.attention.issues import Issue, IssueKind
+from shared.contracts.attention.tasks import OperatorTask, SetAside, TaskCause, TaskTotals
+
+TIME_ALLOWED: Final = timedelta(days=7)
+"""For a task that is not urgent, and for which no first day or leaving day is waiting."""
+
+
+@dataclass(frozen=True, slots=True)
+class TaskMark:
+    """What only the console knows of a task."""
+
+    found_at: datetime
+    set_aside: SetAside | None = None
+    number: int = 0
+    """The task's size when it was set aside."""
+
+
+@dataclass(frozen=True, slots=True)
+class TaskSources:
+    """What a trust's tasks are made from. ``issues`` are those that nobody has acknowledged."""
+
+    issues: Sequence[Issue]
+    causes: Sequence[TaskCause]
+    acknowledged: Sequence[Acknowledgement] = ()
+
+
+@dataclass(slots=True)
+class _Entry:
+    cause: TaskCause
+    misses: list[TaskCause] = field(default_factory=list)
+
+
+def build_tasks(
+    sources: TaskSources, marks: Mapping[str, TaskMark], secret: bytes, now: datetime
+) -> list[OperatorTask]:
+    """Return the tasks by due date, including those set aside. ``secret`` keeps person IDs out of their keys."""
+    entries = [_Entry(cause) for cause in sources.causes if not cause.consequence]
+    entries += _list_undivided(sources, now)
+    entries += _attach_misses(entries, sources)
+    tasks = []
+    for entry in entries:
+        key = _compute_key(entry.cause, secret)
+        mark = marks.get(key) or TaskMark(now)
+        set_aside = _find_set_aside(entry.cause, mark, sources.acknowledged)
+        tasks.append(_build_task(entry, key, mark, set_aside))
+    return sorted(tasks, key=lambda task: (task.due, not task.consequence, task.person_id, task.key))
+
+
+def count_tasks(tasks: Sequence[OperatorTask], today: date) -> TaskTotals:
+    """Return the totals of a trust's tasks."""
+    listed = select_tasks(tasks)
+    return TaskTotals(
+        open=len(listed),
+        due_today=sum(task.due == today for task in listed),
+        overdue=sum(task.due < today for task in listed),
+        set_aside=len(tasks) - len(listed),
+        owners=Counter(task.owner.value for task in listed),
+        kinds=Counter(task.what for task in listed),
+    )
+
+
+def select_tasks(
+    tasks: Iterable[OperatorTask], owner: Owner | None = None, *, set_aside: bool = False
+) -> list[OperatorTask]:
+    """Return one owner's tasks or everyone's, either those that are open or those that were set aside."""
+    return [task for task in tasks if owner in (None, task.owner) and bool(task.set_aside) == set_aside]
+
+
+def _list_undivided(sources: TaskSources, now: datetime) -> list[_Entry]:
+    """Return an entry for each issue that its service does not divide into causes."""
+    divided = {(cause.what, code) for cause in sources.causes for code in ("", cause.code)}
+    acknowledged = [Issue(item.vpd, item.what, item.number, item.code) for item in sources.acknowledged]
+    entries = []
+    for issue in (*sources.issues, *acknowledged):
+        if issue.category is not Category.TASK or issue.is_transient(now) or (issue.what, issue.code) in divided:
+            continue
+        cause = TaskCause(what=issue.what, code=issue.code, number=issue.number, since=issue.since)
+        if issue.what is IssueKind.UPCOMING_SUSPENSIONS:
+            cause.due = date.fromisoformat(issue.code) - timedelta(days=1)
+            cause.page = f"guards/upcoming/{issue.code}"
+        entries.append(_Entry(cause))
+    return entries
+
+
+def _attach_misses(entries: Sequence[_Entry], sources: TaskSources) -> list[_Entry]:
+    """Give each missed outcome to the task that would put it right, and return entries for the others."""
+    by_person: dict[tuple[str, str], _Entry] = {}
+    for entry in entries:
+        for person_id in entry.cause.person_ids or [""]:
+            by_person.setdefault((entry.cause.what, person_id), entry)
+    incidents = {issue.what for issue in sources.issues if issue.is_incident}
+    unexplained: dict[tuple[str, str], list[TaskCause]] = defaultdict(list)
+    for miss in sources.causes:
+        if not miss.consequence or miss.explained_by in incidents:
+            continue
+        remedy = by_person.get((miss.explained_by, miss.person_ids[0])) or by_person.get((miss.explained_by, ""))
+        if remedy:
+            remedy.misses.append(miss)
+        elif not miss.explained_by:  # otherwise its task has been done since the night's check
+            unexplained[miss.code, miss.subject].append(miss)
+    return [_Entry(misses[0].model_copy(update={"number": len(misses)}), misses) for misses in unexplained.values()]
+
+
+def _compute_key(cause: TaskCause, secret: bytes) -> str:
+    identity = f"{cause.what}\x1f{cause.code}\x1f{cause.subject}"
+    return hashlib.blake2b(identity.encode(), key=secret, digest_size=6).hexdigest()
+
+
+def _find_set_aside(cause: TaskCause, mark: TaskMark, acknowledged: Iterable[Acknowledgement]) -> SetAside | None:
+    for item in acknowledged:
+        if item.what == cause.what and item.code in ("", cause.code):
+            return SetAside(who=item.who, why=item.why, at=item.at, is_acknowledgement=True)
+    return mark.set_aside if cause.number <= mark.number else None
+
+
+def _build_task(entry: _Entry, key: str, mark: TaskMark, set_aside: SetAside | None) -> OperatorTask:
+    cause = entry.cause
+    kind = IssueKind(cause.what)
+    since = min(mark.found_at, cause.since or mark.found_at)
+    people = {person_id for part in (cause, *entry.misses) for person_id in part.person_ids} - {""}
+    affected = {miss.person_ids[0] for miss in entry.misses}
+    if len(affected) == 1 == cause.number:  # of two duplicate records, name the one that is waiting
+        people = affected
+    meaning = (cause.meaning or kind.meaning).rstrip(".")
+    return OperatorTask(
+        key=key,
+        what=kind.value,
+        code=cause.code,
+        owner=Owner(cause.owner or kind.get_owner(cause.code)),
+        needs_decision=kind.declaration.needs_decision,
+        person_id=min(people) if len(people) == 1 else "",
+        people=len(people),
+        number=cause.number,
+        since=since,
+        due=_find_due_day(entry, kind, since),
+        consequence=_describe_consequence(entry.misses, len(people)),
+        text=f"{meaning[:1].upper()}{meaning[1:]}.",
+        advice=cause.advice or kind.advice,
+        page=cause.page or kind.page,
+        set_aside=set_aside,
+    )
+
+
+def _find_due_day(entry: _Entry, kind: IssueKind, since: datetime) -> date:
+    """Return the day on which someone is first affected, but none before the task could have been known."""
+    found_on = since.astimezone(LONDON).date()
+    if kind.is_urgent:
+        return found_on
+    deadlines = [part.due for part in (entry.cause, *entry.misses) if part.due]
+    return max(found_on, min(deadlines, default=found_on + TIME_ALLOWED))
+
+
+def _describe_consequence(misses: Sequence[TaskCause], people: int) -> str:
+    if not misses:
+        return ""
+    first = min(misses, key=lambda miss: miss.due or date.max)
+    if people == 1:
+        return first.consequence
+    affected = len({miss.person_ids[0] for miss in misses})
+    return f"{format_count(affected, 'person is', 'people are')} affected. The first {first.consequence}"

@@ -1,0 +1,81 @@
+"""Stores when each task was first seen, and which were set aside."""
+
+from collections.abc import Sequence
+from datetime import UTC, datetime
+from typing import Final
+
+from sqlalchemy import delete, insert, select, text, update
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.console.schema import AUDIT_EVENTS, TASK_MARKS
+from services.console.store import get_or_create_staff_key
+from services.console.tasks.rules import TaskMark, TaskSources, build_tasks
+from shared.contracts.attention.issues import GRACE_PERIOD
+from shared.contracts.attention.tasks import OperatorTask, SetAside, SetAsideRequest
+from shared.db.conditions import one_of
+from shared.errors import DecisionError
+
+
+async def load_tasks(connection: AsyncConnection, vpd: str, sources: TaskSources, now: datetime) -> list[OperatorTask]:
+    """Return a trust's tasks, with their ages and whether they were set aside."""
+    is_current = TASK_MARKS.c.ended_at.is_(None) | (TASK_MARKS.c.ended_at > now - GRACE_PERIOD)
+    marks = {}
+    for row in await connection.execute(select(TASK_MARKS).where(TASK_MARKS.c.vpd == vpd, is_current)):
+        set_aside = SetAside(who=row.who, why=row.why, at=row.at, is_acknowledgement=False) if row.at else None
+        marks[row.key] = TaskMark(row.found_at, set_aside, row.number)
+    return build_tasks(sources, marks, await get_or_create_staff_key(connection, vpd), now)
+
+
+async def record_tasks(connection: AsyncConnection, vpd: str, tasks: Sequence[OperatorTask], now: datetime) -> None:
+    """Record that these are all of a trust's tasks. One that is missing only during a retry keeps its mark."""
+    await _save_marks(connection, vpd, tasks, now)
+    has_ended = TASK_MARKS.c.ended_at.is_(None) & ~one_of(TASK_MARKS.c.key, [task.key for task in tasks])
+    await connection.execute(update(TASK_MARKS).where(TASK_MARKS.c.vpd == vpd, has_ended).values(ended_at=now))
+
+
+async def set_task_aside(
+    connection: AsyncConnection, vpd: str, tasks: Sequence[OperatorTask], request: SetAsideRequest, now: datetime
+) -> OperatorTask:
+    """Set one of these tasks aside or bring it back, and audit that. Raises DecisionError."""
+    task = next((task for task in tasks if task.key == request.key), None)
+    if task is None:
+        raise DecisionError("no task has this key. It may have closed, so look at the list again")
+    _check_request(task, request)
+    await _save_marks(connection, vpd, [task], now)
+    values = {"who": request.who, "why": request.why, "at": None if request.undo else now, "number": task.number}
+    is_task = (TASK_MARKS.c.vpd == vpd) & (TASK_MARKS.c.key == task.key)
+    await connection.execute(update(TASK_MARKS).where(is_task).values(values))
+    action = "tasks: bring back" if request.undo else "tasks: set aside"
+    entry = {"vpd": vpd, "at": datetime.now(UTC), "who": request.who, "why": request.why, "column": ""}
+    await connection.execute(insert(AUDIT_EVENTS).values(**entry, deed=action, subject=f"{task.what} {task.key}"))
+    set_aside = SetAside(who=request.who, why=request.why, at=now, is_acknowledgement=False)
+    return task.model_copy(update={"set_aside": None if request.undo else set_aside})
+
+
+def _check_request(task: OperatorTask, request: SetAsideRequest) -> None:
+    if not request.why.strip():
+        raise DecisionError("a reason is required")
+    if request.undo and not task.set_aside:
+        raise DecisionError("this task has not been set aside")
+    if request.undo and task.set_aside and task.set_aside.is_acknowledgement:
+        raise DecisionError(f"the whole issue {task.what} was acknowledged. Undo that acknowledgement instead")
+
+
+async def _save_marks(connection: AsyncConnection, vpd: str, tasks: Sequence[OperatorTask], now: datetime) -> None:
+    await connection.execute(
+        delete(TASK_MARKS).where(TASK_MARKS.c.vpd == vpd, TASK_MARKS.c.ended_at <= now - GRACE_PERIOD)
+    )
+    columns = {name: [getattr(task, name) for task in tasks] for name in ("key", "since", "number")}
+    await connection.execute(_UPSERT, {"vpd": vpd, **columns})
+
+
+_UPSERT: Final = text("""
+INSERT INTO console.task_marks AS held (vpd, key, found_at, number)
+SELECT :vpd, key, min(since), max(number)
+FROM unnest(CAST(:key AS text[]), CAST(:since AS timestamptz[]), CAST(:number AS int[])) AS t(key, since, number)
+GROUP BY key ORDER BY key
+ON CONFLICT (vpd, key) DO UPDATE SET ended_at = NULL, number = excluded.number,
+    at = CASE WHEN excluded.number <= held.number THEN held.at END
+WHERE held.ended_at IS NOT NULL OR held.number <> excluded.number
+""")
+"""A task that has grown is no longer set aside."""

@@ -1,0 +1,158 @@
+"""HTTP contract of the list of tasks: what someone must decide or correct."""
+
+from datetime import date
+from typing import Annotated, Final
+
+from pydantic import Field
+
+from shared.contracts.attention.declaration import Owner
+from shared.contracts.base import (
+    TRUST,
+    Counts,
+    Identifier,
+    NoParameters,
+    PersonLabel,
+    Reason,
+    ResponseModel,
+    RevealQuery,
+    Timestamp,
+)
+from shared.contracts.command import Argument, Command, Option
+from shared.contracts.operation import Audit, Operation
+from shared.contracts.rights import Right
+
+
+class TaskCause(ResponseModel):
+    """One thing to decide or correct, as a service stores it. What is left empty comes from its kind.
+
+    ``subject`` tells it from others of the same kind and code, and must not change while it lasts. A missed outcome has
+    a ``consequence``, and ``explained_by`` names the kind whose task would put it right.
+    """
+
+    what: str
+    code: str = ""
+    subject: str = ""
+    person_ids: list[str] = Field(default_factory=list)
+    number: int = 1
+    since: Timestamp | None = None
+    due: date | None = None
+    owner: str = ""
+    meaning: str = ""
+    advice: str = ""
+    page: str = ""
+    consequence: str = ""
+    explained_by: str = ""
+
+
+class StaffLabel(PersonLabel):
+    """Who a task is about. ``name`` and ``employee_number`` are empty unless personal values were revealed."""
+
+    employee_number: str = ""
+
+
+class SetAside(ResponseModel):
+    """Who set a task aside, or acknowledged its whole issue."""
+
+    who: str
+    why: str
+    at: Timestamp
+    is_acknowledgement: bool
+
+
+class OperatorTask(StaffLabel):
+    """A task for a team. ``person_id`` is empty unless it is about one person, and ``number`` counts its records."""
+
+    key: str
+    what: str
+    code: str
+    owner: Owner
+    needs_decision: bool
+    person_id: str
+    people: int
+    number: int
+    since: Timestamp
+    due: date
+    consequence: str
+    text: str
+    advice: str
+    page: str
+    set_aside: SetAside | None
+
+
+class TaskTotals(ResponseModel):
+    """The numbers of a trust's tasks. Only ``set_aside`` counts those that were set aside."""
+
+    open: int
+    due_today: int
+    overdue: int
+    set_aside: int
+    owners: Counts
+    kinds: Counts
+
+
+class TaskList(ResponseModel):
+    """Tasks by due date. ``totals`` ignores the filters, and ``unread`` names the services that did not respond."""
+
+    tasks: list[OperatorTask]
+    totals: TaskTotals
+    unread: list[str]
+
+
+class TaskFilter(RevealQuery):
+    """Which tasks to list."""
+
+    owner: Owner | None = None
+    set_aside: bool = False
+
+
+class SetAsideRequest(Reason):
+    """A request to set one task aside, or to bring it back."""
+
+    key: Annotated[Identifier, Field(min_length=1)]
+    undo: bool = False
+
+
+class LabelRequest(RevealQuery):
+    """The people to label."""
+
+    person_ids: list[Identifier]
+
+
+LIST_TASK_CAUSES: Final = Operation("", "GET", f"{TRUST}/attention/causes", NoParameters, list[TaskCause])
+GET_STAFF_LABELS: Final = Operation("outbound", "POST", f"{TRUST}/labels", LabelRequest, dict[str, StaffLabel])
+
+LIST_TASKS: Final = Operation(
+    "console",
+    "GET",
+    f"{TRUST}/tasks",
+    TaskFilter,
+    TaskList,
+    Audit("revealed tasks", "tasks", only_if="reveal"),
+    slow=True,
+    right=Right.SEE,
+    reveal_right=Right.REVEAL,
+    since="0.4.0",
+)
+SET_TASK_ASIDE: Final = Operation(
+    "console",
+    "POST",
+    f"{TRUST}/tasks/set-aside",
+    SetAsideRequest,
+    OperatorTask,
+    Audit("tasks: set aside", "{key}", stored_by_handler=True),
+    right=Right.MATCH,
+    since="0.4.0",
+)
+
+COMMANDS: Final = (
+    Command(
+        "tasks set-aside",
+        SET_TASK_ASIDE,
+        """Take one task off the list and out of the digests. This decides nothing.
+
+        It comes back if it grows, or if its cause ends and occurs again.
+        """,
+        (Argument("key", "The task's key, from `tasks list`."), Option("undo", "Bring the task back.")),
+        text=("[Set aside{set_aside!x}: {text}]", "[Back on the list{request.undo!x}: {text}]"),
+    ),
+)

@@ -1,0 +1,53 @@
+"""Finds what operators must decide or correct, one cause at a time."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Iterable, Mapping
+from dataclasses import dataclass
+from datetime import datetime
+from typing import TYPE_CHECKING, TypeAlias
+
+from sqlalchemy import text
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from shared.config import TrustConfig
+from shared.contracts.attention.issues import IssueKind
+
+if TYPE_CHECKING:
+    from shared.contracts.attention.tasks import TaskCause
+
+CauseReader: TypeAlias = "Callable[[AsyncConnection, TrustConfig, datetime], Awaitable[list[TaskCause]]]"
+
+
+@dataclass(frozen=True, slots=True)
+class CauseQuery:
+    """A ``CauseReader`` that needs only SQL."""
+
+    kind: IssueKind | None
+    """None if the query names each row's kind, in the column ``what``."""
+    sql: str
+    """Selects fields of ``TaskCause``. It may use :vpd, :vpds (that one trust), :now and :day."""
+    explain: Callable[[str], Mapping[str, str]] | None = None
+    """Returns the ``meaning`` or ``advice`` of a code, where it says more than the kind's."""
+
+    async def __call__(self, connection: AsyncConnection, trust: TrustConfig, now: datetime) -> list[TaskCause]:
+        """Return a cause for each row."""
+        from shared.contracts.attention.tasks import TaskCause  # noqa: PLC0415 - a quiet night needs no API models
+
+        parameters = {"vpd": trust.vpd, "vpds": [trust.vpd], "now": now, "day": now.date()}
+        rows = await connection.execute(text(self.sql), parameters)
+        causes = []
+        for row in rows.mappings():
+            explanation = self.explain(row["code"]) if self.explain else {}
+            causes.append(TaskCause.model_validate({"what": self.kind, **row, **explanation}))
+        return causes
+
+
+async def find_causes(
+    readers: Iterable[CauseReader], connection: AsyncConnection, trust: TrustConfig, now: datetime
+) -> list[TaskCause]:
+    """Return what all these readers find in a trust."""
+    causes: list[TaskCause] = []
+    for read in readers:
+        causes += await read(connection, trust, now)
+    return causes
