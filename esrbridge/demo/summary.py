@@ -30,6 +30,7 @@ def print_summary(trust: dict[str, Any], screen: Console) -> None:
             "temporary": "applicants with an offer",
             "suspended": "leavers and withdrawn applicants",
             "none": "no account needed",
+            "undecided": "waiting for a decision",
             "refused": "rejected by the LMS",
         },
     )

@@ -38,7 +38,7 @@ _PEOPLE_WORDS: Final = {
 }  # fmt: skip
 _ACCOUNT_WORDS: Final = {
     "waiting": "waiting to be created", "none": "not needed", "refused": "refused by the LMS",
-    "handed-over": "handed over",
+    "handed-over": "handed over", "undecided": "waiting for a decision",
 }  # fmt: skip
 _TRAINING_WORDS: Final = {
     "wanted": "waiting to be written", "delivered": "written", "refused": "refused by the LMS",

@@ -29,7 +29,7 @@ from services.people.restriction_store import DerivationSettings
 from services.people.store import PersonKey, PersonRow
 from shared import events
 from shared.config import BridgeConfig
-from shared.config.defaults import SHORT_BREAK_DAYS, SHORT_BREAKS
+from shared.config.defaults import RETURNERS, SHORT_BREAK_DAYS, SHORT_BREAKS
 from shared.config.people import PeopleSettings
 from shared.config.trust_profiles import load_profiles
 from shared.db.facts import FactStore
@@ -70,7 +70,11 @@ class PersonDeriver:
         if trust and trust.has_default(SHORT_BREAKS) and SHORT_BREAKS.concerns(trust):
             break_days = SHORT_BREAK_DAYS + trust.accounts.suspend_after_days
         return DerivationRules(
-            Restriction(settings), self._needs_ni_numbers(vpd), partners, short_break_days=break_days
+            Restriction(settings),
+            self._needs_ni_numbers(vpd),
+            partners,
+            short_break_days=break_days,
+            merges_returners=bool(trust and trust.has_default(RETURNERS)),
         )
 
     async def sync_settings(self) -> None:
@@ -160,7 +164,7 @@ class PersonDeriver:
         derived = await self.derive_people(uow, rules, locked.facts, day)
         derived = {key: with_cause(result, causes.get(key, NO_CAUSE)) for key, result in derived.items()}
         # Links are decided before publishing: a record's first event must already hold back its account.
-        changed_pairs = await add_links(uow.connection, locked, derived, day)
+        changed_pairs = await add_links(uow, rules, locked, derived, self._work.clock.now())
         rows = [_publish_person(uow, key, stored[key].person, derived[key], locked.identities[key]) for key in stored]
         await store.save_people(uow.connection, [row for row in rows if row.as_stored != stored[row.key]])
         detection.publish_suspicions(uow, changed_pairs, {key: result.cause for key, result in derived.items()})

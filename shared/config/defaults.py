@@ -103,6 +103,20 @@ SEPARATE_BATCHES: Final = ChangedDefault(
     "(docs/approvals.md)",
 )
 
+RETURNERS: Final = ChangedDefault(
+    "returners",
+    "0.5",
+    "a returner's or former student's new record is merged with the old one if the match is beyond doubt "
+    "(docs/people.md)",
+)
+
+NEW_INVITATIONS: Final = ChangedDefault(
+    "new-invitations",
+    "0.5",
+    "an account that was never used is sent a new password when its address changes (docs/accounts.md)",
+    concerns=lambda trust: trust.lms.stores_links,
+)
+
 CHANGED_DEFAULTS: Final[tuple[ChangedDefault, ...]] = (
     SITE_IDNUMBERS,
     SHORT_BREAKS,
@@ -111,6 +125,8 @@ CHANGED_DEFAULTS: Final[tuple[ChangedDefault, ...]] = (
     TRAINING_LIMIT,
     ANNOUNCED_LEAVERS,
     SEPARATE_BATCHES,
+    RETURNERS,
+    NEW_INVITATIONS,
     INCIDENTS_ONLY,
 )
 

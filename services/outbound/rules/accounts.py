@@ -32,7 +32,7 @@ from services.outbound.rules.account_values import (
     list_owned_by_lms,
     uses_shared_address,
 )
-from services.outbound.rules.dependencies import depend_on_leaver, depend_on_suspension, depend_on_updates
+from services.outbound.rules.dependencies import depend_on_leaver, depend_on_suspension, depend_on_updates, is_reviewed
 from services.outbound.rules.desired_state import needs_directory_lookup
 from services.outbound.rules.idnumbers import apply_idnumber_change, decide_idnumber
 from services.outbound.rules.ownership import (
@@ -43,6 +43,7 @@ from services.outbound.rules.unique_values import FIELD_BY_REFUSAL, TEMPORARY_VA
 from services.outbound.rules.updates import list_account_updates
 from shared.codes import AccountCode
 from shared.config import TrustConfig
+from shared.config.defaults import NEW_INVITATIONS
 from shared.lms.linking_port import AccountLink, IdnumberChange
 from shared.lms.product import Capability
 from shared.lms.writer_port import Account, OperationResult
@@ -236,7 +237,7 @@ def _choose_step(trust: TrustConfig, row: AccountRow, desired: Account, day: dat
     if current is None:
         if desired.suspended or row.matched not in (MatchState.NEW, MatchState.OWN):
             return None
-        emails = _list_emails(row, desired)
+        emails = _list_emails(trust, row, desired, day)
         return AccountChange(row.person_id, "ensure_account", desired, NoLimit.STARTER, source=source, emails=emails)
     if desired.suspended:
         return _choose_closing_step(trust, row, current, desired)
@@ -247,10 +248,10 @@ def _choose_step(trust: TrustConfig, row: AccountRow, desired: Account, day: dat
             row.person_id, "reactivate", reopened, NoLimit.STARTER, current, source=source, purpose="reopens"
         )
         return step if may_reopen else None
-    return _choose_update(row, desired, day)
+    return _choose_update(trust, row, desired, day)
 
 
-def _choose_update(row: AccountRow, desired: Account, day: date) -> AccountChange | None:
+def _choose_update(trust: TrustConfig, row: AccountRow, desired: Account, day: date) -> AccountChange | None:
     if row.person.state == "leaver" and row.person.returns_on:
         return None  # a leaver's record lacks the address and the post that are about to come back
     # If another operation could not find the account, an update leads to a search for it.
@@ -259,7 +260,9 @@ def _choose_update(row: AccountRow, desired: Account, day: date) -> AccountChang
     updates = list_account_updates(row, desired).values()
     depends_on = depend_on_updates(HoldKind.ACCOUNT_UPDATES, updates, row.reviewed_until, day)
     reason = NoLimit.REVIEWED if updates else NoLimit.ADDITION
-    return build_update(row, desired, limit_by(depends_on, otherwise=reason), emails=_list_emails(row, desired))
+    return build_update(
+        row, desired, limit_by(depends_on, otherwise=reason), emails=_list_emails(trust, row, desired, day)
+    )
 
 
 def _choose_closing_step(
@@ -294,7 +297,7 @@ def _build_final_values(trust: TrustConfig, row: AccountRow, current: Account, d
     return final
 
 
-def _list_emails(row: AccountRow, after: Account) -> tuple[str, ...]:
+def _list_emails(trust: TrustConfig, row: AccountRow, after: Account, day: date) -> tuple[str, ...]:
     """Return the kinds of message that a person needs after a change, to be able to sign in with a password."""
     before = row.seen
     if after.auth != "manual" or is_stand_in_address(after.email) or uses_shared_address(row, after):
@@ -303,5 +306,16 @@ def _list_emails(row: AccountRow, after: Account) -> tuple[str, ...]:
         return ("password",)
     had_no_password = before.auth not in ("", "manual")
     was_unreachable = before.email.casefold() == make_stand_in_address(before.idnumber).casefold()
-    is_due = {"invitation": was_unreachable or had_no_password, "username": before.username != after.username}
+    has_new_address = before.email.strip().casefold() not in ("", after.email.strip().casefold())
+    is_invited_again = has_new_address and _may_invite_again(trust, row, day)
+    is_due = {
+        "invitation": was_unreachable or had_no_password or is_invited_again,
+        "username": before.username != after.username,
+    }
     return tuple(kind for kind, due in is_due.items() if due)
+
+
+def _may_invite_again(trust: TrustConfig, row: AccountRow, day: date) -> bool:
+    """Only a plugin can, and it skips an account that has been used. Linking an account leaves its password alone."""
+    is_takeover = row.is_linked and is_reviewed(row.reviewed_until, day)
+    return trust.has_default(NEW_INVITATIONS) and trust.lms.stores_links and not is_takeover

@@ -174,7 +174,7 @@ async def _save_person(
         "borrowed_emails": sorted(borrowed),
         "file_no": current.file_no,
         "stream": current.stream,
-        # An operator merges a trust's own records one by one. Between trusts a rule does, so admission applies.
+        # A trust's own records are merged one by one. An agreement merges many at once, so admission applies.
         "is_released": bool(role.person.same_as) and role.holder.startswith(make_idnumber(row.vpd, "")),
     }
     await connection.execute(_SAVE_PERSON, values)

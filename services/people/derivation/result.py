@@ -31,6 +31,7 @@ class DerivationRules:
     """Whether someone whose details were removed stays out of scope. False gives their state in ESR."""
     short_break_days: int = 0
     """A return is published if it is at most this many days after the last day, or with 0 never."""
+    merges_returners: bool = False
 
 
 DEFAULT_RULES: Final = DerivationRules()

@@ -11,6 +11,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.people.duplicates.rules import Identity
 from services.people.schema import DUPLICATES, IS_IMPLIED, LINKS
 from services.people.store import PersonKey, key_columns
+from shared.db.bulk import build_unnest, execute_bulk
 
 PairState = Literal["open", "gone", "same", "different"]
 
@@ -77,6 +78,21 @@ async def load_pair_states(connection: AsyncConnection, people: Iterable[PersonK
     """Return the state of every pair that includes any of these people."""
     rows = await connection.execute(_PAIRS_OF, key_columns(people))
     return {(row.vpd, row.person_id, row.other_person_id): row.state for row in rows}
+
+
+async def load_decided_by_others(
+    connection: AsyncConnection, people: Iterable[PersonKey], who: str
+) -> dict[PairKey, PairState]:
+    """Return the state of these people's pairs that anyone but ``who`` has decided or undone last."""
+    rows = await connection.execute(_PAIRS_OF, key_columns(people))
+    return {(row.vpd, row.person_id, row.other_person_id): row.state for row in rows if row.who and row.who != who}
+
+
+async def find_with_shared_ni_number(connection: AsyncConnection, numbers: Mapping[PersonKey, str]) -> set[PersonKey]:
+    """Return the people whose NI number their trust holds with several birth dates, so that it identifies nobody."""
+    wanted = [(*key, number) for key, number in numbers.items() if number]
+    rows = await execute_bulk(connection, _SHARED_NI_NUMBERS, ("vpd", "person_id", "ni_number"), wanted)
+    return {(row.vpd, row.person_id) for row in rows}
 
 
 async def save_agreements(connection: AsyncConnection, agreements: Mapping[PairKey, tuple[str, ...]]) -> list[Pair]:
@@ -195,11 +211,17 @@ _CANDIDATES: Final = text(
     )
 )
 
+_SHARED_NI_NUMBERS: Final = text(f"""
+SELECT t.vpd, t.person_id FROM {build_unnest("vpd", "person_id", "ni_number")}
+WHERE (SELECT count(DISTINCT birth) FROM (SELECT f.data ->> 'date_of_birth' AS birth FROM people.facts f
+    WHERE f.vpd = t.vpd AND f.data ->> 'ni_number' = t.ni_number LIMIT {MAX_FACTS_SCANNED}) holders) > 1
+""")
+
 _PAIRS_OF: Final = text("""
-SELECT d.vpd, d.person_id, d.other_person_id, d.state FROM people.duplicates d
+SELECT d.vpd, d.person_id, d.other_person_id, d.state, d.who FROM people.duplicates d
 JOIN unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[])) AS t(vpd, person_id) USING (vpd, person_id)
 UNION
-SELECT d.vpd, d.person_id, d.other_person_id, d.state FROM people.duplicates d
+SELECT d.vpd, d.person_id, d.other_person_id, d.state, d.who FROM people.duplicates d
 JOIN unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[])) AS t(vpd, other) ON d.vpd = t.vpd
     AND d.other_person_id = t.other
 """)

@@ -1,38 +1,45 @@
 """Updates the pairs of locked records, and gives each derived person their links."""
 
 from collections.abc import Mapping
-from datetime import date
+from datetime import date, datetime
 
 from msgspec.structs import replace
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.people.derivation.result import DerivedPerson
+from services.people.derivation.result import DerivationRules, DerivedPerson
 from services.people.derivation.transitions import NON_STAFF, event_for_state
 from services.people.duplicates import detection
+from services.people.duplicates.merging import merge_returners
 from services.people.duplicates.pairs import Pair
 from services.people.links import between_trusts, placements, shared_site, store, within_trust
 from services.people.links.locking import LockedRecords
 from services.people.links.model import CrossPairs, Groups, LinkableRecord, RecordKey
+from shared.db.unit_of_work import UnitOfWork
 from shared.platform.erasure import register
 
 
 async def add_links(
-    connection: AsyncConnection, locked: LockedRecords, derived: dict[RecordKey, DerivedPerson], day: date
+    uow: UnitOfWork,
+    rules: Mapping[str, DerivationRules],
+    locked: LockedRecords,
+    derived: dict[RecordKey, DerivedPerson],
+    now: datetime,
 ) -> list[Pair]:
     """Set ``links`` and ``same_as`` in ``derived``. Return the pairs within a trust whose agreement has changed."""
+    connection = uow.connection
     changed_pairs = await detection.compare_pairs(connection, locked.to_compare, locked.identities)
     states = locked.pairs | {pair.key: pair.state for pair in changed_pairs}
+    for_the_rule = {key: state for key, state in states.items() if rules[key[0]].merges_returners}
+    if for_the_rule:
+        states |= await merge_returners(uow, for_the_rule, _list_records(locked, derived), now)
     groups = within_trust.build_groups(within_trust.select_pairs(states, "same"))
     within_trust.mark_duplicates(derived, groups)
-    records = {
-        key: LinkableRecord(result.person, locked.identities[key], locked.entries.get(key))
-        for key, result in derived.items()
-    }
+    records = _list_records(locked, derived)
     published = {
         key for key, record in records.items() if record.is_in_scope or event_for_state(locked.stored[key].person)
     }
     links = within_trust.build_links(groups, within_trust.select_pairs(states, "open"), locked.identities, published)
-    cross_pairs = await _update_cross_pairs(connection, locked, records, groups, day)
+    cross_pairs = await _update_cross_pairs(connection, locked, records, groups, now.date())
     for key, link in between_trusts.build_links(cross_pairs, groups):
         links[key].append(link)
     crossing = [
@@ -44,7 +51,14 @@ async def add_links(
         own_links += between_trusts.list_erased_links(key, before.person.links, own_links, cross_pairs, erased)
         if own_links:
             derived[key] = replace(derived[key], person=replace(derived[key].person, links=tuple(sorted(own_links))))
-    return changed_pairs
+    return [pair for pair in changed_pairs if states[pair.key] == pair.state]
+
+
+def _list_records(locked: LockedRecords, derived: Mapping[RecordKey, DerivedPerson]) -> dict[RecordKey, LinkableRecord]:
+    return {
+        key: LinkableRecord(result.person, locked.identities[key], locked.entries.get(key))
+        for key, result in derived.items()
+    }
 
 
 async def _update_cross_pairs(

@@ -60,6 +60,10 @@ from tests.acceptance.test_site_idnumbers import (
 from tests.acceptance.test_trust_merger import (
     test_matching_hands_accounts_over_although_the_old_trust_has_ended_everyone,
 )
+from tests.acceptance.test_unasked import (
+    test_returners_have_their_old_accounts_on_day_one,
+    test_unused_account_is_invited_again_at_each_new_address,
+)
 from tests.acceptance.test_validity import (
     test_accepted_training_stays_accepted_when_esr_saves_it_again_after_the_hire,
     test_age_of_transferred_training_counts_to_the_projected_hire_date,

@@ -184,12 +184,17 @@ _HAS_KNOWN_CAUSE: Final = f"""(c->>'code' = '{ConflictCode.VALIDITY_DIFFERS}' AN
         AND g.state NOT IN ('noted', 'ignored')))"""
 """SQL condition: conflict ``c`` follows from a difference, such as a purge or a loss, that has its own entry."""
 
+_IS_ASKED_BY_HOLD: Final = f"""(c->>'code' = '{ConflictCode.IMPOSSIBLE_DATE}' AND EXISTS (
+    SELECT FROM outbound.completions w WHERE (w.vpd, w.person_id, w.key) = (h.vpd, h.person_id, c->>'key')
+        AND NOT w.withdrawn AND strpos(w.content->>'doubt', 'the expiry is') > 0))"""
+"""SQL condition: conflict ``c`` is a mistyped expiry, about which the hold of completions for ESR asks."""
+
 _FROM_COMPETENCY: Final = f"""
 SELECT h.vpd, 'competency', left(md5(concat_ws('/', h.person_id, c->>'code', c->>'key')), 16), md5(CAST(c AS text)),
     h.person_id, c->>'code', 'conflict', 'certification',
     COALESCE(NULLIF(c->>'certification', ''), c->>'competence_id'), c->>'achieved_on', '', '', c->>'message', '', ''
 FROM outbound.training_history h, jsonb_array_elements(h.conflicts) c WHERE h.vpd {_OF_TRUSTS} AND h.conflicts <> '[]'
-    AND NOT {_IS_WORKLIST_MATTER} AND NOT {_HAS_KNOWN_CAUSE}
+    AND NOT {_IS_WORKLIST_MATTER} AND NOT {_HAS_KNOWN_CAUSE} AND NOT {_IS_ASKED_BY_HOLD}
 """
 
 _FROM_UPGRADE: Final = f"""

@@ -97,7 +97,10 @@ _ACCOUNT_WARNINGS: Final = text(
 _STATES: Final = text(f"""
 SELECT 'accounts', CASE WHEN refused <> '' THEN 'refused' WHEN seen IS NULL AND dirty THEN 'waiting'
     WHEN matched = 'handed-over' THEN matched
-    WHEN seen IS NULL AND holder NOT IN ('', vpd || '-' || person_id) THEN 'merged' WHEN seen IS NULL THEN 'none'
+    WHEN seen IS NULL AND holder NOT IN ('', vpd || '-' || person_id) THEN 'merged'
+    WHEN seen IS NULL AND person->>'state' IN ('applicant', 'employee', 'non_staff')
+        AND (matched = 'asked' OR person->>'same_as' <> '') THEN 'undecided'
+    WHEN seen IS NULL THEN 'none'
     WHEN (seen->>'suspended')::boolean THEN 'suspended'
     WHEN seen->>'account_type' = 'TEMP' THEN 'temporary' ELSE 'permanent' END, count(*)
 FROM outbound.accounts WHERE vpd = :vpd GROUP BY 2

@@ -3,6 +3,8 @@
 from dataclasses import replace
 from datetime import date
 
+import pytest
+
 from services.outbound.model.accounts import AccountRow
 from services.outbound.model.changes import SiteAbilities
 from services.outbound.rules.accounts import decide_account
@@ -73,3 +75,23 @@ def test_people_with_a_shared_address_are_listed():
 def test_rollback_restores_the_method_with_the_user_name():
     written = replace(WAITING, username="fern", auth="ldap")
     assert build_restored(written, written, WAITING, (), WARD) == WAITING
+
+
+@pytest.mark.parametrize(
+    ("settings", "row", "emails"),
+    [
+        ({}, {}, ("invitation",)),
+        ({}, {"matched": "linked"}, ("invitation",)),
+        ({}, {"matched": "linked", "reviewed_until": date(2026, 3, 4)}, ()),
+        ({}, {"has_shared_address": True}, ()),
+        ({"defaults": "0.4"}, {}, ()),
+        ({"accounts": {"auth": "saml2"}}, {}, ()),
+        ({"lms": MOODLE}, {}, ()),
+    ],
+)
+def test_new_address_brings_an_invitation_to_an_account_with_a_password(settings, row, emails):
+    lms = MOODLE | {"driver": "moodle-plugin"}
+    trust = TrustConfig.model_validate({"vpd": "999", "defaults": "0.5", "lms": lms} | settings)
+    seen = replace(WAITING, username=FERN.employee_number, email="desk@agency.example", account_type="TEMP")
+    decision = decide_account(trust, AccountRow("1", 1, FERN, seen, **row), SiteAbilities(), date(2026, 3, 3))
+    assert [step.emails for step in decision.steps] == [emails]

@@ -1,0 +1,67 @@
+"""Merges returners' records as an operator would, and takes its own merge back if ESR disproves it."""
+
+from collections.abc import Mapping
+from datetime import datetime
+from typing import Final
+
+from services.people import restriction_store
+from services.people.duplicates import pairs
+from services.people.duplicates.pairs import PairKey, PairState
+from services.people.duplicates.returners import RecordPair, choose_merges, is_disproved, is_returner
+from services.people.links.audit import ACTOR
+from services.people.links.model import Records
+from services.people.links.within_trust import select_pairs
+from services.people.schema import SCHEMA
+from shared.db.unit_of_work import UnitOfWork
+from shared.messaging.audit import build_person_entry
+
+_REASONS: Final = {
+    "same": "both names, the birth date and any NI number agree",
+    "undo": "the records no longer agree",
+}
+
+
+async def merge_returners(
+    uow: UnitOfWork, states: Mapping[PairKey, PairState], records: Records, at: datetime
+) -> dict[PairKey, PairState]:
+    """Decide those of these pairs that have one sensible answer, and return their new states."""
+    merged = select_pairs(states, "same")
+    disproved = [(one, other) for one, other in merged if is_disproved(records[one].identity, records[other].identity)]
+    undecided = sorted(select_pairs(states, "open"))
+    candidates = [(one, other) for one, other in undecided if is_returner(records[one], records[other])]
+    if not (candidates or disproved):
+        return {}
+    by_operators = await pairs.load_decided_by_others(uow.connection, records, ACTOR)
+    decided: dict[PairKey, PairState] = {}
+    for key in map(_get_key, disproved):
+        if key not in by_operators:
+            decided[key] = await _decide(uow, key, "undo", at)
+
+    ni_numbers = {one: records[one].identity.ni_number for one, _ in candidates}
+    with_shared_number = await pairs.find_with_shared_ni_number(uow.connection, ni_numbers)
+    candidates = [pair for pair in candidates if with_shared_number.isdisjoint(pair)]
+    kept_apart = select_pairs(by_operators, "different") + select_pairs(by_operators, "open")
+    merged = select_pairs({**states, **decided}, "same")
+    for key in map(_get_key, choose_merges(candidates, merged, kept_apart, records)):
+        decided[key] = await _decide(uow, key, "same", at)
+    return decided
+
+
+async def _decide(uow: UnitOfWork, key: PairKey, decision: str, at: datetime) -> PairState:
+    vpd, *people = key
+    why = _REASONS[decision]
+    state: PairState = "same" if decision == "same" else "open"
+    before = await pairs.save_decision(uow.connection, key, state, ACTOR, why, at)
+    details = {"before": before, "decision": decision}
+    await restriction_store.record_action(uow.connection, vpd, decision, " ".join(people), ACTOR, why, at, details)
+    for person_id in people:
+        entry = build_person_entry(
+            service=SCHEMA, vpd=vpd, person_id=person_id, who=ACTOR, action=f"duplicates: {decision}", why=why, at=at
+        )
+        uow.messages.append(entry.to_message())
+    return state
+
+
+def _get_key(pair: RecordPair) -> PairKey:
+    (vpd, person_id), (_, other_id) = pair
+    return pairs.pair_key(vpd, person_id, other_id)

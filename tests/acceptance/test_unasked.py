@@ -1,0 +1,57 @@
+"""What has one sensible answer happens with nobody deciding it."""
+
+from datetime import timedelta
+
+from tests.acceptance.trust import FIRE, account, add_years
+from tests.support.acceptance.holds import decide, list_holds
+
+
+def test_returners_have_their_old_accounts_on_day_one(trust):
+    trust.settings["defaults"] = "0.5"
+    *leavers, sister = [trust.employ() for _ in range(4)]
+    for person in (*leavers, sister):
+        trust.esr.add(person, FIRE, trust.ago(300))
+    trust.run_nights()
+    old_ids = [trust.lms.account(account(person)).id for person in leavers]
+    for person in (*leavers, sister):
+        trust.esr.terminate(person, trust.clock.today() + timedelta(days=1))
+    start = trust.clock.today() + timedelta(days=3)
+    early = trust.esr.add_applicant(start, same_person_as=leavers[0])
+    trust.run_nights(2)
+    late = trust.esr.add_applicant(start, same_person_as=leavers[1])
+    trust.run_nights()
+    trust.esr.hire(early)
+    trust.esr.hire(late)
+    direct = trust.esr.add_employee(start, same_person_as=leavers[2])
+    trust.esr.edit_person(trust.esr.add_employee(start, same_person_as=sister), first_name="Twin")
+    trust.run_nights()
+
+    for old_id, returner in zip(old_ids, (early, late, direct), strict=True):
+        user = trust.lms.account(old_id)
+        assert (user.suspended, user.username) == (False, trust.esr.details(returner)["employee_number"])
+        assert trust.lms.certified_on(old_id, "FIRE") == trust.ago(300)
+    status = trust.report["trusts"][trust.vpd]
+    assert status["accounts"] == {"permanent": 3, "merged": 3, "suspended": 1, "undecided": 1}
+
+
+def test_unused_account_is_invited_again_at_each_new_address(trust):
+    trust.settings["defaults"] = "0.5"
+    person = trust.esr.add_applicant(trust.clock.today() + timedelta(days=30))
+    for address in ("desk@agency.example", "hers@home.example", "Hers@home.example"):
+        trust.esr.edit_person(person, office_email="", contact_email=address)
+        trust.run_nights()
+
+    assert [email.address for email in trust.lms.emails() if "@home." in email.address] == ["hers@home.example"]
+
+
+def test_mistyped_expiry_needs_one_decision(trust):
+    person, day = trust.employ(), trust.ago(5)
+    trust.run_nights()
+    trust.lms.complete(account(person), "FIRE", day)
+    trust.lms.edit_expiry(account(person), "FIRE", add_years(day, 9))
+    trust.run_nights(2)
+    assert trust.people_needing_attention() == set()
+
+    decide(trust, "reject", list_holds(trust)["esr-completions"])
+    trust.run_nights()
+    assert (trust.people_needing_attention(), trust.received_by_esr()) == (set(), [])
