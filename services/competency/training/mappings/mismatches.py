@@ -3,7 +3,7 @@
 A name that states no level or topic differs from nothing.
 """
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Final
 
 from services.competency.training.mappings.name_matching import (
@@ -29,23 +29,37 @@ _SKILLS: Final[_Topics] = {
 }
 
 
-def describe_level_mismatch(competence: str, idnumber: str, name: str) -> str:
-    """Return a sentence if the levels or the topics differ, or else an empty string."""
+def describe_level_mismatch(competence: str, idnumber: str, name: str, *, to_lms: bool, to_esr: bool) -> str:
+    """Return a sentence if a direction would grant a level or topic that was not taught, or else an empty string."""
     title = shorten_competence_name(competence)
     esr_levels = _read_levels(title)
     lms_levels = _read_levels(name) or _read_levels(idnumber)
-    if esr_levels and lms_levels and esr_levels.isdisjoint(lms_levels):
+    if _grants_more(esr_levels, lms_levels, to_lms=to_lms, to_esr=to_esr):
         return (
             f"the levels differ: '{title}' is level {_join(esr_levels)}, but '{idnumber}' is level {_join(lms_levels)}"
         )
     if "resuscitation" not in find_subjects(split_words(title)):  # no other subject divides a level into topics
         return ""
-    for topics in (_PATIENTS, _SKILLS):
+    for topics, ranks in ((_PATIENTS, None), (_SKILLS, list(_SKILLS))):
         in_esr = _read_topics(title, topics)
         in_lms = _read_topics(name, topics) or _read_topics(idnumber, topics)
-        if in_esr and in_lms and in_esr.isdisjoint(in_lms):
+        if ranks:
+            differ = _grants_more(in_esr, in_lms, to_lms=to_lms, to_esr=to_esr, rank=ranks.index)
+        else:
+            differ = bool(in_esr and in_lms) and in_esr.isdisjoint(in_lms)
+        if differ:
             return f"the topics differ: '{title}' is {_join(in_esr)}, but '{idnumber}' is {_join(in_lms)}"
     return ""
+
+
+def _grants_more(
+    in_esr: set[str], in_lms: set[str], *, to_lms: bool, to_esr: bool, rank: Callable[[str], int] = int
+) -> bool:
+    """Whether training flows from a lower level to a higher one. A higher level includes the lower ones."""
+    if not (in_esr and in_lms) or in_esr & in_lms:
+        return False
+    is_esr_higher = max(map(rank, in_esr)) > max(map(rank, in_lms))
+    return to_esr if is_esr_higher else to_lms
 
 
 def _read_levels(name: str) -> set[str]:

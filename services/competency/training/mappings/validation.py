@@ -116,10 +116,21 @@ def check_names(catalogue: Catalogue, active: Sequence[MappingRow]) -> Iterator[
         name = listed.name if listed else ""
         code, message = MappingCode.MW10, describe_subject_mismatch(competence, row.certification, name)
         if not message:
-            code, message = MappingCode.MW11, describe_level_mismatch(competence, row.certification, name)
+            code = MappingCode.MW11
+            message = describe_level_mismatch(competence, row.certification, name, to_lms=row.to_lms, to_esr=row.to_esr)
         if message:
-            is_accepted = row.confirmed or _is_covered(row, active, catalogue)
+            risky = row if code is MappingCode.MW10 else _keep_risky_direction(row, competence, name)
+            is_accepted = row.confirmed or _is_covered(risky, active, catalogue)
             yield MappingFinding(code, message, (number,), needs_confirmation=not is_accepted)
+
+
+def _keep_risky_direction(row: MappingRow, competence: str, name: str) -> MappingRow:
+    """Return a mapping whose levels differ without the direction that grants no more than was taught."""
+    if not describe_level_mismatch(competence, row.certification, name, to_lms=True, to_esr=False):
+        return row.model_copy(update={"direction": "to-esr"})
+    if not describe_level_mismatch(competence, row.certification, name, to_lms=False, to_esr=True):
+        return row.model_copy(update={"direction": "to-lms"})
+    return row
 
 
 def _is_covered(row: MappingRow, active: Sequence[MappingRow], catalogue: Catalogue) -> bool:

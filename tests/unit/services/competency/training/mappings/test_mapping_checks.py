@@ -316,3 +316,21 @@ def test_is_error_distinguishes_errors_from_warnings() -> None:
     assert isinstance(first, MappingFinding)
     assert first.is_error
     assert not any(finding.is_error for finding in rest)
+
+
+@pytest.mark.parametrize(
+    ("title", "name", "safe_direction"),
+    [
+        ("Safeguarding Adults - Level 3 - 3 Years", "Safeguarding Adults Level 2", "to-lms"),
+        ("Safeguarding Adults - Level 1 - 3 Years", "Safeguarding Adults Level 2", "to-esr"),
+        ("Resuscitation - Level 3 - Adult Immediate Life Support", "Adult BLS", "to-lms"),
+        ("Resuscitation - Level 3 - Adult Immediate Life Support", "Paediatric BLS Level 2", None),
+        ("Safeguarding Adults - Level 3 - 3 Years", "Safeguarding Children Level 2", None),
+    ],
+)
+@pytest.mark.parametrize("direction", ["to-lms", "to-esr", "both"])
+def test_only_a_direction_that_grants_more_than_was_taught_needs_confirmation(title, name, safe_direction, direction):
+    known = [definition("1", f"NHS|CSTF|{title}|")]
+    mapped = catalogue(row("1", "C17", direction), known=known, listed=[certification("C17", name)])
+    is_asked = any(finding.needs_confirmation for finding in validate_mappings(mapped, TODAY))
+    assert is_asked == (direction != safe_direction)
