@@ -7,7 +7,7 @@ after it. Deadlines are not stored, so a changed calendar also applies to files 
 from datetime import UTC, date, datetime, time, timedelta
 
 from shared.common.clock import LONDON
-from shared.config import WEEKDAYS, FileCalendar
+from shared.config import FileCalendar
 
 
 def due_at(calendar: FileCalendar, answer_days: int, sent_on: date) -> datetime | None:
@@ -20,7 +20,7 @@ def due_at(calendar: FileCalendar, answer_days: int, sent_on: date) -> datetime 
     day, days_left = sent_on, answer_days
     while days_left:
         day += timedelta(days=1)
-        days_left -= WEEKDAYS[day.weekday()] in calendar.days
+        days_left -= calendar.expects(day)
     return datetime.combine(day, time.fromisoformat(calendar.latest), LONDON).astimezone(UTC)
 
 

@@ -24,6 +24,9 @@ FULL_FILE_DUE_AFTER: Final = "2 days"
 CORRECTED_WITHIN: Final = "12 hours"
 """A completion file that arrives later under the same name is the next export, not a correction."""
 
+MISSED_NIGHT_AFTER: Final = "1 day 4 hours"
+"""Counted from the start of a late file's day. By then the next night's file has usually come."""
+
 MAX_PARKED_AGE: Final = "7 days"
 """ESR may send a new starter's record several days after their first training."""
 
@@ -132,6 +135,15 @@ FROM ingest.files f WHERE f.{_IN_TRUSTS} AND {WITH_PARKED_COMPLETIONS}
     AND f.received_at < CAST(:now AS timestamptz) - interval '{MAX_PARKED_AGE}' GROUP BY f.vpd
 """
 
+MANY_FAILED: Final = f"""
+SELECT f.vpd, 'ingest failed-records' AS code, sum(failed) AS number, min(f.received_at) AS since,
+    max(f.received_at) AS latest
+FROM ingest.files f, CAST(f.fates ->> '{Fate.DEAD_LETTERED.value}' AS integer) AS failed
+WHERE f.vpd = ANY(CAST(:incidents_only AS text[])) AND f.received_at > CAST(:now AS timestamptz) - interval '4 days'
+    AND (failed >= 10 AND failed * 3 >= f.records OR failed >= 100 AND failed * 20 >= f.records) GROUP BY f.vpd
+"""
+"""A few failed records are tasks. This many mean that a format has changed. Four days outlast a long weekend."""
+
 FILE_LOST: Final = f"""
 SELECT f.vpd, f.code, count(*) AS number, min(f.received_at) AS since, max(f.received_at) AS latest
 FROM ingest.files f WHERE f.{_IN_TRUSTS} AND f.status IN ({_IN_PROGRESS}) AND f.code = '{FileCode.F019}' GROUP BY
@@ -140,7 +152,9 @@ FROM ingest.files f WHERE f.{_IN_TRUSTS} AND f.status IN ({_IN_PROGRESS}) AND f.
 
 # A late or silent alarm is stored once, and is active until a newer file arrives.
 FILE_LATE: Final = f"""
-SELECT a.vpd, count(*) AS number, min(a.raised_at) AS since, max(a.raised_at) AS latest
+SELECT a.vpd, count(*) AS number, min(a.raised_at) AS since, max(a.raised_at) AS latest,
+    CASE WHEN a.vpd = ANY(CAST(:incidents_only AS text[])) AND CAST(:now AS timestamptz) AT TIME ZONE 'Europe/London'
+        >= CAST(min(a.subject) AS date) + interval '{MISSED_NIGHT_AFTER}' THEN 'missed-night' END AS code
 FROM ingest.alarms a CROSS JOIN LATERAL (
     SELECT COALESCE(max(f.number), 0) / {SEQUENCE_SPAN} AS day FROM ingest.files f
     WHERE f.vpd = a.vpd AND f.stream = '{FEED_STREAM}' AND f.number > 0

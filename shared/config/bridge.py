@@ -5,6 +5,7 @@ It is documented in ``docs/settings.md``. Unknown, missing or contradictory sett
 
 from collections import Counter
 from collections.abc import Mapping
+from datetime import date
 from pathlib import Path
 from typing import Literal, Self
 
@@ -18,12 +19,13 @@ from pydantic import (
 from shared.common.config_types.connections import Connection
 from shared.common.pause import Pause
 from shared.common.upgrade import NO_UPGRADE, Upgrade
+from shared.common.working_days import is_working_day
 from shared.config.accounts import AccountPolicy
 from shared.config.agreements import Agreement, Purpose, Role
 from shared.config.agreements import Vpd as Vpd  # noqa: PLC0414
 from shared.config.compliance import ComplianceSettings
 from shared.config.console import ConsoleSettings
-from shared.config.defaults import FIRST_VERSION, ChangedDefault, VersionSetting
+from shared.config.defaults import FIRST_VERSION, WORKING_DAYS, ChangedDefault, VersionSetting
 from shared.config.lms import LmsSettings
 from shared.config.mappings import MappingSet
 from shared.config.notifications import NotificationChannel, TimeOfDay
@@ -89,7 +91,7 @@ class FileCalendar(_Section):
     """The expected schedule and number of files from ESR."""
 
     days: tuple[Weekday, ...] = WEEKDAYS
-    """The days on which a file is expected. Defaults to all seven, matching Generic Outbound."""
+    """The days on which a file is expected. By default all seven or, from defaults 0.5, working days."""
     earliest: TimeOfDay = "00:00"
     """A file that arrives before this local time on its day is early."""
     latest: TimeOfDay = "10:00"
@@ -100,6 +102,19 @@ class FileCalendar(_Section):
     """The most full files in seven days. Extra ones are held for an operator; 0 means no limit."""
     absent_percent: float = Field(default=5.0, ge=0, le=100)
     """A full file that omits more than this percentage of known people is held for an operator."""
+
+    def is_day_off(self, day: date) -> bool:
+        """Whether a day without a file does not count as silence."""
+        return False
+
+    def expects(self, day: date) -> bool:
+        """Whether a file, or the answer to one, can be due on a day."""
+        return WEEKDAYS[day.weekday()] in self.days and not self.is_day_off(day)
+
+
+class _WorkingCalendar(FileCalendar):
+    def is_day_off(self, day: date) -> bool:
+        return not is_working_day(day)
 
 
 class TrustConfig(MappingSet):
@@ -168,6 +183,13 @@ class TrustConfig(MappingSet):
     def has_default(self, change: ChangedDefault) -> bool:
         """Whether the trust's version of the defaults has this behaviour. An explicit setting must win over it."""
         return change.is_in(self.defaults)
+
+    @property
+    def file_calendar(self) -> FileCalendar:
+        """``calendar``, with the trust's version of the defaults."""
+        if self.has_default(WORKING_DAYS) and WORKING_DAYS.concerns(self):
+            return _WorkingCalendar.model_construct(**dict(self.calendar))
+        return self.calendar
 
     def go_live(self) -> Self:
         """Return the settings of the trust after its go-live was approved."""

@@ -117,6 +117,25 @@ NEW_INVITATIONS: Final = ChangedDefault(
     concerns=lambda trust: trust.lms.stores_links,
 )
 
+WORKING_DAYS: Final = ChangedDefault(
+    "working-days",
+    "0.5",
+    "no file or confirmation from ESR is due at a weekend or on a bank holiday (docs/tasks.md)",
+    concerns=lambda trust: "days" not in trust.calendar.model_fields_set,
+)
+
+SUPERSEDED_FAILURES: Final = ChangedDefault(
+    "superseded-failures",
+    "0.5",
+    "a failed record closes by itself once its source has sent a corrected one (docs/dead-letters.md)",
+)
+
+LEAVERS_WORKLIST: Final = ChangedDefault(
+    "leavers-worklist",
+    "0.5",
+    "training that ESR rejected because the person has left is on ESR's worklist (docs/corrections.md)",
+)
+
 CHANGED_DEFAULTS: Final[tuple[ChangedDefault, ...]] = (
     SITE_IDNUMBERS,
     SHORT_BREAKS,
@@ -128,6 +147,9 @@ CHANGED_DEFAULTS: Final[tuple[ChangedDefault, ...]] = (
     RETURNERS,
     NEW_INVITATIONS,
     INCIDENTS_ONLY,
+    WORKING_DAYS,
+    SUPERSEDED_FAILURES,
+    LEAVERS_WORKLIST,
 )
 
 

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from datetime import date, datetime, time, timedelta
 from typing import Final, Literal
 
-from shared.config import WEEKDAYS, FileCalendar
+from shared.config import FileCalendar
 
 LOOKBACK_DAYS: Final = 7
 """How far back a missing file is still reported, for example after the bridge was down."""
@@ -69,7 +69,7 @@ def _late_alarms(
     for days_ago in range(LOOKBACK_DAYS, -1, -1):
         day = now.date() - timedelta(days=days_ago)
         due = datetime.combine(day, time.fromisoformat(calendar.latest))
-        expected = WEEKDAYS[day.weekday()] in calendar.days and since <= due <= now
+        expected = calendar.expects(day) and since <= due <= now
         # A later day's file ends the alarm: anything missing before it is reported as a gap instead.
         if expected and day not in received_days and not (newest and newest.day > day):
             alarms.append(CalendarAlarm("late", day.isoformat(), *((newest.name, newest.number) if newest else ())))
@@ -81,7 +81,8 @@ def _silence_alarms(
 ) -> list[CalendarAlarm]:
     last_activity = max(last.received, since) if last else since
     days = (now - last_activity).days
-    if days < calendar.silent_after_days:
+    days_off = sum(calendar.is_day_off(last_activity.date() + timedelta(days=passed + 1)) for passed in range(days))
+    if days - days_off < calendar.silent_after_days:
         return []
     return [
         CalendarAlarm("silent", last_activity.isoformat(), last.name if last else "", last.number if last else 0, days)

@@ -19,7 +19,7 @@ from services.ingest.esr.feed import build_feed_calendar
 from services.ingest.schema import ALARMS, FEEDS, FILES
 from shared import events
 from shared.common.clock import LONDON
-from shared.config import WEEKDAYS, TrustConfig
+from shared.config import TrustConfig
 from shared.db.conditions import has_rows
 
 if TYPE_CHECKING:
@@ -69,7 +69,7 @@ class CalendarMonitor:
             await self._raise_alarms((vpd,), now)
         async with self._work.reading() as connection:
             states = await _statuses_for_day(connection, vpd, day)
-        expected = WEEKDAYS[day.weekday()] in self._calendars[vpd].days
+        expected = self._calendars[vpd].expects(day)
         return {"expected": int(expected), "came": len(states), "accounted_for": states.count("complete")}
 
     async def _raise_alarms(self, vpds: Sequence[str], now: datetime) -> tuple[int, bool]:

@@ -6,7 +6,7 @@ from datetime import date, datetime, time, timedelta
 from typing import Final
 
 from shared.common.clock import LONDON
-from shared.config import WEEKDAYS, FileCalendar
+from shared.config import FileCalendar
 from shared.contracts.attention.issues import IssueKind
 
 NIGHT_ENDS: Final = time(12)
@@ -40,7 +40,7 @@ def assess_day(
     due = datetime.combine(day, time.fromisoformat(calendar.latest), LONDON)
     deadline = max(due, datetime.combine(day, NIGHT_ENDS, LONDON)) + GRACE
     if not files:
-        missing = WEEKDAYS[day.weekday()] in calendar.days and watched_since <= due <= now
+        missing = calendar.expects(day) and watched_since <= due <= now
         return FeedDay(issues={IssueKind.FILE_LATE: 1} if missing else {})
     completed_at = min((file.completed_at for file in files if file.completed_at), default=None)
     issues = {IssueKind.DEAD_LETTERS: failed} if (failed := sum(file.dead_lettered for file in files)) else {}

@@ -15,6 +15,7 @@ FILE_LATE: Final = Declaration(
     needs_decision=False,
     category=Category.TASK,
     owner=Owner.ESR,
+    category_by_code={"missed-night": Category.INCIDENT},
     alert=Alert("FileLate", after="5m"),
     topic=Topic.FILES,
     runbook="""

@@ -45,6 +45,7 @@ WORK_STOPPED: Final = Declaration(
     | `…/totara`, `…/moodle` | The LMS, and the credentials with which it is read |
     | `lms-silent` | The LMS's export. Training came on most days, and now none has come for a week |
     | `unpublished`, `sweep`, or a queue | RabbitMQ |
+    | `failed-records` | [The common cause](dead-letters.md#replay-many). Much of a recent file has failed |
     | `services-differ` | A resync has not repaired [lost data](recovery.md#after-a-database-failover) |
     | `not-running`, `not-compared`, or any other | Each service's `/health/ready` and log |
     """,
