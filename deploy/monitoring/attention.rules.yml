@@ -5,7 +5,7 @@ groups:
     rules:
       - alert: Incident
         expr: >-
-          max by (vpd, what) (max_over_time(esrbridge_attention_category{category="incident", what!~"trust-removed|work-stopped|feed-silent|file-stuck|profile-incomplete"}[4m])
+          max by (vpd, what) (max_over_time(esrbridge_attention_category{category="incident", what!~"trust-removed|work-stopped|feed-silent|file-stuck|outcome-failing|profile-incomplete"}[4m])
           unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
         for: 10m
         labels:
@@ -170,6 +170,17 @@ groups:
           summary: "Trust {{ $labels.vpd }}: LMS updates have been paused for a day, so starters have no account and leavers are not suspended"
           description: "Fix the problem shown by the error code."
           runbook_url: docs/runbook.md#lmsshutforaday
+      - alert: OutcomeFailing
+        expr: >-
+          max by (vpd, code) (esrbridge_attention{what="outcome-failing"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 15m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: an outcome fails for an unusual share of people ({{ $value }} in total; {{ $labels.code }})"
+          description: "Look at what these people have in common, and at what has changed in the LMS or ESR."
+          runbook_url: docs/runbook.md#outcomefailing
       - alert: SuspensionsWait
         expr: >-
           max by (vpd) (esrbridge_attention{what="suspensions"}
@@ -266,7 +277,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: ESR holds a wrong training record that only its administrator can change ({{ $value }} in total)"
+          summary: "Trust {{ $labels.vpd }}: a training record in ESR is wrong or missing, and only its administrator can put it right ({{ $value }} in total)"
           description: "Give the worklist to the trust's ESR administrator."
           runbook_url: docs/runbook.md#esrworklistopen
       - alert: CompletionsOverdue
@@ -832,6 +843,17 @@ groups:
           summary: "Trust {{ $labels.vpd }}: the number of accounts to suspend on a coming day is over the trust's daily limit ({{ $value }} in total)"
           description: "Check the leavers with HR, then approve or reject them in advance."
           runbook_url: docs/runbook.md#upcomingsuspensionsoverlimit
+      - alert: LeaversAnnounced
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="announced-leavers"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: many people leave on a coming day, and their accounts will be suspended unless someone objects ({{ $value }} in total)"
+          description: "If they are leaving, do nothing. Otherwise reject their suspensions, and have ESR corrected."
+          runbook_url: docs/runbook.md#leaversannounced
       - alert: ErasureUnfinished
         expr: >-
           max by (vpd) (esrbridge_attention{what="erasure-unfinished"}
@@ -898,3 +920,14 @@ groups:
           summary: "Trust {{ $labels.vpd }}: an account has no working e-mail address, so no password can be sent to its owner ({{ $value }} in total)"
           description: "Add an address in ESR, or set a password in the LMS and acknowledge this issue."
           runbook_url: docs/runbook.md#cannotsignin
+      - alert: OutcomeMissed
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="outcome-missed"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: an outcome does not hold for a person, and no other task explains it ({{ $value }} in total)"
+          description: "Look at the person's account and training in the LMS."
+          runbook_url: docs/runbook.md#outcomemissed

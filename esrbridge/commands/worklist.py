@@ -24,7 +24,8 @@ from shared.errors import ConfigurationError
 
 _TEXT: Final = Each(
     "Person {person_id}[, employee number {employee_number}]: {competence_name!c} ({competence_id})",
-    "  ESR's record[ {esr_record_id}] is from {date_from}[ to {date_to}]. {instruction}",
+    "  [ESR's record{date_from!x}][ {esr_record_id}][ is from {date_from}][ to {date_to}][. {date_from!x}]"
+    "{instruction}",
     "  Reference {reference}: {meaning} ({code}).",
     empty="ESR's administrator has nothing to do.",
 )
@@ -38,7 +39,7 @@ def worklist(
     trust: Trust = "",
     now: Now = None,
 ) -> None:
-    """List the records that ESR's administrator has to change or delete, because ESR's interface cannot."""
+    """List the records that ESR's administrator has to add, change or delete, because ESR's interface cannot."""
     from shared.formats.spreadsheets import write_csv
     from shared.sheets.worklist_sheet import build_sheet, fetch_all
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Awaitable, Callable
 from datetime import datetime
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from sqlalchemy.ext.asyncio import AsyncConnection
@@ -12,14 +13,16 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.console import issue_store, store
 from shared.common.json_types import Json
 from shared.config import TrustConfig
+from shared.config.defaults import SUPERSEDED_FAILURES
 from shared.contracts.attention.issues import IssueKind
 from shared.platform.features.declaration import Feature, IssueQuery, StatusPart, StatusRequest
-from shared.platform.service.component import BackgroundTask, Context, Parts
+from shared.platform.service.component import BackgroundTask, Context, Parts, Phase
 
 if TYPE_CHECKING:
     from fastapi import APIRouter
 
     from services.console.dead_letters.age import AgeMonitor
+    from services.console.dead_letters.superseded import SupersededCheck
     from services.console.dead_letters.validation import RecordValidator
     from services.console.handlers import ConsoleHandlers
     from services.console.limits import DeadLetterLimits
@@ -59,6 +62,18 @@ def _build_age_monitor(context: Context) -> AgeMonitor:
     return AgeMonitor(context.work, vpds, context.share(_build_limits))
 
 
+def _build_superseded_check(context: Context) -> SupersededCheck:
+    from services.console.dead_letters.superseded import SupersededCheck
+    from shared.platform.service.peers import create_peer_client
+
+    vpds = [trust.vpd for trust in context.config.trusts if trust.has_default(SUPERSEDED_FAILURES)]
+    return SupersededCheck(context.work, vpds, partial(context.share, create_peer_client))
+
+
+async def _close_superseded(context: Context) -> int:
+    return await context.share(_build_superseded_check).run()
+
+
 def _build_parts(context: Context) -> Parts:
     from services.console.handlers import ConsoleHandlers
     from services.console.runs import lost_replays
@@ -76,6 +91,13 @@ def _build_parts(context: Context) -> Parts:
             BackgroundTask("replays", runner.run, prompt=True, when=runner.get_condition),
             BackgroundTask(lost_replays.JOB, resender.run, seldom=True, when=lost_replays.HAS_REPLAYED),
             BackgroundTask("dead-letter-age", age_monitor.run, seldom=True, when=store.HAS_OPEN_LETTERS),
+            BackgroundTask(
+                "superseded",
+                partial(_close_superseded, context),
+                seldom=True,
+                phase=Phase.CONCLUDE,
+                when=store.HAS_OPEN_LETTERS,
+            ),
             BackgroundTask("describe", console.backfill, seldom=True, when=store.HAS_UNDESCRIBED),
             BackgroundTask("carry-over", _repeat_until_done(context.broker.carry_over)),
         ),

@@ -3,7 +3,7 @@
 from fastapi import APIRouter, Depends, HTTPException
 
 from services.console.issues import acknowledgements
-from services.console.issues.collection import AttentionReport, collect_issues
+from services.console.issues.collection import AttentionReport, collect_issues, fetch_outcomes
 from shared.config.defaults import INCIDENTS_ONLY
 from shared.contracts.administration import console as contract
 from shared.contracts.attention.issues import Issue
@@ -29,9 +29,11 @@ def make_attention_router(context: Context, client: ServiceClient, read_own_issu
             raise HTTPException(404, "trust not found on this bridge")
         return report
 
-    def describe(report: AttentionReport, vpd: str) -> contract.TrustAttention:
+    async def describe(report: AttentionReport, vpd: str) -> contract.TrustAttention:
         trust, now = context.config.trust(vpd), context.work.clock.now()
+        outcomes = await fetch_outcomes(client, vpd) if trust and "outbound" not in report.unread else []
         return contract.TrustAttention(
+            outcomes=outcomes,
             name=trust.name if trust else "",
             needs_somebody=[_explain(issue) for issue in report.of(vpd) if not issue.is_transient(now)],
             acknowledged=[_describe_acknowledged(item) for item in report.acknowledged_in(vpd)],
@@ -46,12 +48,12 @@ def make_attention_router(context: Context, client: ServiceClient, read_own_issu
             own_issues = await read_own_issues(connection, context.config.trusts, context.work.clock.now())
             report = await collect_issues(client, own_issues, connection, context.config.trusts)
         vpds = {trust.vpd for trust in context.config.trusts} | {issue.vpd for issue in report.issues}
-        return {vpd: describe(report, vpd) for vpd in sorted(vpds)}
+        return {vpd: await describe(report, vpd) for vpd in sorted(vpds)}
 
     @handle(router, contract.GET_ATTENTION)
     async def list_for_trust(vpd: Vpd) -> contract.TrustAttention:
         """List the issues that need attention, most severe first. ``unread`` lists services that did not respond."""
-        return describe(await collect(vpd), vpd)
+        return await describe(await collect(vpd), vpd)
 
     @handle(router, contract.ACKNOWLEDGE_ISSUE)
     async def acknowledge(vpd: Vpd, decision: contract.AcknowledgeRequest) -> contract.Acknowledged:

@@ -16,6 +16,7 @@ from shared.config.defaults import INCIDENTS_ONLY
 from shared.contracts.administration import common
 from shared.contracts.attention.issue_kinds import list_kinds
 from shared.contracts.attention.issues import Issue, IssueKind
+from shared.contracts.attention.outcomes import GET_OUTCOMES, OutcomeFigures
 from shared.network.service_client import ServiceClient, ServiceError
 
 _CAUSE: Final = (ISSUES.c.vpd, ISSUES.c.what, ISSUES.c.code)
@@ -87,3 +88,11 @@ async def _fetch_issues(client: ServiceClient, service: str, vpd: str) -> list[I
         ]
     except (ServiceError, ValueError):  # ValueError: a newer release reported an unknown issue kind
         return None
+
+
+async def fetch_outcomes(client: ServiceClient, vpd: str) -> list[OutcomeFigures]:
+    """Return a trust's four outcomes, or none if ``outbound`` does not respond."""
+    try:
+        return await client.call(GET_OUTCOMES.at(vpd))
+    except ServiceError:
+        return []

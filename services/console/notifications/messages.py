@@ -131,10 +131,13 @@ class MessageWriter:
         elif not lines:
             lines.append("Nothing needs attention.")
         activity = [_describe_files(total.files), _describe_sent(total.sent)]
+        outcomes = list(total.outcomes)
+        if outcomes and self._config.console.address:
+            outcomes.append(f"See who misses out: {self._config.console.address}/trusts/{self._vpd}/outcomes")
         if total.tasks:
-            lines = [*total.outcomes, *activity, *lines, self._describe_tasks(self._vpd, total.tasks)]
+            lines = [*outcomes, *activity, *lines, self._describe_tasks(self._vpd, total.tasks)]
         else:
-            lines = [*total.outcomes, *lines, *activity]
+            lines = [*outcomes, *lines, *activity]
         if self._vpd == HOSTING:
             for vpd, night in zip(vpds, nights, strict=True):
                 issue_count = sum(issue.vpd == vpd for issue in notification.issues)

@@ -5,6 +5,7 @@ from collections.abc import Collection, Iterable
 from datetime import datetime, timedelta
 from typing import Final
 
+from services.console.issues.collection import fetch_outcomes
 from services.console.notifications.messages import FileStats, NightStats, SentStats
 from shared.common.clock import LONDON
 from shared.contracts.completions import confirmations
@@ -26,7 +27,8 @@ async def read_night_stats(
         async with semaphore:
             files = None if "ingest" in unavailable else await _read_files(client, vpd, now)
             sent = None if "confirmations" in unavailable else await _read_sent(client, vpd, now)
-        return vpd, NightStats(files, sent)
+            outcomes = [] if "outbound" in unavailable else await fetch_outcomes(client, vpd)
+        return vpd, NightStats(files, sent, outcomes=[f"{outcome.text}." for outcome in outcomes])
 
     return dict(await asyncio.gather(*map(read_trust, vpds)))
 

@@ -55,18 +55,7 @@ def make_router(
         """Resend, withdraw or abandon a completion in the next file. Returns 409 if its state does not allow it."""
         return await CompletionCommands(work, body.who).apply(vpd, body)
 
-    @handle(router, contract.LIST_WORKLIST)
-    async def list_worklist(vpd: Vpd, query: contract.WorklistQuery) -> list[contract.WorklistEntry]:
-        """List the records that only ESR's administrator can change or delete, ordered by reference."""
-        async with reader.trust(vpd) as connection:
-            return await worklist_store.list_entries(connection, vpd, query.after, query.limit)
-
-    @handle(router, contract.CLOSE_WORKLIST_ENTRY)
-    async def close_worklist_entry(vpd: Vpd, body: contract.WorklistClosure) -> contract.CompletionResult:
-        """Record that an entry has been carried out. Returns 409 if it is not open."""
-        async with work.engine.begin() as connection:
-            return await worklist_store.close_entry(connection, vpd, body, work.clock.now())
-
+    _add_worklist_routes(router, reader, config, work)
     _add_copy_routes(router, reader)
     return router
 
@@ -83,3 +72,27 @@ def _add_copy_routes(router: APIRouter, reader: TrustReader) -> None:
         """List some people's copies of training in ESR and the LMS. ``competency`` calls this for a recall."""
         async with reader.trust(vpd) as connection:
             return await copy_store.list_copies(connection, vpd, body.person_ids)
+
+
+def _add_worklist_routes(router: APIRouter, reader: TrustReader, config: BridgeConfig, work: UnitOfWorkFactory) -> None:
+    async def list_additions(vpd: str) -> list[contract.WorklistEntry]:
+        trusts = [trust for trust in config.trusts if trust.vpd == vpd]
+        async with reader.trust(vpd) as connection:
+            return await worklist_store.list_additions(connection, trusts, work.clock.now())
+
+    @handle(router, contract.LIST_WORKLIST)
+    async def list_worklist(vpd: Vpd, query: contract.WorklistQuery) -> list[contract.WorklistEntry]:
+        """List the records that only ESR's administrator can add, change or delete, ordered by reference."""
+        async with reader.trust(vpd) as connection:
+            entries = await worklist_store.list_entries(connection, vpd, query.after, query.limit)
+        entries += [entry for entry in await list_additions(vpd) if entry.reference > query.after]
+        return sorted(entries, key=lambda entry: entry.reference)[: query.limit]
+
+    @handle(router, contract.CLOSE_WORKLIST_ENTRY)
+    async def close_worklist_entry(vpd: Vpd, body: contract.WorklistClosure) -> contract.CompletionResult:
+        """Record that an entry has been carried out. Returns 409 if it is not open."""
+        if any(entry.reference == body.reference for entry in await list_additions(vpd)):
+            settled = await CompletionCommands(work, body.who).decide(vpd, "settle", body.why, reference=body.reference)
+            return settled.model_copy(update={"decision": "done"})
+        async with work.engine.begin() as connection:
+            return await worklist_store.close_entry(connection, vpd, body, work.clock.now())

@@ -75,7 +75,7 @@ FEATURE: Final = Feature(
     task_causes=(cause_store.COMPLETIONS, cause_store.WORKLIST),
     issues=(
         IssueQuery(IssueKind.COMPLETIONS, issue_store.COMPLETIONS),
-        IssueQuery(IssueKind.ESR_WORKLIST, issue_store.ESR_WORKLIST),
+        IssueQuery(IssueKind.ESR_WORKLIST, issue_store.ESR_WORKLIST, issue_store.build_worklist_parameters),
     ),
     backlogs=(backlogs.UNSENT_FILES,),
     add_routes=_add_routes,

@@ -8,6 +8,7 @@ from pydantic import Field
 
 from shared.contracts.administration.common import Night, NightQuery, PendingResync, PersonalData, StepResult
 from shared.contracts.attention.issues import IssueKind
+from shared.contracts.attention.outcomes import OutcomeFigures
 from shared.contracts.base import (
     TRUST,
     Attributed,
@@ -125,6 +126,7 @@ class TrustAttention(ResponseModel):
     acknowledged: list[AcknowledgedIssue]
     unread: list[str]
     incidents_only: bool = False
+    outcomes: list[OutcomeFigures] = Field(default_factory=list)
 
 
 class Acknowledged(ResponseModel):

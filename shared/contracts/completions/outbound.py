@@ -89,7 +89,7 @@ class WorklistClosure(CompletionReason):
 
 
 class WorklistEntry(ResponseModel):
-    """A record that ESR's administrator has to delete, or give the new dates. Dates are ISO, and empty if not set."""
+    """A record that ESR's administrator has to add, delete or give the new dates. Dates are ISO, or empty."""
 
     reference: str
     person_id: str
@@ -99,7 +99,7 @@ class WorklistEntry(ResponseModel):
     esr_record_id: str
     date_from: str
     date_to: str
-    action: Literal["delete", "change"]
+    action: Literal["delete", "change", "add"]
     new_date_from: str
     new_date_to: str
     instruction: str

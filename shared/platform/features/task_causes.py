@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Iterable, Mapping
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from typing import TYPE_CHECKING, TypeAlias
@@ -29,12 +29,16 @@ class CauseQuery:
     """Selects fields of ``TaskCause``. It may use :vpd, :vpds (that one trust), :now and :day."""
     explain: Callable[[str], Mapping[str, str]] | None = None
     """Returns the ``meaning`` or ``advice`` of a code, where it says more than the kind's."""
+    parameters: Callable[[Sequence[TrustConfig], datetime], Mapping[str, object]] | None = None
+    """Returns the values of any further parameters."""
 
     async def __call__(self, connection: AsyncConnection, trust: TrustConfig, now: datetime) -> list[TaskCause]:
         """Return a cause for each row."""
         from shared.contracts.attention.tasks import TaskCause  # noqa: PLC0415 - a quiet night needs no API models
 
-        parameters = {"vpd": trust.vpd, "vpds": [trust.vpd], "now": now, "day": now.date()}
+        parameters: dict[str, object] = {"vpd": trust.vpd, "vpds": [trust.vpd], "now": now, "day": now.date()}
+        if self.parameters:
+            parameters |= self.parameters([trust], now)
         rows = await connection.execute(text(self.sql), parameters)
         causes = []
         for row in rows.mappings():

@@ -5,9 +5,9 @@ from typing import Final
 from services.outbound.model.drift import DifferenceCode
 from services.outbound.store.conditions import IS_UNDECIDED
 from services.outbound.store.reports.entry_store import OPEN_ENTRIES
-from services.outbound.store.reports.issue_store import UNDECIDED_CHANGES
+from services.outbound.store.reports.issue_store import UNDECIDED_CHANGES, WORKLIST_ENTRIES, build_worklist_parameters
 from services.outbound.store.reports.report_store import REFUSED_LINKS
-from services.outbound.store.schema import CANNOT_SIGN_IN, COMPLETION_CASES, HAS_TASKS, IS_QUESTION, REFUSED_LEARNING
+from services.outbound.store.schema import CANNOT_SIGN_IN, COMPLETION_CASES, IS_QUESTION, REFUSED_LEARNING
 from shared.codes import AccountCode
 from shared.contracts.attention.issues import IssueKind
 from shared.platform.features.task_causes import CauseQuery
@@ -87,8 +87,9 @@ FROM outbound.completions WHERE vpd = :vpd AND {COMPLETION_CASES} GROUP BY code,
 
 WORKLIST: Final = CauseQuery(
     IssueKind.ESR_WORKLIST,
-    f"SELECT {_ONE_PERSON}, sum(jsonb_array_length(tasks)) AS number FROM outbound.completions "
-    f"WHERE vpd = :vpd AND {HAS_TASKS} GROUP BY person_id",
+    f"SELECT {_ONE_PERSON}, count(*) AS number, 'Make the changes on the worklist.' AS advice "
+    f"FROM {WORKLIST_ENTRIES} GROUP BY person_id",
+    parameters=build_worklist_parameters,
 )
 
 HOLDS: Final = CauseQuery(

@@ -6,7 +6,7 @@ from typing import Final
 
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.store.conditions import IS_UNDECIDED
+from services.outbound.store.conditions import IS_UNDECIDED, REJECTED_FOR_LEAVERS
 from services.outbound.store.holds import suspension_store
 from services.outbound.store.holds.assignment_store import ASSIGNED_BEFORE
 from services.outbound.store.reports.entry_store import COUNT_QUERY
@@ -23,6 +23,7 @@ from services.outbound.store.schema import (
 from services.outbound.store.to_lms import site_store
 from shared.common.clock import LONDON
 from shared.config import TrustConfig
+from shared.config.defaults import LEAVERS_WORKLIST
 from shared.contracts.attention.issues import GRACE_PERIOD, Issue, IssueKind, merge_issues
 from shared.errors import LmsBusyError
 
@@ -46,6 +47,14 @@ async def find_upcoming_holds(connection: AsyncConnection, trusts: Sequence[Trus
         kind = IssueKind.UPCOMING_SUSPENSIONS if is_held else IssueKind.ANNOUNCED_LEAVERS
         issues.append(Issue(day.vpd, kind, day.unapproved, day.day.isoformat()))
     return issues
+
+
+def build_worklist_parameters(trusts: Sequence[TrustConfig], now: datetime) -> dict[str, object]:
+    """Return the parameters of ``REJECTED_FOR_LEAVERS``."""
+    return {
+        "listing_leavers": [trust.vpd for trust in trusts if trust.has_default(LEAVERS_WORKLIST)],
+        "day": now.date(),
+    }
 
 
 def _count_refusals(codes: str) -> str:
@@ -73,11 +82,12 @@ FROM outbound.completions c WHERE c.vpd = ANY(CAST(:vpds AS text[])) AND {COMPLE
 GROUP BY c.vpd, c.code
 """
 
-ESR_WORKLIST: Final = f"""
-SELECT vpd, sum(jsonb_array_length(tasks)) AS number
-FROM outbound.completions
-WHERE vpd = ANY(CAST(:vpds AS text[])) AND {HAS_TASKS} GROUP BY vpd
-"""
+WORKLIST_ENTRIES: Final = f"""(
+    SELECT vpd, person_id FROM outbound.completions, jsonb_array_elements(tasks)
+    WHERE vpd = ANY(CAST(:vpds AS text[])) AND {HAS_TASKS}
+    UNION ALL SELECT vpd, person_id FROM ({REJECTED_FOR_LEAVERS}) rejected) entries"""
+
+ESR_WORKLIST: Final = f"SELECT vpd, count(*) AS number FROM {WORKLIST_ENTRIES} GROUP BY vpd"
 
 VALUES_NOT_CLEARED: Final = """
 SELECT vpd, count(*) AS number

@@ -1,5 +1,6 @@
 """Lists the tasks for ESR's administrator, and closes one by hand."""
 
+from collections.abc import Sequence
 from datetime import datetime
 from typing import Any, Final
 
@@ -8,19 +9,52 @@ from sqlalchemy import Row, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.model.completions import EsrTask
+from services.outbound.model.esr_records import parse_content
 from services.outbound.store import decision_store
+from services.outbound.store.conditions import REJECTED_FOR_LEAVERS
 from services.outbound.store.decision_store import AuditedDecision
+from services.outbound.store.reports.issue_store import build_worklist_parameters
 from services.outbound.store.schema import HAS_TASKS
 from services.outbound.store.to_esr.completion_store import EMPLOYEE_NUMBER
+from shared.config import TrustConfig
 from shared.contracts.completions.confirmation_codes.descriptions import describe_code
 from shared.contracts.completions.outbound import CompletionResult, WorklistClosure, WorklistEntry
 from shared.db.bulk import to_json
 from shared.errors import DecisionError
+from shared.esr.faults import RecordCode
 
 
 async def list_entries(connection: AsyncConnection, vpd: str, after: str, limit: int) -> list[WorklistEntry]:
     """Return the entries that follow a reference."""
     return [_to_entry(row) for row in await connection.execute(_ENTRIES, {"vpd": vpd, "after": after, "limit": limit})]
+
+
+async def list_additions(
+    connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime
+) -> list[WorklistEntry]:
+    """Return the training of leavers that ESR's interface rejected. Their next employer needs it."""
+    rows = await connection.execute(_ADDITIONS, build_worklist_parameters(trusts, now))
+    return [_to_addition(row) for row in rows]
+
+
+def _to_addition(row: Row[Any]) -> WorklistEntry:
+    content = parse_content(row.content)
+    return WorklistEntry(
+        reference=row.reference,
+        person_id=row.person_id,
+        employee_number=row.employee_number or "",
+        competence_id=content.competence_id,
+        competence_name=content.competence_name,
+        esr_record_id="",
+        date_from="",
+        date_to="",
+        action="add",
+        new_date_from=content.achieved_on,
+        new_date_to=content.expires_on,
+        instruction=f"Add a record with Date From {content.achieved_on} and Date To {content.expires_on or 'blank'}.",
+        code=RecordCode.B211,
+        meaning="ESR rejected it because the person has left, and their next employer needs it",
+    )
 
 
 def _to_entry(row: Row[Any]) -> WorklistEntry:
@@ -65,6 +99,8 @@ SELECT c.person_id, task, {EMPLOYEE_NUMBER} AS employee_number
 FROM outbound.completions c, jsonb_array_elements(c.tasks) task
 WHERE c.vpd = :vpd AND {HAS_TASKS} AND task->>'reference' > :after ORDER BY task->>'reference' LIMIT :limit
 """)
+
+_ADDITIONS: Final = text(f"SELECT c.*, {EMPLOYEE_NUMBER} AS employee_number FROM ({REJECTED_FOR_LEAVERS}) c")
 
 _LOCK: Final = text("""
 SELECT person_id, key, tasks FROM outbound.completions WHERE (vpd, person_id, key) = (

@@ -34,7 +34,7 @@ COMPLETIONS: Final = Declaration(
 
 ESR_WORKLIST: Final = Declaration(
     "esr-worklist",
-    meaning="ESR holds a wrong training record that only its administrator can change",
+    meaning="a training record in ESR is wrong or missing, and only its administrator can put it right",
     advice="Give the worklist to the trust's ESR administrator.",
     page="worklist",
     section="sent",
@@ -45,7 +45,7 @@ ESR_WORKLIST: Final = Declaration(
     alert=Alert("EsrWorklistOpen"),
     topic=Topic.COMPLETIONS,
     runbook="""
-    A completion was corrected or withdrawn, and ESR's interface cannot make the change. Give
+    A completion was corrected or withdrawn, or is a leaver's, and ESR's interface cannot make the change. Give
     [the worklist](corrections.md#the-worklist) to ESR's administrator. An entry closes when ESR's feed shows the
     change. If the feed does not show it, close the entry with `completions done`.
     """,

@@ -10,7 +10,7 @@ from starlette.responses import RedirectResponse, Response
 
 from services.console.dead_letters import grouping
 from services.console.issues import history
-from services.console.issues.collection import AttentionReport, rank_issue, select_alarms
+from services.console.issues.collection import AttentionReport, fetch_outcomes, rank_issue, select_alarms
 from services.console.issues.history import Night
 from services.console.tasks.collection import collect_tasks
 from services.console.tasks.rules import count_tasks
@@ -120,11 +120,16 @@ async def tonight(context: PageRequest) -> Response:
     needs, nights = await asyncio.gather(
         context.site.fetch_issues([context.trust]), _read_nights(context, [context.trust])
     )
-    data, tasks = await asyncio.gather(_fetch_night_data(context, needs), _describe_tasks(context, needs))
+    outcomes, data, tasks = await asyncio.gather(
+        fetch_outcomes(context.site.client, context.vpd),
+        _fetch_night_data(context, needs),
+        _describe_tasks(context, needs),
+    )
     parts = summarise_night(data)
     return context.page(
         "overview/tonight.html",
         trust=context.trust,
+        outcomes=outcomes,
         tasks=tasks,
         parts=sort_by_state(parts),
         problems=[part for part in parts if part.state == "act" and not data.of(part.key)],

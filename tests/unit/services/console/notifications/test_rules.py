@@ -126,3 +126,21 @@ def test_the_hosting_teams_quiet_hours_survive_being_stored():
 def test_links_lead_to_existing_pages():
     offered = {path for method, path in ROUTES if method == "GET"}
     assert {f"/trusts/{{vpd}}/{kind.page or 'tonight'}" for kind in list_kinds()} <= offered
+
+
+@pytest.mark.parametrize("hour", [23, 24 + 2, 24 + 6])
+def test_the_nightly_run_sends_a_summary_although_a_run_by_day_sent_one(hour):
+    now = NOON + timedelta(hours=hour - 12)
+    channel = make_channel(summary="07:30")
+    due = plan_notifications(channel, [], set(), [], NOON.date(), now, one_shot=True, is_after_pause=True)
+    assert [notification.kind for notification in due.notifications] == ["summary"]
+
+
+@pytest.mark.parametrize(
+    ("incidents_only", "alerted"), [({"991"}, IssueKind.CHANGES_OVERDUE), (set(), IssueKind.SUSPENSIONS)]
+)
+def test_the_new_defaults_alert_to_incidents_and_the_old_ones_to_urgent_kinds(incidents_only, alerted):
+    kinds = (IssueKind.CHANGES_OVERDUE, IssueKind.SUSPENSIONS)
+    issues = [TrackedIssue(Issue("991", kind, 1), NOON - timedelta(days=1)) for kind in kinds]
+    due = plan_notifications(make_channel(), issues, set(), [], None, NOON, incidents_only=incidents_only)
+    assert list(due.alerted) == [("991", alerted, "")]

@@ -1,0 +1,88 @@
+"""Asks the services whether open dead letters have been corrected at their source. Their answer is an outcome."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from datetime import datetime, timedelta
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+from sqlalchemy import select, tuple_
+
+from services.console.store import LETTERS, AnyRow, decode_current
+from shared.contracts.feeds.failed_lines import CLOSE_SUPERSEDED, KEY_FIELDS, FailedLine
+from shared.db.conditions import one_of
+from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.esr.faults import RecordCode
+from shared.network.service_client import ServiceError
+
+if TYPE_CHECKING:
+    from shared.network.service_client import ServiceClient
+
+INTERVAL: Final = timedelta(minutes=30)
+PAGE_SIZE: Final = 500
+
+_TYPES: Final = [f"{entity}.upsert" for entity in KEY_FIELDS]
+_SERVICES: Final = ("people", "competency")
+
+
+class SupersededCheck:
+    """Goes through the open dead letters of some trusts, a page at a time."""
+
+    def __init__(self, work: UnitOfWorkFactory, vpds: Sequence[str], get_client: Callable[[], ServiceClient]) -> None:
+        self._work = work
+        self._vpds = vpds
+        self._get_client = get_client
+        self._after = ("", "")
+        self._finished_at: datetime | None = None
+
+    async def run(self) -> int:
+        """Check the next page if a round is due, and return its size."""
+        now = self._work.clock.now()
+        if self._finished_at and now - self._finished_at < INTERVAL:
+            return 0
+        rows = await self._load_page()
+        lines: dict[tuple[str, str], list[FailedLine]] = defaultdict(list)
+        for row in rows:
+            service = row.queue.partition(".")[0]
+            if service in _SERVICES and (line := _identify(row)):
+                lines[row.vpd, service].append(line)
+        for (vpd, service), batch in lines.items():
+            with suppress(ServiceError):  # the next round asks again
+                await self._get_client().call(CLOSE_SUPERSEDED.at(vpd).on(service), lines=batch)
+        if len(rows) < PAGE_SIZE:
+            self._after = ("", "")
+            self._finished_at = now
+        else:
+            self._after = (rows[-1].vpd, rows[-1].id)
+        return len(rows)
+
+    async def _load_page(self) -> Sequence[AnyRow]:
+        query = select(LETTERS).where(
+            one_of(LETTERS.c.vpd, self._vpds),
+            LETTERS.c.state == "open",
+            one_of(LETTERS.c.type, _TYPES),
+            LETTERS.c.line > 0,
+            tuple_(LETTERS.c.vpd, LETTERS.c.id) > self._after,
+        )
+        async with self._work.reading() as connection:
+            return (await connection.execute(query.order_by(LETTERS.c.vpd, LETTERS.c.id).limit(PAGE_SIZE))).all()
+
+
+def _identify(row: AnyRow) -> FailedLine | None:
+    """Return what identifies a record, unless that is what is unreadable."""
+    try:
+        fields = msgspec.json.decode(decode_current(row).body, type=dict[str, str])
+    except msgspec.DecodeError:
+        return None
+    entity = row.type.partition(".")[0]
+    key = fields.get(KEY_FIELDS[entity], "")
+    if not key or not key.isprintable() or row.code == RecordCode.R111:  # its columns may have slipped
+        return None
+    day = fields.get("effective_start") or fields.get("effective_from") or fields.get("completed_at", "")
+    certification = fields.get("certification_idnumber", "")
+    return FailedLine(
+        file=row.file, file_no=row.file_no, line=row.line, entity=entity, key=key, day=day, certification=certification
+    )

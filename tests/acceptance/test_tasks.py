@@ -1,0 +1,116 @@
+"""Untidy data makes tasks and no alarm, and a task closes when its source is corrected."""
+
+import pytest
+
+from sandbox.esr import record_validation
+from tests.acceptance.trust import FIRE
+from tests.support.acceptance.holds import WHY
+from tests.support.notifications import run_mail_server
+
+NO_ADDRESS = {"office_email": "", "contact_email": ""}
+
+
+def start(trust, count=1):
+    trust.settings["defaults"] = "0.5"
+    people = [trust.employ() for _ in range(count)]
+    trust.run_nights()
+    return people
+
+
+def list_tasks(trust, *options):
+    return trust.run("tasks list", *options, "--json")["tasks"]
+
+
+def list_issues(trust):
+    return [(issue["what"], issue["category"]) for issue in trust.report["trusts"][trust.vpd]["needs_somebody"]]
+
+
+def test_a_task_is_set_aside_alone_and_closes_with_its_cause(trust):
+    trust.settings["defaults"] = "0.5"
+    people = [trust.employ(), trust.employ()]
+    for person in people:
+        trust.esr.edit_person(person, **NO_ADDRESS)
+    trust.run_nights()
+    aside, other = list_tasks(trust, "--owner", "hr")
+    trust.run("tasks set-aside", aside["key"], *WHY, "--json")
+    trust.run_nights()
+    assert (trust.report["exit"], list_issues(trust)) == (0, [("cannot-sign-in", "task")])
+    assert [(task["key"], task["due"]) for task in list_tasks(trust)] == [(other["key"], other["due"])]
+
+    trust.esr.edit_person(other["person_id"], office_email="own@trust.example")
+    trust.run_nights()
+    assert list_tasks(trust) == []
+    trust.run("tasks set-aside", aside["key"], "--undo", *WHY, "--json")
+    assert [task["key"] for task in list_tasks(trust)] == [aside["key"]]
+
+
+@pytest.mark.parametrize("correction", ["redate", "remove"])
+def test_a_date_that_was_mistyped_in_the_lms_closes_when_it_is_corrected(trust, correction):
+    corrected, forgotten = people = start(trust, 2)
+    mistyped = trust.ago(-365)
+    for person in people:
+        trust.lms.complete(trust.account(person), "FIRE", mistyped)
+    trust.run_nights()
+    assert [(task["person_id"], task["owner"]) for task in list_tasks(trust)] == [(p, "learning") for p in people]
+
+    if correction == "redate":
+        trust.lms.redate(trust.account(corrected), "FIRE", mistyped, trust.ago(0))
+    else:
+        trust.lms.remove(trust.account(corrected), "FIRE", mistyped)
+    trust.run_nights()
+    assert ([task["person_id"] for task in list_tasks(trust)], trust.report["exit"]) == ([forgotten], 0)
+    assert all(file["adds_up"] for file in trust.report["trusts"][trust.vpd]["files"])
+
+
+@pytest.mark.parametrize(("count", "exit_code"), [(1, 0), (12, 1)])
+def test_failed_records_from_esr_are_an_incident_only_in_bulk_and_close_when_corrected(trust, count, exit_code):
+    people = start(trust, count)
+    for person in people:
+        trust.esr.edit_person(person, last_name="")
+    trust.run_nights()
+    assert (trust.report["exit"], len(list_tasks(trust, "--owner", "hr"))) == (exit_code, count)
+
+    for person in people:
+        trust.esr.edit_person(person, last_name="Example")
+    trust.run_nights()
+    assert (trust.report["exit"], list_issues(trust)) == (0, [])
+
+
+def test_training_that_esr_rejects_for_a_leaver_is_on_the_worklist(trust, monkeypatch):
+    rejection = record_validation.RecordResult("FAIL", "ERROR", "B211", "Person has left")
+    monkeypatch.setattr(record_validation.RecordLoader, "load_record", lambda *_: rejection)
+    entered, closed_by_hand = people = start(trust, 2)
+    day = trust.clock.today()
+    for person in people:
+        trust.lms.complete(trust.account(person), "FIRE", day)
+        trust.esr.terminate(person, day)
+    trust.run_nights(2)
+    entries = {entry["person_id"]: entry for entry in trust.run("completions worklist", "--json")}
+    assert [(entries[person]["action"], entries[person]["new_date_from"]) for person in people] == [
+        ("add", str(day))
+    ] * 2
+    assert [task["what"] for task in list_tasks(trust)] == ["esr-worklist"] * 2
+
+    trust.esr.add(entered, FIRE, day)
+    trust.run("completions done", "--reference", entries[closed_by_hand]["reference"], *WHY, "--json")
+    trust.run_nights()
+    assert (trust.run("completions worklist", "--json"), list_tasks(trust)) == ([], [])
+
+
+@pytest.mark.own_bridge
+def test_an_owner_hears_of_a_new_task_once_and_again_on_the_first_day(trust):
+    with run_mail_server() as mailbox:
+        trust.console_settings["mail"] = mailbox.settings
+        trust.settings["notify"] = [{"mail": ["hr@trust.example"], "tasks": ["hr"], "alerts": [], "summary": ""}]
+        starter = trust.esr.add_applicant(trust.ago(-3))
+        trust.esr.edit_person(starter, **NO_ADDRESS)
+        start(trust)
+        (task,) = list_tasks(trust)
+        trust.run_nights(2)
+    assert task["consequence"] == f"starts on {trust.ago(-3):%A}, and cannot sign in"
+    assert [mail["Subject"].partition(": ")[2] for _, mail in mailbox.mails] == [
+        "1 task (1 new)",
+        "1 task (1 due today)",
+    ]
+    sent = "".join(mail.get_content() for _, mail in mailbox.mails)
+    assert (starter in sent, trust.esr.details(starter)["last_name"] in sent) == (False, False)

@@ -1,0 +1,109 @@
+"""One cause is one task, and each team hears of its own."""
+
+from datetime import datetime, timedelta
+
+import pytest
+
+from services.console.notifications.digest_rules import DigestHistory, list_owners, plan_task_message
+from services.console.notifications.recipients import list_channels
+from services.console.tasks.rules import TaskMark, TaskSources, build_tasks
+from shared.common.clock import LONDON
+from shared.config import BridgeConfig
+from shared.config.notifications import NotificationChannel
+from shared.contracts.attention.declaration import Category
+from shared.contracts.attention.issue_kinds import list_kinds
+from shared.contracts.attention.issues import Issue, IssueKind
+from shared.contracts.attention.tasks import SetAside, TaskCause
+
+NOW = datetime(2026, 3, 2, 8, tzinfo=LONDON)
+TODAY = NOW.date()
+MAIL = {"mail": ["team@trust.example"]}
+
+
+def build(*causes, issues=(), marks=None, now=NOW):
+    return build_tasks(TaskSources(issues, causes), marks or {}, b"secret", now)
+
+
+def cause(what, *people, **fields):
+    return TaskCause(what=what, subject=people[0], person_ids=people, number=len(people), **fields)
+
+
+def miss(person, explained_by="", days=2):
+    due = TODAY + timedelta(days=days)
+    return cause("outcome-missed", person, consequence="cannot sign in", explained_by=explained_by, due=due)
+
+
+def test_every_task_kind_is_listed_and_no_incident_or_note():
+    issues = [Issue("991", kind, 1, "2026-03-04") for kind in list_kinds()]
+    expected = [issue.what for issue in issues if issue.category is Category.TASK]
+    assert sorted(task.what for task in build(issues=issues)) == sorted(expected)
+
+
+def test_a_miss_gives_its_cause_a_consequence_and_a_due_date():
+    issues = [Issue("991", IssueKind.MATCHES, 2)]
+    tasks = build(cause("matches", "1"), cause("matches", "2"), miss("2", "matches"), issues=issues)
+    assert [(task.person_id, task.consequence, task.due.day) for task in tasks] == [
+        ("2", "cannot sign in", 4),
+        ("1", "", 9),
+    ]
+
+
+def test_a_batch_is_one_task_however_many_miss():
+    (task,) = build(cause("suspensions", "1", "2"), miss("1", "suspensions"), miss("2", "suspensions"))
+    assert (task.people, task.person_id, task.due) == (2, "", TODAY)
+
+
+def test_a_miss_without_a_cause_is_a_task_and_one_from_an_outage_is_not():
+    outage = Issue("991", IssueKind.LMS_WAITS, 1, "LMS_MISCONFIGURED")
+    (task,) = build(miss("1", days=-20), miss("2", "lms-waits"), issues=[outage])
+    assert (task.person_id, task.due) == ("1", TODAY)
+
+
+def test_a_task_keeps_its_age_and_stays_aside_until_it_grows():
+    (first,) = build(cause("completions", "1"))
+    aside = SetAside(who="sam", why="known", at=NOW, is_acknowledgement=False)
+    marks, later = {first.key: TaskMark(NOW, aside, 1)}, NOW + timedelta(days=3)
+    (same,) = build(cause("completions", "1", since=later), marks=marks, now=later)
+    (grown,) = build(cause("completions", "1", "2"), marks=marks, now=later)
+    assert (same.since, same.due, same.set_aside, grown.set_aside) == (NOW, first.due, aside, None)
+
+
+@pytest.mark.parametrize(
+    ("hour", "due_in", "told", "expected"),
+    [
+        (3, 5, "", None),
+        (8, 5, "", "digest"),
+        (8, 5, "known", None),
+        (8, -1, "known due", "digest"),
+        (3, 0, "", "at once"),
+        (3, 0, "known", None),
+        (14, 5, "digest", None),
+        (14, 0, "digest known", "at once"),
+        (14, 0, "digest known due", None),
+        (22, 0, "", None),
+    ],
+)
+def test_a_digest_needs_news_or_something_due_and_what_is_due_does_not_wait(hour, due_in, told, expected):
+    (task,) = build(cause("matches", "1"))
+    task.due = TODAY + timedelta(days=due_in)
+    history = DigestHistory([task.key] * ("known" in told), [task.key] * ("due" in told), "digest" in told)
+    channel = NotificationChannel(**MAIL, quiet={"from": "21:00", "until": "23:00"})
+    message = plan_task_message(channel, [task], history, NOW.replace(hour=hour))
+    assert (message and ("digest" if message.is_digest else "at once")) == expected
+
+
+@pytest.mark.parametrize(
+    ("defaults", "own", "hosting", "expected"),
+    [
+        ("0.5", [{}], [], ["esr hosting hr learning"]),
+        ("0.5", [], [{}], ["esr hosting hr learning"]),
+        ("0.5", [{}, {"tasks": ["hr"]}], [{}], ["esr learning", "hr", "hosting"]),
+        ("0.5", [{"alerts": [], "summary": ""}], [], [""]),
+        ("0.4", [{}, {"tasks": ["hr"]}], [{}], ["", "hr", ""]),
+    ],
+)
+def test_each_owner_has_a_channel(defaults, own, hosting, expected):
+    trust = {"vpd": "991", "defaults": defaults, "notify": [MAIL | more for more in own]}
+    config = BridgeConfig.model_validate({"trusts": [trust], "console": {"notify": [MAIL | more for more in hosting]}})
+    owners = [list_owners(channel, config.trusts[0], config) for channel in list_channels(config)]
+    assert [" ".join(sorted(teams)) for teams in owners] == expected
