@@ -118,7 +118,7 @@ class _StatusReader:
         report: dict[str, Any] = {}
         for part in self._parts:
             if self.holds[part.when]:
-                values = await part.read(StatusRequest(self._connection, trust, issues))
+                values = await part.read(StatusRequest(self._connection, trust, issues, self._now))
             else:
                 values = deepcopy(part.otherwise)
             for key, value in values.items():

@@ -6,6 +6,7 @@ from typing import Final, TypeVar
 
 from services.outbound.model.copies import DeliveryEvent
 from services.outbound.store import desired_store
+from services.outbound.store.outcomes import news
 from services.outbound.store.schema import SCHEMA
 from services.outbound.store.to_esr import confirmation_store, esr_record_store
 from services.outbound.store.to_esr.confirmation_store import COMPLETION_EVENTS
@@ -72,6 +73,7 @@ class OutboundHandlers:
             await desired_store.upsert_training_history(connection, histories)
             await confirmation_store.requeue_for_people(connection, people)
             await self.barrier.record_received(connection, messages, completed)
+        await news.note_events(self._work.engine, received, self._work.clock.today())
         if completed:
             await self.open_barriers()
 

@@ -22,6 +22,8 @@ class LmsCompletion(msgspec.Struct, frozen=True, order=True, gc=False):
     completed_on: str
     expires_on: str = ""
     mapped: bool = False
+    is_parked: bool = False
+    """Whether it cannot be sent, because ESR has not defined its competence."""
 
 
 class EsrRecord(msgspec.Struct, frozen=True, order=True, gc=False):

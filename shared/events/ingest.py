@@ -180,6 +180,8 @@ class AssignmentsRead(Event, frozen=True, kw_only=True):
     """When the read began."""
     checksum: int
     """The sum of the last ``AssignmentsChanged.number`` of each user and person. A lower sum means missing events."""
+    assigned: tuple[int, ...] | None = None
+    """The LMS's IDs of the people's accounts that have an assignment which is neither dismissed nor the bridge's."""
 
 
 class ArchivePurged(Event, frozen=True, kw_only=True):

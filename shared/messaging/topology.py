@@ -149,7 +149,15 @@ QUEUES: Final = (
     ),
     Queue(
         "outbound.events",
-        _bind(EVENTS, "people.*", "competency.*", "confirmations.*", "ingest.FileCompleted", "ingest.FilesRead"),
+        _bind(
+            EVENTS,
+            "people.*",
+            "competency.*",
+            "confirmations.*",
+            "ingest.FileCompleted",
+            "ingest.FilesRead",
+            "ingest.AssignmentsRead",
+        ),
     ),
     Queue("ingest.events", _bind(EVENTS, "competency.CutOffSet", "competency.CertificationsMapped")),
     Queue("ingest.outcomes", _bind(OUTCOMES, "#")),

@@ -82,7 +82,7 @@ class Trust:
         for service, store in STORES.items():
             async with self.bridge.components[service].work.engine.connect() as connection:
                 for table in store.METADATA.sorted_tables:
-                    if table.name not in ("outbox", "sites", "source_marks"):
+                    if table.name not in ("outbox", "sites", "source_marks", "outcome_checks"):
                         result = await connection.execute(select(table).where(table.c.vpd == self.vpd))
                         rows[table.fullname] = sorted(map(repr, result))
         lms = open_lms(self.folder, self.vpd)

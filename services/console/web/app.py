@@ -24,6 +24,7 @@ from services.console.web.pages.files import arrivals, full_file, upload
 from services.console.web.pages.frame import sign_in
 from services.console.web.pages.go_live import plan, task_list
 from services.console.web.pages.mappings import versions as mappings
+from services.console.web.pages.outcomes import misses
 from services.console.web.pages.oversight import audit, settings
 from services.console.web.pages.overview import acknowledge, resync, tonight
 from services.console.web.pages.people import duplicates, exemptions, training
@@ -47,7 +48,7 @@ PAGES: Final[Mapping[tuple[str, str], Page]] = {
         *(sign_in, tonight, tasks, acknowledge, resync, audit, settings),
         *(arrivals, full_file, upload, staff_list, letters, runs, completions, worklist, recalls),
         *(training, duplicates, subject_access, erasure),
-        *(inbox, upcoming, task_list, plan, matches, reconciliation, lms),
+        *(inbox, upcoming, task_list, plan, matches, reconciliation, misses, lms),
         *(compliance, starters, mappings, requirements, exemptions),
     )
     for route, page in module.PAGES.items()

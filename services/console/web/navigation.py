@@ -62,6 +62,7 @@ MENU: Final = (
     MenuEntry("files", "Files", "Every file received from ESR and the LMS.", ("viewer",)),
     MenuEntry("guards", "Approvals", "Changes on hold, coming suspensions and earlier decisions."),
     MenuEntry("staff-list", "Staff list", "Wards and managers, if ESR's feed lacks them."),
+    MenuEntry("outcomes", "Outcomes", "People whose account or training is not as it should be."),
     MenuEntry("reconciliation", "Reconciliation", "Differences between the bridge and the LMS."),
     MenuEntry("worklist", "ESR worklist", "Changes that only ESR's administrator can make."),
     MenuEntry("recalls", "Recalls", "Take false training back from ESR and the LMS."),

@@ -5,7 +5,7 @@ from typing import Final
 
 import msgspec
 from msgspec.structs import replace
-from sqlalchemy import ColumnElement, FromClause, Text, cast, func, select, update
+from sqlalchemy import ColumnElement, FromClause, Text, cast, func, select, text, update
 from sqlalchemy.dialects.postgresql import insert
 
 from services.ingest.erasure import find_erased_users
@@ -23,6 +23,11 @@ from shared.lms.requirement_feed import AccountPage, AssignmentRead, ListedAccou
 _COLUMNS: Final = ("vpd", "user_id", "person_id", "number", "content")
 _UPSERT: Final = build_bulk_insert(ACCOUNTS, _COLUMNS, on_conflict="update")
 _DECODER: Final = msgspec.json.Decoder(AssignmentsChanged)
+_HAS_REQUIREMENT: Final = text(r"""
+CAST(replace(CAST(content AS text), '\u0000', '\u0020') AS jsonb)
+    @? '$.assignments[*] ? (!(@.is_bridge_made == true || @.is_dismissed == true))'
+""")
+"""A title in the LMS may contain a NUL, which jsonb refuses."""
 
 
 class DatabaseAssignmentStore:
@@ -131,7 +136,17 @@ def _publish_accounts(uow: UnitOfWork, accounts: list[AssignmentsChanged]) -> No
 async def _publish_end_if_complete(uow: UnitOfWork, vpd: str, reads: FromClause) -> None:
     """``reads`` is the table of reads, or an update that returns its rows."""
     checksum = select(func.sum(ACCOUNTS.c.number)).where(ACCOUNTS.c.vpd == vpd).scalar_subquery()
-    query = select(reads.c.number, reads.c.read_at, checksum).where(reads.c.vpd == vpd, reads.c.last_user_id.is_(None))
-    for number, read_at, total in await uow.connection.execute(query):
-        event = AssignmentsRead(vpd=vpd, cause=NO_CAUSE, number=number, read_at=read_at, checksum=int(total or 0))
+    assigned = select(func.array_agg(ACCOUNTS.c.user_id))
+    assigned = assigned.where(ACCOUNTS.c.vpd == vpd, ACCOUNTS.c.person_id != "", _HAS_REQUIREMENT)
+    query = select(reads.c.number, reads.c.read_at, checksum, assigned.scalar_subquery())
+    query = query.where(reads.c.vpd == vpd, reads.c.last_user_id.is_(None))
+    for number, read_at, total, user_ids in await uow.connection.execute(query):
+        event = AssignmentsRead(
+            vpd=vpd,
+            cause=NO_CAUSE,
+            number=number,
+            read_at=read_at,
+            checksum=int(total or 0),
+            assigned=tuple(sorted(user_ids or ())),
+        )
         uow.emit(event, number)

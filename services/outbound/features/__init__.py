@@ -11,5 +11,6 @@ FEATURES: Final = (
     "services.outbound.features.training",
     "services.outbound.features.completions",
     "services.outbound.features.reconciliation",
+    "services.outbound.features.outcomes",
     "services.outbound.features.delivery",
 )

@@ -6,6 +6,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from services.outbound.store.reports import backlogs, issue_store
+from services.outbound.store.to_lms import site_store
 from shared.common.json_types import Json
 from shared.config import TrustConfig
 from shared.db.engine import autocommit
@@ -83,8 +84,6 @@ def _build_parts(context: Context) -> Parts:
 
 
 async def _end_backoff(context: Context) -> int:
-    from services.outbound.store.to_lms import site_store
-
     async with autocommit(context.work.engine) as connection:
         await site_store.reset_all(connection)
     return 0
@@ -103,8 +102,6 @@ async def _count_by_state(request: StatusRequest) -> Json:
 
 
 async def _list_findings(request: StatusRequest) -> Json:
-    from services.outbound.store.to_lms import site_store
-
     sites = await site_store.load_states(request.connection, [request.vpd])
     findings = dict.fromkeys(sites[request.vpd].findings)
     return {"findings": [{"code": finding.code, "sentence": finding.sentence} for finding in findings]}
@@ -129,7 +126,7 @@ FEATURE: Final = Feature(
     build_parts=_build_parts,
     issues=(IssueCheck(issue_store.find_site_issues),),
     backlogs=(backlogs.MISSING_ACCOUNTS, backlogs.OTHER_CHANGES),
-    status=(StatusPart(_count_by_state), StatusPart(_list_findings)),
+    status=(StatusPart(_count_by_state), StatusPart(_list_findings, site_store.HAS_FINDINGS, {"findings": []})),
     add_routes=_add_routes,
     build_erasure=_build_erasure,
 )

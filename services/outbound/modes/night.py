@@ -235,6 +235,7 @@ class TrustSync:
             state.circuit = state.circuit.after_success()
             return 1
         done = await session.deferred_results.run()
+        state.has_worked = done > 0
         state.next_results_poll = monotonic() + RESULTS_POLL_INTERVAL_SECONDS
         today = self._work.clock.today()
         if state.checked_on != today:
@@ -248,18 +249,18 @@ class TrustSync:
             session.health_due_at = monotonic() + IDLE_INTERVAL_SECONDS
         if due or done or monotonic() >= session.idle_until:
             session.idle_until = 0.0
-            done += await self._run_parts(session, check=check and not done)
+            done += await self._run_parts(session, state, check=check and not done)
             session.idle_until = 0.0 if done else monotonic() + IDLE_INTERVAL_SECONDS
         elif check:  # what it queues will be due
             done = await session.planner.run_next()
             if done:
                 session.idle_until = 0.0  # an approval can start resets although nothing is pending
             else:
-                done = await session.checker.run_next(is_dry_run=False)
+                done = await session.checker.run_requested()
         state.circuit = state.circuit.after_success()
         return done
 
-    async def _run_parts(self, session: LmsSession, *, check: bool) -> int:
+    async def _run_parts(self, session: LmsSession, state: LmsConnectionState, *, check: bool) -> int:
         """Run each part in turn. One that must wait, such as for a file to be collected, does not block the rest.
 
         With ``check``, a requested plan or reconciliation follows if there was nothing to do.
@@ -280,12 +281,13 @@ class TrustSync:
                 busy = error
         if not done:
             done = await _finish_pass(session, holds)
+        state.has_worked |= done > 0
         if check and not done:
             done = await session.planner.run_next()
         if busy is not None and not done:
             raise busy
         if check and not done:
-            done = await session.checker.run_next(is_dry_run=False)
+            done = await session.checker.run_requested()
         return done
 
     async def _open_session(self, state: LmsConnectionState, credentials: bytes) -> LmsSession:

@@ -17,9 +17,11 @@ from services.outbound.model.drift import Difference, DifferenceCode, Drift, Per
 from services.outbound.model.holds import HeldChange, HoldKind
 from services.outbound.model.idnumbers import IdnumberConvention
 from services.outbound.model.keys import make_idnumber
+from services.outbound.modes.outcomes import OutcomeJudge
 from services.outbound.rules.drift import ObservedState, decide_drift
 from services.outbound.rules.idnumber_convention import IdnumberTally
 from services.outbound.rules.idnumbers import get_site_idnumber, is_renamed_by_import, observe_idnumber
+from services.outbound.rules.outcomes.tally import OutcomeTally
 from services.outbound.rules.tracking import track
 from services.outbound.store.accounts import account_store, convention_store, people_store
 from services.outbound.store.accounts.account_store import Transition
@@ -27,7 +29,7 @@ from services.outbound.store.reconciliation import agreement_store, difference_s
 from services.outbound.store.reports import entry_store
 from services.outbound.store.to_lms import pending
 from services.outbound.sync import second_accounts
-from services.outbound.sync.context import SyncWorker
+from services.outbound.sync.observer import SiteObserver
 from services.outbound.sync.reader import search_lost_accounts
 from services.outbound.sync.repairs import Repairer
 from shared.common.transient_errors import get_error_code
@@ -39,10 +41,8 @@ from shared.events import LmsChecked
 from shared.events.terms import NO_CAUSE
 from shared.lms.writer_port import (
     ListingUnsupportedError,
-    SupportsAccountListing,
     SupportsDeferredResults,
     SupportsDeletedAccounts,
-    SupportsTrainingListing,
 )
 
 PAGE_SIZE: Final = 500
@@ -91,13 +91,17 @@ class _Subject:
         return self.row.seen.suspended or self.row.is_leaver(day) or self.records.is_disputed
 
 
-class Reconciler(SyncWorker):
+class Reconciler(SiteObserver):
     """Reconciles one trust's LMS on request."""
 
     _reads_jobs = False
     """Whether this round compares jobs. Those of an import may not have arrived yet."""
     _has_differences = False
     """Whether any difference was stored before this round, or has been found in it."""
+
+    async def run_requested(self) -> int:
+        """Take the next step of a run that repairs, or else judge the outcomes again. Return 1, or 0 if idle."""
+        return await self.run_next(is_dry_run=False) or await OutcomeJudge(self._context).judge_again()
 
     async def run_next(self, *, is_dry_run: bool) -> int:
         """Take the next step of the oldest open run of this kind. Return 1, or 0 if there is none."""
@@ -126,12 +130,16 @@ class Reconciler(SyncWorker):
             holds = await check_conditions(connection, _CONDITIONS, self._work.clock.now(), self._vpd)
         self._has_differences = holds[pending.HAS_DIFFERENCES]
         may_write = not (run.is_dry_run or self._trust.is_planning)
-        result = await self._compare_all(read, active_run, may_write=may_write)
+        judge = OutcomeJudge(self._context)
+        outcomes = await judge.begin(read) if may_write else None
+        result = await self._compare_all(read, active_run, outcomes, may_write=may_write)
         started = 0
         if may_write:
             started = await self._repair(run, result)
         if not (started or run.is_dry_run):  # in the last round, when changed idnumbers have been restored
             await second_accounts.SecondAccountFinder(self._context).check_site(holds)
+        if outcomes and not started:
+            await judge.finish(outcomes)
         async with self._work.unit() as uow:
             connection = uow.connection
             if holds[pending.HAS_ACCEPTANCES]:
@@ -200,35 +208,11 @@ class Reconciler(SyncWorker):
             checks.add("jobs")
         return checks
 
-    async def _read_accounts(self) -> str:
-        """Store the LMS's accounts. Return why they cannot be read, or an empty string."""
-        driver = self._site.accounts
-        if not isinstance(driver, SupportsAccountListing):
-            return f"driver '{self._trust.lms.accounts_driver}' cannot read accounts"
-        try:
-            pages = driver.list_accounts(make_idnumber(self._vpd, ""))
-            await observed_store.store_listing(self._work.engine, self._vpd, "accounts", pages)
-        except ListingUnsupportedError as error:
-            return str(error)
-        return ""
-
-    async def _read_training(self, people: Sequence[str] | None = None) -> str:
-        """Store everyone's training, or that of ``people``. Return why it cannot be read, or an empty string."""
-        driver: object = self._site.learning
-        if not isinstance(driver, SupportsTrainingListing):
-            return f"driver '{self._trust.lms.learning_driver}' cannot read training"
-        try:
-            idnumbers = [make_idnumber(self._vpd, person_id) for person_id in people or ()]
-            pages = driver.list_training(make_idnumber(self._vpd, ""), idnumbers)
-            await observed_store.store_listing(self._work.engine, self._vpd, "training", pages, people)
-        except ListingUnsupportedError as error:
-            return str(error)
-        return ""
-
-    async def _compare_all(self, read: RunResult, active_run: int, *, may_write: bool) -> RunResult:
+    async def _compare_all(
+        self, read: RunResult, active_run: int, outcomes: OutcomeTally | None, *, may_write: bool
+    ) -> RunResult:
         """Compare everyone, store the differences, and return the numbers checked."""
-        learning: object = self._site.learning
-        has_own = isinstance(learning, SupportsTrainingListing) and learning.lists_lms_completions
+        has_own = self._lists_own_completions
         accounts = training = 0
         tally = IdnumberTally()
         convention = None
@@ -245,6 +229,9 @@ class Reconciler(SyncWorker):
             if may_write:
                 await self._note_identifiers(page, tally)
             drifts = await self._compare_page(page)
+            if outcomes:
+                for subject in page:
+                    outcomes.add(subject.row, subject.records)
             if drifts or self._has_differences:
                 self._has_differences = True
                 await self._save_differences(people, page, drifts, read, active_run)
@@ -340,7 +327,8 @@ class Reconciler(SyncWorker):
         async with self._work.reading() as connection:
             fresh = await observed_store.load_observed_training(connection, self._vpd, people)
         for subject in subjects:
-            subject.observed.training = fresh.get(subject.row.person_id, [])
+            subject.records.observed_training = fresh.get(subject.row.person_id, [])
+            subject.observed.training = subject.records.observed_training
 
     async def _find_deleted(self, lms_ids: Sequence[str]) -> set[str]:
         """Return the accounts that someone deleted. Without the plugin, those that are older than one that survives."""

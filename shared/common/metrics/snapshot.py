@@ -59,6 +59,16 @@ FILES: Final = SnapshotGauge(
 LINES: Final = SnapshotGauge(
     "esrbridge_recent_lines", "Lines in files received in the last 24 hours, by outcome or `pending`.", ("vpd", "fate")
 )
+OUTCOME_PEOPLE: Final = SnapshotGauge(
+    "esrbridge_outcome_people",
+    "People for whom an outcome is `held`, `missed` or `unverified`.",
+    ("vpd", "outcome", "state"),
+)
+OUTCOME_VERIFIED: Final = SnapshotGauge(
+    "esrbridge_outcome_verified",
+    "1 if an outcome has current figures, and 0 if it is not verified.",
+    ("vpd", "outcome"),
+)
 
 
 class SnapshotCollector(Collector):
@@ -67,7 +77,18 @@ class SnapshotCollector(Collector):
     def __init__(self) -> None:
         self._values: dict[SnapshotGauge, GaugeValues] = {
             gauge: {}
-            for gauge in (ATTENTION, ATTENTION_SECONDS, CATEGORIES, ACKNOWLEDGED, COMPLETE_UP_TO, TRUSTS, FILES, LINES)
+            for gauge in (
+                ATTENTION,
+                ATTENTION_SECONDS,
+                CATEGORIES,
+                ACKNOWLEDGED,
+                COMPLETE_UP_TO,
+                TRUSTS,
+                FILES,
+                LINES,
+                OUTCOME_PEOPLE,
+                OUTCOME_VERIFIED,
+            )
         }
 
     def replace_values(self, reading: GaugeReading) -> None:

@@ -7,10 +7,10 @@ from typing import Final, NamedTuple
 from pydantic import Field
 
 from shared.common.counts import format_count
-from shared.contracts.base import TRUST, Cursor, Limit, NoParameters, RequestModel, ResponseModel
+from shared.contracts.base import TRUST, Cursor, Limit, NoParameters, ResponseModel, RevealQuery
 from shared.contracts.choices import MAX_ROWS
 from shared.contracts.command import Command, Option, Table
-from shared.contracts.operation import Operation
+from shared.contracts.operation import Audit, Operation
 from shared.contracts.rights import Right
 
 
@@ -142,6 +142,7 @@ class OutcomeMiss(ResponseModel):
     """A person for whom an outcome does not hold."""
 
     person_id: str
+    name: str = Field(default="", description="Empty unless it is revealed.")
     outcome: Outcome
     subject: str = Field(description="The certification, for training.")
     reason: MissReason
@@ -153,7 +154,7 @@ class OutcomeMiss(ResponseModel):
     cursor: str
 
 
-class MissQuery(RequestModel):
+class MissQuery(RevealQuery):
     """Query parameters for a page of misses."""
 
     outcome: Outcome | None = None
@@ -165,7 +166,15 @@ GET_OUTCOMES: Final = Operation(
     "outbound", "GET", f"{TRUST}/outcomes", NoParameters, list[OutcomeFigures], right=Right.SEE, since="0.4.0"
 )
 LIST_MISSES: Final = Operation(
-    "outbound", "GET", f"{TRUST}/outcomes/misses", MissQuery, list[OutcomeMiss], right=Right.SEE, since="0.4.0"
+    "outbound",
+    "GET",
+    f"{TRUST}/outcomes/misses",
+    MissQuery,
+    list[OutcomeMiss],
+    Audit("outcomes: reveal", "outcomes", only_if="reveal"),
+    right=Right.SEE,
+    reveal_right=Right.REVEAL,
+    since="0.4.0",
 )
 
 COMMANDS: Final = (
@@ -176,10 +185,15 @@ COMMANDS: Final = (
 
         'status' has the figures, and says which outcomes are not verified.
         """,
-        (Option("outcome", "Only this outcome."), Option("after", "Continue after the entry with this cursor.")),
+        (
+            Option("reveal", "Show names. This is audited."),
+            Option("outcome", "Only this outcome."),
+            Option("after", "Continue after the entry with this cursor."),
+        ),
         text=Table(
             {
                 "Person": "{person_id}",
+                "Name": "[{name}]",
                 "Problem": "{text}[ ({subject})][, before starting{is_upcoming!x}]",
                 "Due": "{due}",
                 "Since": "{since}",

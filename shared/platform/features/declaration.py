@@ -72,6 +72,7 @@ class StatusRequest(NamedTuple):
     connection: AsyncConnection
     trust: TrustConfig
     issues: Sequence[Issue]
+    now: datetime
 
     @property
     def vpd(self) -> str:

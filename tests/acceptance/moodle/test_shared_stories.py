@@ -37,6 +37,13 @@ from tests.acceptance.test_one_person import (
     test_leaver_who_returns_under_a_new_person_id_gets_the_old_account_back,
     test_merge_never_closes_the_only_open_account,
 )
+from tests.acceptance.test_outcomes import (
+    test_leaver_and_rehire_miss_although_the_lms_owns_suspensions,
+    test_starters_to_whom_nothing_is_assigned_are_an_incident,
+    test_starters_who_cannot_sign_in_are_listed_without_new_issues_under_earlier_defaults,
+    test_training_from_esr_misses_if_only_one_side_has_it,
+    test_training_from_the_lms_misses_until_esr_confirms_it,
+)
 from tests.acceptance.test_readiness import test_readiness_by_connection_finds_one_sided_training_and_changes_nothing
 from tests.acceptance.test_repairs import (
     test_deleted_account_is_a_question,

@@ -41,6 +41,7 @@ IMPERSONAL_TABLES: Final = {
         "org_unit_names", "full_files", "requirement_watch", "requirement_findings",
     },
     "outbound": {
+        "outcome_checks",
         "gates", "waiting", "heard", "outfiles", "counters", "delivered", "hierarchy", "guards", "policies", "sites",
         "reconciliations", "observed_pages", "stages", "plans", "plan_totals", "erased_suspensions", "hold_lists",
     },

@@ -54,7 +54,8 @@ def summarise_history(decisions: Iterable[Decision], sent_competences: Collectio
             continue
         if decision.verdict != "withdrawn":
             is_restorable = provenance.is_mapped and not provenance.is_uncounted
-            completion = LmsCompletion(name, provenance.day, provenance.lms_expiry, is_restorable)
+            is_parked = decision.verdict == "parked_competence"
+            completion = LmsCompletion(name, provenance.day, provenance.lms_expiry, is_restorable, is_parked)
             completions[name, provenance.day] = max(completion, completions.get((name, provenance.day), completion))
         elif decision.why == "removed":
             removed.add(LmsCompletion(name, provenance.day))

@@ -17,6 +17,7 @@ from services.outbound.lms.circuit import Circuit
 from services.outbound.model.keys import make_idnumber
 from services.outbound.store.accounts import people_store
 from services.outbound.store.accounts.people_store import TRUSTS_WITH_WORK
+from services.outbound.store.outcomes import news
 from services.outbound.store.schema import OPEN_PLAN, OPEN_RUN, SITE_MEMORY, SITES
 from shared.config import TrustConfig
 from shared.db.bulk import build_bulk_insert, execute_bulk, to_json
@@ -44,11 +45,13 @@ class LmsConnectionState:
     next_results_poll: float = 0.0
     checked_on: date | None = None
     has_open_run: bool = False
-    """Whether a reconciliation or a plan has been requested and has not finished."""
+    """Whether a reconciliation or a plan has been requested and has not finished, or the outcomes have news."""
     problems: tuple[SiteProblem, ...] = ()
     """What the plugin last reported about the site's health."""
     pending_since: datetime | None = None
     """Since when it has always had work due."""
+    has_worked: bool = False
+    """Whether this pass has done something that may change the outcomes."""
 
 
 async def load_states(connection: AsyncConnection, vpds: Sequence[str]) -> dict[str, LmsConnectionState]:
@@ -108,6 +111,7 @@ async def save_state(connection: AsyncConnection, trust: TrustConfig, state: Lms
         "calls": None if calls is None else calls - now_monotonic,
         "news": state.next_results_poll - now_monotonic,
         "looked_on": state.checked_on,
+        "has_worked": state.has_worked,
     }
     await connection.execute(_SAVE, params)
 
@@ -200,12 +204,18 @@ SELECT vpd, kept_by, COALESCE(kept_until > clock_timestamp(), false) AS kept, co
     CAST(COALESCE(extract(epoch FROM news_at - clock_timestamp()), 0) AS float8) AS news, looked_on, problems,
     pending_since,
     COALESCE((SELECT true FROM outbound.reconciliations r WHERE r.vpd = s.vpd AND {OPEN_RUN} LIMIT 1),
-        (SELECT true FROM outbound.plans p WHERE p.vpd = s.vpd AND {OPEN_PLAN} LIMIT 1), false)
+        (SELECT true FROM outbound.plans p WHERE p.vpd = s.vpd AND {OPEN_PLAN} LIMIT 1),
+        (SELECT true FROM outbound.outcome_checks c WHERE c.vpd = s.vpd AND {news.IS_DUE}), false)
         AS has_open_run
 FROM outbound.sites s WHERE vpd = ANY(CAST(:vpds AS text[]))
 """)
 
-HAS_OPEN_RUN: Final = any_of(has_rows("outbound.reconciliations", OPEN_RUN), has_rows("outbound.plans", OPEN_PLAN))
+HAS_OPEN_RUN: Final = any_of(
+    has_rows("outbound.reconciliations", OPEN_RUN),
+    has_rows("outbound.plans", OPEN_PLAN),
+    has_rows("outbound.outcome_checks", news.IS_DUE),
+)
+HAS_FINDINGS: Final = has_rows("outbound.sites", "findings <> '[]'")
 
 _ACQUIRE: Final = text(f"""
 WITH acquired AS (
@@ -234,6 +244,7 @@ WHERE vpd = ANY(CAST(:vpds AS text[])) AND kept_by = :keeper
 """)
 
 _SAVE: Final = text(f"""
+WITH noted AS ({news.NOTE_NEWS} AND :has_worked)
 UPDATE outbound.sites SET waits_until = clock_timestamp() + make_interval(secs => CAST(:waits AS float8)),
     code = :code, failures = :failures, findings = CAST(:findings AS jsonb), tried_with = :tried_with,
     calls_until = clock_timestamp() + make_interval(secs => CAST(:calls AS float8)),
@@ -244,6 +255,7 @@ WHERE vpd = :vpd AND kept_by = :keeper
 """)
 
 _RESET: Final = text(
+    "WITH rested AS (UPDATE outbound.outcome_checks SET rests_until = NULL) "
     "UPDATE outbound.sites SET kept_by = '', kept_until = NULL, waits_until = NULL, code = '', failures = 0, "
     "findings = '[]'"
 )

@@ -1,0 +1,158 @@
+"""The inputs and results of judging the four outcomes."""
+
+from collections.abc import Sequence, Set
+from dataclasses import dataclass
+from datetime import date, datetime
+from functools import cached_property
+from typing import Final, NamedTuple
+
+import msgspec
+
+from services.outbound.model.accounts import AccountRow
+from services.outbound.model.drift import PersonRecords
+from shared.contracts.attention.outcomes import MissReason, Outcome
+
+RECENT_DAYS: Final = 30
+"""For how long a start, a departure or a completion is counted although nothing is wrong."""
+
+
+class MissKey(NamedTuple):
+    """Identifies a miss from night to night, whatever its reason."""
+
+    person_id: str
+    outcome: Outcome
+    subject: str
+
+
+class Miss(msgspec.Struct, frozen=True, gc=False):
+    """What is wrong for a person. ``OutcomeMiss`` describes the fields."""
+
+    person_id: str
+    outcome: Outcome
+    reason: MissReason
+    due: date
+    since: datetime
+    subject: str = ""
+    cause: str = ""
+    is_upcoming: bool = False
+    is_ordinary: bool = False
+    """Whether any number of these can occur while everything works, so that they make no incident."""
+
+    @property
+    def key(self) -> MissKey:
+        """Its identity."""
+        return MissKey(self.person_id, self.outcome, self.subject)
+
+
+class Verdict(msgspec.Struct, frozen=True, gc=False):
+    """One outcome for one person. It holds if it is verified and has no misses."""
+
+    outcome: Outcome
+    day: date | None = None
+    """When they started, were to be closed, or last passed a course."""
+    misses: Sequence[Miss] = ()
+    is_verified: bool = True
+
+
+class CompletionProgress(msgspec.Struct, frozen=True, gc=False):
+    """How far a completion has come on its way to ESR."""
+
+    person_id: str
+    certification: str
+    achieved_on: date
+    state: str
+    code: str = ""
+    waits_for: str = ""
+    is_in_esr: bool = False
+    """Whether ESR has shown or confirmed this training, or newer training of the same competence."""
+    is_on_worklist: bool = False
+    written_on: date | None = None
+
+
+class PersonFacts(NamedTuple):
+    """What ESR says of a person, what the LMS was seen to hold, and what they missed last time."""
+
+    row: AccountRow
+    records: PersonRecords
+    completions: Sequence[CompletionProgress] = ()
+    earlier_misses: Sequence[Miss] = ()
+
+
+@dataclass(frozen=True)
+class SiteFacts:
+    """What is known of the whole site. Accounts are named by the LMS's user IDs."""
+
+    vpd: str
+    now: datetime
+    day: date
+    has_accounts: bool = True
+    has_training: bool = True
+    has_own_completions: bool = True
+    """Whether the training that was read includes the LMS's own."""
+    assigns_training: bool | None = None
+    """None if that is not known."""
+    assigned: Set[str] | None = None
+    """The accounts to which it assigns something. None without a recent read."""
+    settled: Set[str] = frozenset()
+    """The employees' accounts that were already open on a day before that read."""
+    for_esr: Set[str] = frozenset()
+    """The certifications whose completions go to ESR."""
+
+    @cached_property
+    def iso_day(self) -> str:
+        """The day in the form that training records have."""
+        return self.day.isoformat()
+
+
+class Obstacles(msgspec.Struct, frozen=True, gc=False):
+    """What the bridge knows to be in a person's way. It explains a miss, and never decides whether there is one."""
+
+    has_question: bool = False
+    is_pending: bool = False
+    refused: str = ""
+    has_refused_job: bool = False
+    holds: frozenset[str] = frozenset()
+    """The kinds of hold in which they have a change that is held or rejected."""
+    refused_training: frozenset[str] = frozenset()
+    pending_training: frozenset[str] = frozenset()
+    differences: dict[str, str] = {}
+    """The state of an open difference, by its certification, or by ``account`` or ``job``."""
+
+
+class Figures(msgspec.Struct, frozen=True):
+    """One outcome's numbers of people. ``OutcomeFigures`` describes them."""
+
+    outcome: Outcome
+    held: int = 0
+    missed: int = 0
+    earlier: int = 0
+    unverified: int = 0
+    failing: int = 0
+    """The people who make it an incident, if it is one."""
+    unreadable: str = ""
+    """Why the LMS could not be read for it."""
+
+
+class Memory(msgspec.Struct, frozen=True):
+    """What one judgement leaves for the next."""
+
+    judged_on: date = date.min
+    baseline_on: date = date.min
+    """The last day on which something was checked for the first time, and so found old misses all at once."""
+    checks: frozenset[str] = frozenset()
+    """What has ever been checked: ``accounts``, ``training`` and ``assignments``."""
+    settled: frozenset[str] = frozenset()
+    opened: frozenset[str] = frozenset()
+    """The employees' accounts that are open and not yet ``settled``."""
+
+
+class StoredInputs(msgspec.Struct, frozen=True):
+    """What a judgement needs besides people's accounts and training."""
+
+    memory: Memory = Memory()
+    figures: Sequence[Figures] = ()
+    assigned: Sequence[int] = ()
+    assigned_on: date | None = None
+    misses: Sequence[Miss] = ()
+    completions: Sequence[CompletionProgress] = ()
+    for_esr: frozenset[str] = frozenset()

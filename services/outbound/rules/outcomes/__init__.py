@@ -1,0 +1,1 @@
+"""Judges the four outcomes, as docs/outcomes.md describes them. No I/O."""

@@ -1,0 +1,162 @@
+"""Collects a trust's verdicts as its people are read, and carries ages over from the last judgement."""
+
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from datetime import datetime, timedelta
+from typing import NamedTuple
+
+from msgspec.structs import replace
+
+from services.outbound.model.accounts import AccountRow
+from services.outbound.model.drift import PersonRecords, RunResult
+from services.outbound.model.outcomes import (
+    CompletionProgress,
+    Figures,
+    Memory,
+    Miss,
+    Obstacles,
+    PersonFacts,
+    SiteFacts,
+    StoredInputs,
+    Verdict,
+)
+from services.outbound.rules.outcomes.causes import explain
+from services.outbound.rules.outcomes.figures import count_verdicts
+from services.outbound.rules.outcomes.judge import judge_person
+from shared.common.clock import LONDON
+from shared.config import TrustConfig
+from shared.contracts.attention.outcomes import Outcome
+
+
+class Judgement(NamedTuple):
+    """A trust's result."""
+
+    figures: Sequence[Figures]
+    misses: Sequence[Miss]
+    memory: Memory
+
+
+class OutcomeTally:
+    """One judgement of a trust. ``read`` says which parts of the LMS could not be read."""
+
+    def __init__(
+        self, trust: TrustConfig, stored: StoredInputs, read: RunResult, now: datetime, *, has_own_completions: bool
+    ) -> None:
+        self._site = _describe_site(trust, stored, read, now, has_own_completions=has_own_completions)
+        self._read = read
+        self._memory = stored.memory
+        self._completions: dict[str, list[CompletionProgress]] = defaultdict(list)
+        for completion in stored.completions:
+            self._completions[completion.person_id].append(completion)
+        self._earlier: dict[str, list[Miss]] = defaultdict(list)
+        for miss in stored.misses:
+            self._earlier[miss.person_id].append(miss)
+        self._verdicts: dict[str, list[Verdict]] = {}
+        self._open_accounts: set[str] = set()
+
+    def add(self, row: AccountRow, records: PersonRecords) -> list[Verdict]:
+        """Judge a person, in place of any earlier verdicts."""
+        person_id = row.person_id
+        facts = PersonFacts(row, records, self._completions.get(person_id, ()), self._earlier.get(person_id, ()))
+        self._verdicts[person_id] = judge_person(facts, self._site)
+        account = records.observed_account
+        if account and not account.suspended and row.person.state == "employee":
+            self._open_accounts.add(account.lms_id)
+        return self._verdicts[person_id]
+
+    def list_people_with_misses(self) -> list[str]:
+        """Return those whose obstacles ``conclude`` needs."""
+        return [key for key, verdicts in self._verdicts.items() if any(verdict.misses for verdict in verdicts)]
+
+    def conclude(self, obstacles: Mapping[str, Obstacles], *, uses_import: bool) -> Judgement:
+        """Explain the misses, and count everyone."""
+        by_outcome: dict[Outcome, list[Verdict]] = {outcome: [] for outcome in Outcome}
+        misses: list[Miss] = []
+        for person_id, verdicts in self._verdicts.items():
+            account_miss = None
+            for verdict in verdicts:
+                if not verdict.misses:
+                    by_outcome[verdict.outcome].append(verdict)
+                    continue
+                known = obstacles.get(person_id, Obstacles())
+                aged = map(self._keep_age, verdict.misses)
+                explained = [
+                    explain(miss, known, account_miss, self._site.now, uses_import=uses_import) for miss in aged
+                ]
+                if verdict.outcome is Outcome.STARTERS_READY:
+                    account_miss = explained[0]
+                by_outcome[verdict.outcome].append(replace(verdict, misses=explained))
+                misses += explained
+        memory = self._build_memory()
+        figures = [self._count(outcome, verdicts, memory) for outcome, verdicts in by_outcome.items()]
+        return Judgement(figures, misses, memory)
+
+    def _keep_age(self, miss: Miss) -> Miss:
+        for earlier in self._earlier.get(miss.person_id, ()):
+            if earlier.key != miss.key:
+                continue
+            # Without a day of its own, a miss is due when it is found.
+            is_undated = miss.due == self._site.day and not earlier.is_upcoming
+            return replace(miss, since=earlier.since, due=earlier.due if is_undated else miss.due)
+        return miss
+
+    def _count(self, outcome: Outcome, verdicts: Sequence[Verdict], memory: Memory) -> Figures:
+        unreadable = {
+            Outcome.STARTERS_READY: self._read.accounts_reason,
+            Outcome.LEAVERS_CLOSED: self._read.accounts_reason,
+            Outcome.ESR_TRAINING_COUNTS: self._read.training_reason,
+        }
+        if unreadable.get(outcome):
+            return Figures(outcome, unreadable=unreadable[outcome])
+        return count_verdicts(outcome, verdicts, self._site.day, memory.baseline_on)
+
+    def _build_memory(self) -> Memory:
+        site = self._site
+        is_checked = {
+            "accounts": site.has_accounts and self._open_accounts,
+            "training": site.has_training and self._verdicts,
+            "assignments": site.assigns_training and site.settled,
+        }
+        checks = self._memory.checks | {name for name in is_checked if is_checked[name]}
+        is_first = checks != self._memory.checks or self._memory == Memory()
+        return Memory(
+            judged_on=site.day,
+            baseline_on=site.day if is_first else self._memory.baseline_on,
+            checks=checks,
+            settled=frozenset(self._open_accounts.intersection(site.settled)),
+            opened=frozenset(self._open_accounts.difference(site.settled)),
+        )
+
+
+def _describe_site(
+    trust: TrustConfig, stored: StoredInputs, read: RunResult, now: datetime, *, has_own_completions: bool
+) -> SiteFacts:
+    day = now.astimezone(LONDON).date()
+    settled = stored.memory.settled
+    assigned = None
+    if stored.assigned_on and stored.assigned_on >= day - timedelta(days=1):
+        assigned = frozenset(map(str, stored.assigned))
+        if stored.memory.judged_on < stored.assigned_on:
+            settled |= stored.memory.opened
+    configured = {mapping.certification for mapping in trust.mappings if mapping.direction != "to-lms"}
+    # An LMS that has stopped assigning anything is failing, and must not pass as one that never did.
+    is_known_to_assign = trust.compliance.uses_lms or "assignments" in stored.memory.checks
+    return SiteFacts(
+        trust.vpd,
+        now,
+        day,
+        has_accounts=not read.accounts_reason,
+        has_training=not read.training_reason,
+        has_own_completions=has_own_completions,
+        assigns_training=is_known_to_assign or _assigns_to_most(assigned, settled),
+        assigned=assigned,
+        settled=settled,
+        for_esr=stored.for_esr | configured,
+    )
+
+
+def _assigns_to_most(assigned: frozenset[str] | None, settled: frozenset[str]) -> bool | None:
+    """On a site where learners enrol themselves, only some have anything."""
+    if assigned is None or not settled:
+        return None
+    return 2 * len(assigned & settled) >= len(settled)

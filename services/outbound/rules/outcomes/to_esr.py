@@ -1,0 +1,106 @@
+"""Whether ESR has confirmed what a person passed in the LMS."""
+
+from collections.abc import Iterator
+from datetime import date
+from typing import Final
+
+from msgspec.structs import replace
+
+from services.outbound.model.outcomes import CompletionProgress, Miss, PersonFacts, SiteFacts, Verdict
+from services.outbound.rules.outcomes.to_lms import find_newest_shown
+from shared.contracts.attention.issues import IssueKind
+from shared.contracts.attention.outcomes import MissReason, Outcome
+from shared.events import NON_STAFF_PREFIX
+
+TRANSIT_DAYS: Final = 2
+"""A completion has been read from the LMS, and a file delivered to ESR, within this time."""
+
+_OUTCOME: Final = Outcome.LMS_TRAINING_REACHES_ESR
+_HAS_LEFT: Final = "B211"
+_NOT_EMPLOYED_CODES: Final = ("B203", _HAS_LEFT)
+"""A whole rotation's training may be from before their first day, or arrive after their last."""
+
+
+def judge_lms_training(facts: PersonFacts, site: SiteFacts) -> Verdict | None:
+    """Judge someone who has a recent completion that is due in ESR, or an older one that has not arrived."""
+    misses = []
+    days = []
+    for completion in facts.completions:
+        if completion.is_in_esr:
+            days.append(completion.achieved_on)
+            continue
+        miss = _find_miss(completion, facts, site)
+        if miss:
+            misses.append(miss)
+    parked = [own for own in facts.records.completions if own.is_parked]
+    misses += [_build_unsent(facts, site, own.certification, date.fromisoformat(own.completed_on)) for own in parked]
+    misses += _find_unread(facts, site)
+    if misses:
+        by_subject = {miss.subject: miss for miss in misses}
+        return Verdict(_OUTCOME, max(miss.due for miss in misses), list(by_subject.values()))
+    if days:
+        return Verdict(_OUTCOME, max(days))
+    return None
+
+
+def _find_miss(completion: CompletionProgress, facts: PersonFacts, site: SiteFacts) -> Miss | None:
+    miss = _build_unsent(facts, site, completion.certification, completion.achieved_on)
+    miss = replace(miss, cause=_name_cause(completion))
+    if completion.state == "rejected" or completion.code.startswith("B"):
+        return replace(miss, reason=MissReason.REJECTED, is_ordinary=completion.code in _NOT_EMPLOYED_CODES)
+    if completion.state == "overdue":
+        return replace(miss, reason=MissReason.UNANSWERED, is_ordinary=True)
+    if completion.state in ("withheld", "worklist") or completion.waits_for in ("approval", "person"):
+        return replace(miss, is_ordinary=True)
+    days_in_file = (site.day - (completion.written_on or site.day)).days
+    if completion.state == "unsendable" or (completion.state == "written" and days_in_file >= TRANSIT_DAYS):
+        return miss
+    for earlier in facts.earlier_misses:
+        # Sending the same again puts nothing right until ESR has answered.
+        if earlier.key == miss.key and earlier.due == miss.due and earlier.reason is not MissReason.NOT_SENT:
+            return replace(earlier, is_ordinary=True)
+    return None
+
+
+def _name_cause(completion: CompletionProgress) -> str:
+    if completion.is_on_worklist or completion.code == _HAS_LEFT:
+        return IssueKind.ESR_WORKLIST
+    if completion.waits_for == "approval":
+        return IssueKind.ESR_COMPLETIONS
+    if completion.waits_for == "operator" or completion.state in ("rejected", "unsendable"):
+        return IssueKind.COMPLETIONS
+    if completion.state == "overdue":
+        return IssueKind.ANSWERS_OVERDUE
+    return ""
+
+
+def _find_unread(facts: PersonFacts, site: SiteFacts) -> Iterator[Miss]:
+    """Yield the completions that the LMS shows and that never became a fact, as when their record failed."""
+    records = facts.records
+    own = [record for record in records.observed_training if record.origin == "lms"]
+    if not (own and site.has_training) or records.is_handed_over:
+        return
+    person = facts.row.person
+    if person.state not in ("employee", "leaver") or person.same_as or person.person_id.startswith(NON_STAFF_PREFIX):
+        return
+    known = {(item.certification, item.completed_on) for item in (*records.completions, *records.left_over)}
+    known |= {(item.certification, item.completed_on) for item in records.deliveries}
+    for record in own:
+        if (record.reference, record.completed_on) in known or record.reference not in site.for_esr:
+            continue
+        has_expired = "" < record.expires_on < site.iso_day
+        if has_expired or record is not find_newest_shown(records).get(record.reference):
+            continue
+        try:
+            day = date.fromisoformat(record.completed_on)
+        except ValueError:  # a mistyped year may have five digits
+            day = date.max
+        miss = _build_unsent(facts, site, record.reference, min(day, site.day))
+        if day > site.day:
+            yield replace(miss, cause=IssueKind.DEAD_LETTERS, is_ordinary=True)
+        elif (site.day - day).days >= TRANSIT_DAYS:
+            yield miss
+
+
+def _build_unsent(facts: PersonFacts, site: SiteFacts, certification: str, day: date) -> Miss:
+    return Miss(facts.row.person_id, _OUTCOME, MissReason.NOT_SENT, day, site.now, certification)

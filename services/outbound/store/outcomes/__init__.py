@@ -1,0 +1,1 @@
+"""The inputs, figures and misses of the four outcomes."""

@@ -1,0 +1,130 @@
+"""Loads what a judgement of the outcomes needs, and stores its result."""
+
+from collections.abc import Sequence
+from datetime import date, datetime, timedelta
+from typing import Final
+
+import msgspec
+from sqlalchemy import text
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.outbound.model.outcomes import RECENT_DAYS, Obstacles, StoredInputs
+from services.outbound.rules.outcomes.tally import Judgement
+from services.outbound.store.outcomes.news import IS_DUE
+from services.outbound.store.schema import HAS_TASKS, IS_QUESTION, REFUSED_LEARNING
+from shared.db.bulk import to_json
+
+REST_MINUTES: Final = 10
+"""The least time between two judgements of a running service."""
+
+
+async def take_news(connection: AsyncConnection, vpd: str) -> bool:
+    """Return whether the outcomes are to be judged again. A failed attempt is not repeated."""
+    return bool(await connection.scalar(_TAKE_NEWS, {"vpd": vpd}))
+
+
+async def begin(connection: AsyncConnection, vpd: str, day: date) -> StoredInputs:
+    """Return the inputs. Whatever changes from now on is news."""
+    too_old = day - timedelta(days=RECENT_DAYS)
+    inputs = await connection.scalar(_BEGIN, {"vpd": vpd, "day": day, "too_old": too_old.isoformat()})
+    return msgspec.json.decode(inputs, type=StoredInputs)
+
+
+async def load_obstacles(connection: AsyncConnection, vpd: str, people: Sequence[str]) -> dict[str, Obstacles]:
+    """Return what is known to be in these people's way."""
+    if not people:
+        return {}
+    rows = await connection.execute(_OBSTACLES, {"vpd": vpd, "people": people})
+    return {row.person_id: msgspec.convert(row._asdict(), Obstacles) for row in rows}
+
+
+async def save(connection: AsyncConnection, vpd: str, judgement: Judgement, now: datetime) -> None:
+    """Replace the trust's figures and misses."""
+    parts = {name: to_json(value) for name, value in judgement._asdict().items()}
+    await connection.execute(_SAVE, {"vpd": vpd, "now": now, **parts})
+
+
+_TAKE_NEWS: Final = text(
+    f"UPDATE outbound.outcome_checks SET has_news = false WHERE vpd = :vpd AND {IS_DUE} RETURNING true"
+)
+
+_IS_CONFIRMED: Final = "(state IN ('confirmed', 'held_by_esr') OR state = 'rejected' AND code IN ('B208', 'B209'))"
+
+_IS_MEANT_FOR_ESR: Final = (
+    "NOT withdrawn AND NOT barred AND state NOT IN ('settled', 'withdrawn') "
+    "AND code NOT IN ('O101', 'O106', 'O110', 'O111')"
+)
+"""SQL condition: it is not of non-staff, outdated history, rejected by an operator or kept back as no training."""
+
+_COMPLETIONS: Final = f"""
+SELECT * FROM (
+    SELECT person_id, content->>'certification' AS certification, content->>'achieved_on' AS achieved_on, state, code,
+        waits_for, {HAS_TASKS} AS is_on_worklist,
+        {_IS_CONFIRMED} OR EXISTS (SELECT FROM outbound.mirrors m
+            WHERE (m.vpd, m.person_id, m.competence_id) = (c.vpd, c.person_id, c.content->>'competence_id')
+                AND m.completed_on >= c.content->>'achieved_on' AND NOT m.ended
+        ) OR EXISTS (SELECT FROM outbound.completions n
+            WHERE (n.vpd, n.person_id) = (c.vpd, c.person_id) AND n.state = 'confirmed' AND NOT n.withdrawn
+                AND n.content->>'competence_id' = c.content->>'competence_id'
+                AND n.content->>'achieved_on' >= c.content->>'achieved_on') AS is_in_esr,
+        CASE WHEN state = 'written' THEN (SELECT date(max(i.written_at) AT TIME ZONE 'Europe/London')
+            FROM outbound.items i WHERE (i.vpd, i.person_id, i.key) = (c.vpd, c.person_id, c.key)) END AS written_on
+    FROM outbound.completions c WHERE vpd = :vpd AND {_IS_MEANT_FOR_ESR} AND content->>'certification' IS NOT NULL
+        AND (NOT {_IS_CONFIRMED} OR content->>'achieved_on' > :too_old) OFFSET 0
+) progress WHERE NOT is_in_esr OR achieved_on > :too_old ORDER BY achieved_on, state, code"""
+
+_BEGIN: Final = text(f"""
+INSERT INTO outbound.outcome_checks (vpd, begun_on) VALUES (:vpd, :day)
+ON CONFLICT (vpd) DO UPDATE SET begun_on = :day, has_news = false
+RETURNING CAST(json_build_object(
+    'memory', memory, 'figures', figures, 'assigned', assigned,
+    'assigned_on', date(assigned_at AT TIME ZONE 'Europe/London'),
+    'misses', ARRAY(SELECT to_json(m) FROM outbound.outcome_misses m WHERE m.vpd = :vpd),
+    'completions', ARRAY(SELECT to_json(c) FROM ({_COMPLETIONS}) c),
+    'for_esr', ARRAY(SELECT DISTINCT COALESCE(content->>'certification', '') FROM outbound.completions WHERE vpd = :vpd)
+) AS text)
+""")
+
+_OF_PERSON: Final = "(vpd, person_id) = (a.vpd, a.person_id)"
+_CERTIFICATIONS: Final = f"SELECT COALESCE(content->>'certification', '') FROM outbound.deliveries WHERE {_OF_PERSON}"
+
+_OBSTACLES: Final = text(f"""
+WITH held AS (
+    SELECT person_id, array_agg(DISTINCT kind) AS kinds FROM (
+        SELECT person_id, kind, state FROM outbound.held_changes WHERE vpd = :vpd
+        UNION ALL SELECT person_id, kind, state FROM outbound.held_surges WHERE vpd = :vpd
+    ) changes WHERE state IN ('held', 'rejected') GROUP BY person_id
+)
+SELECT a.person_id, a.dirty OR a.kept_open_since IS NOT NULL AS is_pending, a.refused,
+    a.jobs_refused <> '' AS has_refused_job, COALESCE(held.kinds, '{{}}') AS holds,
+    EXISTS (SELECT FROM outbound.matches WHERE {_OF_PERSON} AND {IS_QUESTION} OFFSET 0) AS has_question,
+    ARRAY({_CERTIFICATIONS} AND {REFUSED_LEARNING}) AS refused_training,
+    ARRAY({_CERTIFICATIONS} AND state = 'wanted') AS pending_training,
+    COALESCE((SELECT jsonb_object_agg(
+            CASE change->>'kind' WHEN 'certification' THEN change->>'reference' ELSE change->>'kind' END, state)
+        FROM outbound.differences WHERE {_OF_PERSON} AND state IN ('held', 'conflict', 'returned', 'refused')
+    ), '{{}}') AS differences
+FROM outbound.accounts a LEFT JOIN held USING (person_id)
+WHERE a.vpd = :vpd AND a.person_id = ANY(CAST(:people AS text[]))
+""")
+
+_SAVE: Final = text(f"""
+WITH found AS (
+    SELECT * FROM json_populate_recordset(CAST(NULL AS outbound.outcome_misses), CAST(CAST(:misses AS text) AS json))
+), ended AS (
+    DELETE FROM outbound.outcome_misses
+    WHERE vpd = :vpd AND (person_id, outcome, subject) IN (
+        SELECT person_id, outcome, subject FROM outbound.outcome_misses WHERE vpd = :vpd
+        EXCEPT SELECT person_id, outcome, subject FROM found)
+), saved AS (
+    INSERT INTO outbound.outcome_misses AS held
+        (vpd, person_id, outcome, subject, reason, cause, since, due, is_upcoming)
+    SELECT :vpd, person_id, outcome, subject, reason, cause, since, due, is_upcoming FROM found
+    ON CONFLICT (vpd, person_id, outcome, subject) DO UPDATE
+    SET reason = excluded.reason, cause = excluded.cause, due = excluded.due, is_upcoming = excluded.is_upcoming
+    WHERE held IS DISTINCT FROM excluded
+)
+UPDATE outbound.outcome_checks SET judged_at = :now, figures = CAST(CAST(:figures AS text) AS jsonb),
+    memory = CAST(CAST(:memory AS text) AS jsonb), rests_until = clock_timestamp() + interval '{REST_MINUTES} minutes'
+WHERE vpd = :vpd
+""")

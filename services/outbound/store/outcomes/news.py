@@ -1,0 +1,50 @@
+"""Notes what may have changed the outcomes since today's judgement. The next night's check needs no such note."""
+
+from collections.abc import Sequence
+from datetime import date
+from typing import Final
+
+from sqlalchemy import text
+from sqlalchemy.ext.asyncio import AsyncEngine
+
+from shared import events
+from shared.db.bulk import to_json
+from shared.db.engine import autocommit
+
+IS_DUE: Final = "has_news AND (rests_until IS NULL OR rests_until <= clock_timestamp())"
+"""SQL condition: a row of ``outcome_checks`` is to be judged again."""
+
+NOTE_NEWS: Final = (
+    "UPDATE outbound.outcome_checks SET has_news = true WHERE vpd = :vpd AND begun_on = :day AND NOT has_news"
+)
+
+
+async def note_events(engine: AsyncEngine, received: Sequence[events.Event], today: date) -> None:
+    """Store who is assigned anything, and note ESR's answers and the training of people who miss."""
+    answered = set()
+    learners: dict[str, list[str]] = {}
+    for event in received:
+        if isinstance(event, events.AssignmentsRead) and event.assigned is not None:
+            values = {"vpd": event.vpd, "day": today, "assigned": to_json(event.assigned), "read_at": event.read_at}
+            async with autocommit(engine) as connection:
+                await connection.execute(_SAVE_ASSIGNED, values)
+        elif isinstance(event, events.CompletionAnswer | events.ConfirmationOverdue):
+            answered.add(event.vpd)
+        elif isinstance(event, events.TrainingHistoryChanged):
+            learners.setdefault(event.vpd, []).append(event.person_id)
+    for vpd in answered | learners.keys():
+        params = {"vpd": vpd, "day": today, "is_answered": vpd in answered, "people": learners.get(vpd, [])}
+        async with autocommit(engine) as connection:
+            await connection.execute(_NOTE_TRAINING, params)
+
+
+_SAVE_ASSIGNED: Final = text("""
+INSERT INTO outbound.outcome_checks AS held (vpd, assigned, assigned_at)
+VALUES (:vpd, CAST(CAST(:assigned AS text) AS jsonb), :read_at)
+ON CONFLICT (vpd) DO UPDATE SET assigned = excluded.assigned, assigned_at = excluded.assigned_at,
+    has_news = held.has_news OR held.begun_on IS NOT DISTINCT FROM :day
+WHERE held.assigned_at IS NULL OR held.assigned_at <= excluded.assigned_at
+""")
+
+_NOTE_TRAINING: Final = text(f"""{NOTE_NEWS} AND (:is_answered OR EXISTS (
+    SELECT FROM outbound.outcome_misses WHERE vpd = :vpd AND person_id = ANY(CAST(:people AS text[]))))""")

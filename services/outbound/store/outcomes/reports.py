@@ -1,0 +1,105 @@
+"""Reads the outcomes' figures, misses and issues."""
+
+from collections.abc import Sequence
+from datetime import datetime, timedelta
+from typing import Any, Final
+
+import msgspec
+from sqlalchemy import Row, text
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.outbound.model.outcomes import Figures
+from shared.common.clock import LONDON
+from shared.config import TrustConfig
+from shared.contracts.attention.outcomes import (
+    MissQuery,
+    MissReason,
+    Outcome,
+    OutcomeFigures,
+    OutcomeMiss,
+    describe_outcome,
+)
+
+MAX_AGE: Final = timedelta(hours=30)
+"""Allows for a night's check that ends later than the one before."""
+
+
+async def load_figures(
+    connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime
+) -> dict[str, list[OutcomeFigures]]:
+    """Return the four outcomes of each trust."""
+    rows = await connection.execute(_CHECKS, {"vpds": [trust.vpd for trust in trusts]})
+    checks = {row.vpd: row for row in rows}
+    return {trust.vpd: _describe_check(trust, checks.get(trust.vpd), now) for trust in trusts}
+
+
+async def list_misses(connection: AsyncConnection, vpd: str, query: MissQuery) -> list[OutcomeMiss]:
+    """Return a page of misses by outcome, those with the latest due date first."""
+    params = {"vpd": vpd, "outcomes": list(Outcome), "outcome": query.outcome or ""}
+    rows = await connection.execute(_MISSES, params | query.model_dump(include={"after", "limit", "reveal"}))
+    return [OutcomeMiss(text=MissReason(row.reason).phrase, **row._asdict()) for row in rows]
+
+
+def _describe_check(trust: TrustConfig, check: Row[Any] | None, now: datetime) -> list[OutcomeFigures]:
+    if trust.is_planning:
+        reason = "the trust is in plan mode"
+    elif check is None:
+        reason = "the LMS has not been checked yet"
+    elif check.has_failed:
+        reason = "the latest check of the LMS failed"
+    elif now - check.judged_at > MAX_AGE:
+        reason = f"the LMS was last checked on {check.judged_at.astimezone(LONDON).date()}"
+    else:
+        return [_describe(figures, check.judged_at) for figures in msgspec.convert(check.figures, list[Figures])]
+    return [_describe_unverified(outcome, reason) for outcome in Outcome]
+
+
+def _describe(figures: Figures, judged_at: datetime) -> OutcomeFigures:
+    if figures.unreadable:
+        return _describe_unverified(figures.outcome, figures.unreadable)
+    numbers = {name: getattr(figures, name) for name in ("held", "missed", "earlier", "unverified")}
+    return OutcomeFigures(
+        outcome=figures.outcome,
+        verified=True,
+        judged=figures.held + figures.missed,
+        text=describe_outcome(figures.outcome, **numbers),
+        judged_on=judged_at.astimezone(LONDON).date(),
+        **numbers,
+    )
+
+
+def _describe_unverified(outcome: Outcome, reason: str) -> OutcomeFigures:
+    return OutcomeFigures(outcome=outcome, verified=False, text=f"{outcome.label}: not verified ({reason.rstrip('.')})")
+
+
+_CHECKS: Final = text("""
+SELECT c.vpd, c.judged_at, c.figures, (
+    SELECT r.state = 'failed' OR r.state <> 'done' AND (r.code <> '' OR s.code <> '')
+    FROM outbound.reconciliations r JOIN outbound.sites s USING (vpd)
+    WHERE r.vpd = c.vpd AND NOT r.is_dry_run ORDER BY r.number DESC LIMIT 1) AS has_failed
+FROM outbound.outcome_checks c WHERE c.vpd = ANY(CAST(:vpds AS text[])) AND c.judged_at IS NOT NULL
+""")
+
+# A cursor goes into URLs, so it has a digest in place of the person's ID.
+_MISSES: Final = text("""
+SELECT m.*, COALESCE((SELECT concat_ws(' ', a.person->>'first_name', a.person->>'last_name')
+    FROM outbound.accounts a WHERE :reveal AND (a.vpd, a.person_id) = (:vpd, m.person_id)), '') AS name
+FROM (
+    SELECT person_id, outcome, subject, reason, cause, since, due, is_upcoming, concat(
+        array_position(CAST(:outcomes AS text[]), outcome), to_char(date '9999-12-31' - due, 'FM0000000'),
+        md5(person_id || '/' || subject)) COLLATE "C" AS cursor
+    FROM outbound.outcome_misses WHERE vpd = :vpd AND :outcome IN ('', outcome)
+) m WHERE cursor > :after ORDER BY cursor LIMIT :limit
+""")
+
+_IS_ALERTED: Final = "vpd = ANY(CAST(:with_outcome_issues AS text[]))"
+
+FAILING: Final = f"""
+SELECT vpd, f.outcome AS code, f.failing AS number
+FROM outbound.outcome_checks, jsonb_to_recordset(figures) AS f(outcome text, failing integer) WHERE {_IS_ALERTED}
+"""
+
+UNEXPLAINED: Final = f"""
+SELECT vpd, outcome AS code, count(DISTINCT person_id) AS number, min(since) AS since, max(since) AS latest
+FROM outbound.outcome_misses WHERE {_IS_ALERTED} AND cause = '' GROUP BY 1, 2
+"""
