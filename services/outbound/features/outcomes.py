@@ -22,6 +22,8 @@ from shared.platform.subject_access import KEPT_WHILE_CURRENT, PersonalDataTable
 if TYPE_CHECKING:
     from fastapi import APIRouter
 
+    from shared.contracts.attention.tasks import TaskCause
+
 
 async def read_metrics(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> GaugeReading:
     """Return the figures as gauges. An outcome that is not verified has no numbers, so that 0 misses is a pass."""
@@ -52,6 +54,14 @@ async def _describe_outcomes(request: StatusRequest) -> Json:
     return {"outcomes": [figures.model_dump(mode="json") for figures in by_trust[request.vpd]]}
 
 
+async def _find_misses(connection: AsyncConnection, trust: TrustConfig, now: datetime) -> list[TaskCause]:
+    from services.outbound.store.reports.miss_causes import find_misses
+
+    if trust.is_planning:  # any that are stored are from before it went back to plan mode
+        return []
+    return await find_misses(connection, trust, now)
+
+
 def _add_routes(router: APIRouter, context: Context) -> None:
     from services.outbound.api.outcomes import make_outcome_router
 
@@ -64,6 +74,7 @@ FEATURE: Final = Feature(
         IssueQuery(IssueKind.OUTCOME_FAILING, reports.FAILING, _select_trusts),
         IssueQuery(IssueKind.OUTCOME_MISSED, reports.UNEXPLAINED, _select_trusts),
     ),
+    task_causes=(_find_misses,),
     status=(StatusPart(_describe_outcomes),),
     add_routes=_add_routes,
     personal_data=(
